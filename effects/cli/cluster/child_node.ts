@@ -20,6 +20,7 @@ export interface NodeAddresses {
 }
 
 export interface ChildNode {
+  readonly pid: number;
   /** Resolves when the node prints its ready line. Stays pending if it exits first. */
   readonly ready: Promise<void>;
   /** Resolves when the process has exited and its log is written. */
@@ -84,7 +85,7 @@ export function startChild(
   const ended = Promise.all([child.status, writeLog(child.stderr, log)]).then(
     ([{ code, signal }, error]) => ({ id, log, error, code, signal }),
   );
-  return { ready: waitForReadyLine(child.stdout), ended, stop: (signal) => stop(child, signal) };
+  return { pid: child.pid, ready: waitForReadyLine(child.stdout), ended, stop: (signal) => stop(child, signal) };
 }
 
 /** Describes a node's exit, including its error if it failed. */

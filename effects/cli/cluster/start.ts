@@ -79,7 +79,7 @@ async function run(
   });
   const first = await Promise.race([signals.first, nodes.started]);
   const hasStarted = typeof first !== "string" && O.isNone(first);
-  const page = hasStarted ? showCluster(all, options, { output, isOver: signals.first }) : undefined;
+  const page = hasStarted ? showCluster(all, options, { output, isOver: signals.first, pids: nodes.pids }) : undefined;
   const received = hasStarted ? await signals.first : first;
   // The nodes may have received the signal too, and repeating it would make them exit immediately.
   const ends = await nodes.stop(received === "SIGTERM" ? "SIGINT" : "SIGTERM");
@@ -118,7 +118,11 @@ function adviceFor(lines: readonly string[], { nodes, port }: StartOptions): rea
 async function showCluster(
   all: readonly NodeAddresses[],
   options: StartOptions,
-  { isOver, output }: { readonly isOver: Promise<unknown>; readonly output: Output },
+  { isOver, output, pids }: {
+    readonly isOver: Promise<unknown>;
+    readonly output: Output;
+    readonly pids: readonly number[];
+  },
 ): Promise<void> {
   const over = new AbortController();
   void isOver.then(() => over.abort());
@@ -127,7 +131,7 @@ async function showCluster(
   const viewer = options.view ? await serveLiveViewer(all, options) : O.none;
   const url = O.isSome(viewer) ? viewer.value.url : null;
   if (options.json) output.out(JSON.stringify({ ready: true, nodes: all, viewer: url }));
-  else output.out(startupBanner(all, options.data, leader, url));
+  else output.out(startupBanner(all, pids, options.data, leader, url));
   await isOver;
   if (O.isSome(viewer)) void viewer.value.close(); // does not wait for open browser connections
 }
@@ -152,13 +156,14 @@ async function serveLiveViewer(
 
 function startupBanner(
   all: readonly NodeAddresses[],
+  pids: readonly number[],
   data: string,
   leader: Option<number>,
   viewer: string | null,
 ): string {
-  const lines = all.map(({ id, resp, http }) => {
+  const lines = all.map(({ id, resp, http }, i) => {
     const leads = O.isSome(leader) && leader.value === id ? "  (leads)" : "";
-    return `  node ${id}   Redis ${resp}   HTTP http://${http}/status${leads}`;
+    return `  node ${id}   Redis ${resp}   HTTP http://${http}/status   pid ${pids[i]}${leads}`;
   });
   const [first, last] = [all[0], all[all.length - 1]];
   const [, port] = first.resp.split(":");

@@ -42,6 +42,11 @@ export class Supervisor {
     this.#ends = starts.map((start, i) => this.#supervise(i, start));
   }
 
+  /** The process id of each node's latest start. */
+  get pids(): readonly number[] {
+    return this.#nodes.map(({ pid }) => pid);
+  }
+
   /** Signals all nodes and returns the exit statuses of those that were running. */
   async stop(signal: Deno.Signal = "SIGTERM"): Promise<readonly NodeExit[]> {
     this.#stopping.abort();

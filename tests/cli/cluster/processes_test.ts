@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/runtime/clock/wait.ts";
 import { NodeProcess, type ReadyLine } from "../../../effects/testing/processes/node_process.ts";
 import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
@@ -175,6 +176,17 @@ test("a cluster keeps its data across Ctrl-C and a restart", async (folder, made
   assertEquals(await main(["start", "--data", folder, "--port", `${port + 20}`], moved), 1);
   assertStringIncludes(errorIn(moved), `Use its original options, --nodes 3 --port ${port}, or start a new cluster`);
 });
+
+test("start prints the process id of each node, and restarts a node that is killed", async (folder, made) => {
+  const port = freeBase();
+  const started = made(new Started(["start", "--data", folder, "--port", `${port}`, "--nodes", "1", "--no-view"]));
+  const pid = Number(/node 1 .* pid (\d+)/.exec(await started.line())?.[1]);
+  assertEquals(await ask(`127.0.0.1:${port}`, "SET", "key", "value"), "OK");
+  Deno.kill(pid, "SIGKILL");
+  while (await ask(`127.0.0.1:${port}`, "GET", "key").catch(() => null) !== "value") await wait(200, systemClock);
+  started.tellGroup("SIGINT");
+  assertStringIncludes((await started.ended())[1], "Node 1 has stopped (SIGKILL)");
+}, longTest);
 
 test("if one node cannot start, all are stopped and its error is shown", async (folder) => {
   const port = freeBase();

@@ -25,6 +25,7 @@ class FakeNode implements ChildNode {
     this.#ended.resolve({ id: this.#id, code, log: "", error: "", signal: null });
   }
 
+  readonly pid = 0;
   readonly stop = (): void => this.end(0);
 }
 
