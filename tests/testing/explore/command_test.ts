@@ -2,6 +2,8 @@ import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { exploreCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { Command } from "commander";
+// The command loads this module lazily, which would need read access under --no-check.
+import "../../../effects/cli/testing/explore.ts";
 
 async function run(...args: readonly string[]): Promise<{ readonly code: number; readonly output: CapturedOutput }> {
   const output = new CapturedOutput();
