@@ -112,7 +112,12 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
       metrics.observe(method, route, status, ms / 1_000);
       if (problem?.error.type !== "Overloaded") return;
       // Requests shed by this server never reach the node, so its journal would miss them.
-      service.node.journal.goesOn({ type: "FailedRequests", refused: { Overloaded: 1 }, undecided: 0, index: null });
+      service.node.journal.recordOngoing({
+        type: "FailedRequests",
+        refused: { Overloaded: 1 },
+        undecided: 0,
+        index: null,
+      });
     },
   });
   // The listen address already decides which machines can connect, so the client's address is not looked up.

@@ -76,21 +76,21 @@ const MAY_EXIST = 1;
 const REMOVE = 2;
 
 /** A buffer that grew beyond this size is not reused. */
-const KEPT_CAPACITY = 1 << 20;
+const MAX_RETAINED_BYTES = 1 << 20;
 
 let shared = new Writer(4096);
 
 /** Separate slabs, because encoded and decoded commands have different lifetimes. */
-const encoded = new Slab();
-const decoded = new Slab();
+const ENCODED_SLAB = new Slab();
+const DECODED_SLAB = new Slab();
 
 function encodeCommand(command: KvCommand): Bytes {
   const writer = shared;
   writer.reset();
   writeCommand(writer, command);
-  if (writer.length > KEPT_CAPACITY) shared = new Writer(4096);
+  if (writer.length > MAX_RETAINED_BYTES) shared = new Writer(4096);
   if (writer.length > MAX_COMMAND_LENGTH) throw new RangeError(`Cannot encode a command of ${writer.length} bytes.`);
-  return encoded.copy(writer.view());
+  return ENCODED_SLAB.copy(writer.view());
 }
 
 function writeCommand(writer: Writer, command: KvCommand): void {
@@ -190,14 +190,14 @@ function decodeCommand(bytes: Bytes): Either<string, KvCommand> {
     return E.left(`Cannot read a command of ${bytes.length} bytes: it is too long.`);
   }
   // The decoded fields are views, and the caller may reuse `bytes`.
-  const command = decode(decoded.copy(bytes), readCommand);
+  const command = decode(DECODED_SLAB.copy(bytes), readCommand);
   return E.isLeft(command) ? E.left(command.left.message) : command;
 }
 
 function readCommand(reader: Reader): KvCommand {
   const first = reader.u8();
   const cf = COLUMN_FAMILIES.at(first >> FAMILY_SHIFT & FAMILY_BITS);
-  const type = kindIn(first);
+  const type = kindOfOpcode(first);
   if (cf === undefined || type === undefined) throw reader.failure(`unknown opcode ${first}`);
   switch (type) {
     case "Set":
@@ -238,7 +238,7 @@ function readCommand(reader: Reader): KvCommand {
   }
 }
 
-function kindIn(first: number): KvCommand["type"] | undefined {
+function kindOfOpcode(first: number): KvCommand["type"] | undefined {
   return KINDS.at(first & KIND_BITS | first >> HIGH_SHIFT & ~KIND_BITS);
 }
 
@@ -298,7 +298,7 @@ const STEPS: CommandCodec = { write: writeCommand, read: readStep };
 
 /** Checks the opcode first, so that nested transactions cannot overflow the stack. */
 function readStep(reader: Reader): Exclude<KvCommand, Transaction | Run> {
-  const command = kindIn(reader.peek()) === "Transaction" ? null : readCommand(reader);
+  const command = kindOfOpcode(reader.peek()) === "Transaction" ? null : readCommand(reader);
   if (command === null || command.type === "Transaction" || command.type === "Run") {
     throw reader.failure("transactions cannot be nested");
   }

@@ -13,7 +13,7 @@ import { isQuery } from "./transaction_codec.ts";
 
 export function* transact(space: KeySpace, { expected, steps, allOrNothing }: Transaction): Steps<Executed> {
   for (const [unexpected, expectation] of expected.entries()) {
-    if (!holds(space, expectation)) return { type: "Executed", executed: false, replies: [], unexpected };
+    if (!preconditionHolds(space, expectation)) return { type: "Executed", executed: false, replies: [], unexpected };
     yield;
   }
   if (allOrNothing) space.journal.begin(false);
@@ -33,7 +33,7 @@ export function* transact(space: KeySpace, { expected, steps, allOrNothing }: Tr
   return { type: "Executed", executed: true, replies };
 }
 
-function holds(space: KeySpace, { key, exists, value, deadline }: Expectation): boolean {
+function preconditionHolds(space: KeySpace, { key, exists, value, deadline }: Expectation): boolean {
   if (exists && !space.has("default", key)) return false;
   if (deadline !== undefined && O.toUndefined(space.deadlineOf(key)) !== O.toUndefined(deadline)) return false;
   return value === undefined || isSameValue(space.get("default", key), value) && !space.isCollection("default", key);

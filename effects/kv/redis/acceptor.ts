@@ -48,7 +48,7 @@ export interface Listener {
   close(): void;
 }
 
-const TOO_MANY = new TextEncoder().encode("-ERR max number of clients reached\r\n");
+const TOO_MANY_CLIENTS = new TextEncoder().encode("-ERR max number of clients reached\r\n");
 const MAX_REJECTING = 100; // Concurrent rejections that get an error reply.
 const PAUSE_MS = 20; // Backoff after a failed accept, which often means that file descriptors ran out.
 
@@ -233,7 +233,7 @@ export class Acceptor implements RespServer {
       closed = true;
     };
     if (++this.#rejecting <= MAX_REJECTING) {
-      await writeAll(socket, TOO_MANY).catch(close);
+      await writeAll(socket, TOO_MANY_CLIENTS).catch(close);
       if (!closed) await closeGracefully(socket, this.#context.clock, close);
     }
     close();

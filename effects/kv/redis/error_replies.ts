@@ -41,7 +41,7 @@ export function proposeError(cause: ProposeError, isWrite: boolean, clientAddres
 }
 
 /** Appends the node id, log index and time to a cluster failure, for `explain --client-error`. */
-export function withClue(
+export function withDiagnostics(
   reply: ErrorReply,
   { clock, node }: { readonly clock: Pick<Clock, "now" | "date">; readonly node: { readonly id: NodeId } },
 ): ErrorReply {

@@ -8,8 +8,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 
 const SPACE = 0x20;
-const DOUBLE = 0x22;
-const SINGLE = 0x27;
+const DOUBLE_QUOTE = 0x22;
+const SINGLE_QUOTE = 0x27;
 const BACKSLASH = 0x5c;
 const ESCAPES: ReadonlyMap<number, number> = new Map(
   [["n", "\n"], ["r", "\r"], ["t", "\t"], ["b", "\b"], ["a", "\x07"]].map(([name, byte]) => [
@@ -49,7 +49,7 @@ export function splitInline(line: Bytes): Option<readonly Bytes[]> {
           at += width - 1;
         } else word[length++] = byte;
       } else if (endsWord(byte)) break;
-      else if (byte === DOUBLE || byte === SINGLE) quote = byte;
+      else if (byte === DOUBLE_QUOTE || byte === SINGLE_QUOTE) quote = byte;
       else word[length++] = byte;
     }
     words.push(word.slice(0, length));
@@ -59,18 +59,19 @@ export function splitInline(line: Bytes): Option<readonly Bytes[]> {
 /** Whether the backslash at `at` starts an escape sequence. */
 function isEscaped(line: Bytes, at: number, quote: number): boolean {
   if (at + 1 >= line.length) return false;
-  return quote === DOUBLE || line[at + 1] === SINGLE;
+  return quote === DOUBLE_QUOTE || line[at + 1] === SINGLE_QUOTE;
 }
 
 function escapeWidth(line: Bytes, at: number, quote: number): number {
-  const isHex = quote === DOUBLE && line[at + 1] === 0x78 && hexDigit(line[at + 2]) >= 0 && hexDigit(line[at + 3]) >= 0;
+  const isHex = quote === DOUBLE_QUOTE && line[at + 1] === 0x78 && hexDigit(line[at + 2]) >= 0 &&
+    hexDigit(line[at + 3]) >= 0;
   return isHex ? 4 : 2;
 }
 
 function unescape(line: Bytes, at: number, width: number): number {
   if (width === 4) return hexDigit(line[at + 2]) * 16 + hexDigit(line[at + 3]);
   const byte = line[at + 1];
-  return byte === SINGLE ? SINGLE : ESCAPES.get(byte) ?? byte;
+  return byte === SINGLE_QUOTE ? SINGLE_QUOTE : ESCAPES.get(byte) ?? byte;
 }
 
 function hexDigit(byte: number | undefined): number {

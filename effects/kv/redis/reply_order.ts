@@ -5,7 +5,7 @@
  */
 import type { RespReply } from "../engine/reply.ts";
 import type { ServerContext } from "./context.ts";
-import { withClue } from "./error_replies.ts";
+import { withDiagnostics } from "./error_replies.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
 /** A placeholder for one reply. */
@@ -71,6 +71,6 @@ export class ReplyOrder {
   #write(reply: RespReply): void {
     if (reply.type !== "Error") return this.#writer.write(reply);
     this.#server.counters.errorReplies++;
-    this.#writer.write(withClue(reply, this.#server));
+    this.#writer.write(withDiagnostics(reply, this.#server));
   }
 }

@@ -8,7 +8,7 @@ import { forProtocol, type Protocol, type RespReply, type SwitchReply } from "..
 
 const INITIAL_SIZE = 1_024;
 const MAX_REUSED_BYTES = 262_144; // Larger buffers are not reused.
-const LARGE = 32_768; // Values of this size are sent without being copied.
+const LARGE_VALUE_BYTES = 32_768; // Values of this size are sent without being copied.
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -184,7 +184,7 @@ export class ReplyWriter {
 
   /** Writes a payload and its CRLF. */
   #rest(bytes: Bytes): void {
-    if (bytes.length < LARGE) {
+    if (bytes.length < LARGE_VALUE_BYTES) {
       this.#reserve(bytes.length + 2);
       this.#buffer.set(bytes, this.#to);
       this.#to += bytes.length;

@@ -25,7 +25,7 @@ import { RequestParser, type RespRequest } from "./request_parser.ts";
 export type Waiting = "bytes" | "progress" | "nothing";
 
 /** A request that the pipeline does not accept yet. */
-interface Held {
+interface DeferredRequest {
   readonly action: Action;
   readonly size: number;
 }
@@ -37,7 +37,7 @@ export class RequestHandler {
   readonly #commands: CommandTable<CommandSpec>;
   readonly #parser: RequestParser;
   readonly #pipeline: Pipeline;
-  #held: Option<Held> = O.none;
+  #held: Option<DeferredRequest> = O.none;
   #isClosing = false;
 
   /** Calls `progress` when replies arrive outside of `advance`. */
@@ -99,7 +99,7 @@ export class RequestHandler {
       this.writer.unsent < maxUnwrittenBytes;
   }
 
-  #next(): Option<Held> {
+  #next(): Option<DeferredRequest> {
     const { server, client } = this.#context;
     const request = this.#parser.next(client.authenticated);
     if (O.isSome(request)) {

@@ -22,7 +22,7 @@ const STAR = 0x2a;
 const MIN_READ_BYTES = 1_024;
 const MIN_BUFFER = 4_096;
 const MAX_BUFFER = 65_536;
-const LARGE = 16_384; // Words of this size get their own buffer.
+const LARGE_WORD_BYTES = 16_384; // Words of this size get their own buffer.
 const MAX_PREALLOCATION = 1_048_576; // The most that is allocated for a word before its bytes arrive.
 const UNAUTHENTICATED_ARGUMENTS = 10; // As in Redis, this bounds the memory of unauthenticated clients.
 const UNAUTHENTICATED_BULK_BYTES = 16_384;
@@ -146,7 +146,7 @@ export class RequestParser {
     const from = this.#from;
     const end = from + this.#announced;
     if (end > this.#to) {
-      if (this.#announced >= LARGE) this.#beginLarge();
+      if (this.#announced >= LARGE_WORD_BYTES) this.#beginLarge();
       return null;
     }
     return this.#readLineEnd(end) ? this.#buffer.subarray(from, end) : null;

@@ -10,7 +10,7 @@ export interface Receiver {
 }
 
 /** Writes up to this size are not tracked. */
-const SMALL = 65_536;
+const SMALL_REPLY_BYTES = 65_536;
 
 export class UnreadReplies {
   readonly #max: number;
@@ -34,7 +34,7 @@ export class UnreadReplies {
   }
 
   #hold(receiver: Receiver, bytes: number, mayClose: boolean): void {
-    if (bytes <= SMALL) return;
+    if (bytes <= SMALL_REPLY_BYTES) return;
     this.#total += bytes - (this.#bytes.get(receiver) ?? 0);
     this.#bytes.set(receiver, bytes);
     for (const longest of this.#bytes.keys()) {

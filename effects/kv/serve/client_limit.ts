@@ -12,7 +12,7 @@ import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import type { OpenFiles } from "./open_files.ts";
 
 /** File descriptors withheld from clients, capped at half of the limit. */
-const RESERVED = 200;
+const RESERVED_FILES = 200;
 
 /** How long a descriptor count is cached. Counting thousands takes milliseconds. */
 const COUNT_CACHE_MS = 5;
@@ -21,7 +21,7 @@ const COUNT_CACHE_MS = 5;
 const POLL_MS = { min: 10, max: 250, perFile: 1 / 8 };
 
 /** Descriptors held open as a reserve for storage. */
-const SPARE = 8;
+const SPARE_FILES = 8;
 
 /** Dependencies of {@linkcode ClientLimit}. */
 export interface ClientLimitParts {
@@ -44,7 +44,7 @@ export class ClientLimit {
   constructor(files: OpenFiles, parts: ClientLimitParts) {
     this.#files = files;
     this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
-    this.max = files.max - Math.min(RESERVED, files.max >> 1);
+    this.max = files.max - Math.min(RESERVED_FILES, files.max >> 1);
     this.#poll();
   }
 
@@ -64,7 +64,7 @@ export class ClientLimit {
     const { clock, closeIdle } = this.#parts;
     const left = this.#files.max - this.#counted();
     // Redis clients are refused before this threshold, so they alone never cause HTTP connections to close.
-    if (left > (this.#files.max - this.max) >> 1) holdSpareFiles(SPARE);
+    if (left > (this.#files.max - this.max) >> 1) holdSpareFiles(SPARE_FILES);
     else {
       this.#warn("Closing idle HTTP connections");
       closeIdle();

@@ -90,10 +90,10 @@ export interface NodeParts extends NodeContext {
 type KvNodeSettings = NodeSettings<KvCommand, KvReply, KvQuery, KvAnswer>;
 
 /** The `startNode` settings that discovery may determine. */
-type Placed = FixedPlacement & Pick<KvNodeSettings, "acceptJoins" | "address" | "storage" | "transport">;
+type PlacedNode = FixedPlacement & Pick<KvNodeSettings, "acceptJoins" | "address" | "storage" | "transport">;
 
 /** Creates the storage and transport, and waits for discovery if the node has no fixed id. */
-export async function place(settings: RaftKvSettings, { logger, signal }: NodeContext): Promise<Placed> {
+export async function place(settings: RaftKvSettings, { logger, signal }: NodeContext): Promise<PlacedNode> {
   const { advertise, compactBytes, data, insecure, listen, placement, tls } = settings;
   const local = {
     address: advertise ?? (isDialable(listen) ? listen : undefined),
@@ -110,7 +110,7 @@ export async function place(settings: RaftKvSettings, { logger, signal }: NodeCo
 export function nodeSettings(
   settings: RaftKvSettings,
   { clients, logger, meters, recorder, store, tracer }: NodeParts,
-): Omit<KvNodeSettings, keyof Placed> {
+): Omit<KvNodeSettings, keyof PlacedNode> {
   const { compactBytes, compactEntries, keepEntries } = settings;
   return {
     join: settings.join,

@@ -71,7 +71,7 @@ export async function sqliteStore(options: SqliteStoreOptions): Promise<Either<S
   const worker = new WorkerClient();
   try {
     const opened = await worker.call({ type: "Open", folder, cacheBytes: share, quarantine });
-    return E.right(new Sqlite(options, share, worker, opened));
+    return E.right(new OpenSqliteStore(options, share, worker, opened));
   } catch (error) {
     worker.terminate();
     const { message } = storeError(error);
@@ -81,7 +81,7 @@ export async function sqliteStore(options: SqliteStoreOptions): Promise<Either<S
   }
 }
 
-class Sqlite implements SqliteStore {
+class OpenSqliteStore implements SqliteStore {
   readonly durability: Durability;
   readonly keepsAttributes = true;
   readonly keepsCollections = true;

@@ -70,7 +70,7 @@ export interface Report {
   readonly init: Tally;
   /** The number of excluded lines, by rule. */
   readonly exclusions: Map<RuleName, number>;
-  /** Transition lines by the kind of their run. */
+  /** The counts of checked transitions, per kind of recorded run. */
   readonly byKind: Map<RunKind, Tally>;
   /** The first disagreements. */
   readonly samples: Disagreement[];

@@ -65,7 +65,7 @@ export async function translateLog(file: string, lines: LineBatches | OpenLines)
     sequenced: true,
     timed: firstTime !== null,
     report,
-    records: () => batches(placedRecords(file, parts, moments, firstTime ?? 0)),
+    records: () => batches(recordsWithPositions(file, parts, moments, firstTime ?? 0)),
   }));
 }
 
@@ -85,7 +85,7 @@ function nextPart(parts: RunPart[], node: Node, line: number, continuesRun: bool
     : { node, line, run: run + 1, before: 0, inputs: [] };
 }
 
-function* placedRecords(
+function* recordsWithPositions(
   file: string,
   parts: readonly RunPart[],
   moments: readonly EventPosition[],

@@ -51,7 +51,7 @@ export class Continuity {
   }
 
   /** Whether `segment` continues the current run. */
-  goesOn(segment: SegmentRecord): boolean {
+  continuesRun(segment: SegmentRecord): boolean {
     return this.#segment !== null && !this.#ended && this.#segment.run === segment.run;
   }
 
@@ -104,7 +104,7 @@ export class Continuity {
         throw new RecordingError(place, "this recording belongs to a different cluster than the previous ones");
       }
     }
-    if (this.goesOn(segment)) {
+    if (this.continuesRun(segment)) {
       if (segment.before !== this.#steps) throw this.#stepsMissing(segment.before, place);
       if (segment.payloads !== last?.payloads) {
         throw new RecordingError(place, "the payload mode changes within the run");

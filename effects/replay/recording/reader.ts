@@ -116,7 +116,7 @@ class RecordReader {
     }
     this.#begun = true;
     const whole = this.#verifyPreviousSize(segment);
-    if (this.#continuity.goesOn(segment)) this.#continueRun();
+    if (this.#continuity.continuesRun(segment)) this.#continueRun();
     else this.#endRun(whole, records);
     this.#empty = [];
   }

@@ -19,15 +19,15 @@ export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): G
   for (let i = 0; i < runs.length; i++) {
     const [last, run, next] = [runs[i - 1], runs[i], runs[i + 1]];
     const { before, segment } = run;
-    const goesOn = last !== undefined && last.segment.run === segment.run;
-    if (goesOn) {
+    const continuesRun = last !== undefined && last.segment.run === segment.run;
+    if (continuesRun) {
       const steps = last.before + last.inputs.length;
       yield { type: "Gap", before: steps, steps: before - steps };
     } else {
       sequence++;
       yield { ...segment, before, sequence, run: before === 0 ? sequence : segment.run };
     }
-    yield* keyframeRecords(run, goesOn ? "gap" : before === 0 ? "start" : "segment");
+    yield* keyframeRecords(run, continuesRun ? "gap" : before === 0 ? "start" : "segment");
     yield* stepRecords(run, reducer);
     if (next?.segment.run !== segment.run) yield endRecord(run);
   }

@@ -70,7 +70,7 @@ export class Journal {
   }
 
   /** Records a condition that has held for `ms` milliseconds, extending its entry if there is one. */
-  goesOn(noticed: Noticed, ms = 0): void {
+  recordOngoing(noticed: Noticed, ms = 0): void {
     const subject = subjectOf(noticed);
     const last = dateOf(this.#parts.clock);
     const open = this.#open.get(subject);

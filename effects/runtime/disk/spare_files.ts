@@ -7,12 +7,12 @@
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 
-const SPARES: number[] = [];
+const SPARE_DESCRIPTORS: number[] = [];
 
 /** Sets the number of reserved descriptors. 0 releases all of them. */
 export function holdSpareFiles(count: number): void {
-  SPARES.splice(count).forEach((file) => closeSync(file));
-  while (SPARES.length < count) SPARES.push(openSync(devNull, "r"));
+  SPARE_DESCRIPTORS.splice(count).forEach((file) => closeSync(file));
+  while (SPARE_DESCRIPTORS.length < count) SPARE_DESCRIPTORS.push(openSync(devNull, "r"));
 }
 
 /** Calls `open`, releasing reserved descriptors and retrying if the process has run out. */
@@ -21,7 +21,7 @@ export function withSpareFiles<A>(open: () => A): A {
     try {
       return open();
     } catch (error) {
-      const spare = isOutOfFiles(error) ? SPARES.pop() : undefined;
+      const spare = isOutOfFiles(error) ? SPARE_DESCRIPTORS.pop() : undefined;
       if (spare === undefined) throw error;
       closeSync(spare);
     }

@@ -7,7 +7,8 @@ import type { FaultReason } from "../../../core/outbox.ts";
 import type { StopReason } from "./raft_node.ts";
 
 /** The advice for a node whose data is unusable. */
-export const REPLACE_IT = "remove the node from the cluster, and add it under a new id with an empty data directory.";
+export const REPLACE_NODE_ADVICE =
+  "remove the node from the cluster, and add it under a new id with an empty data directory.";
 
 /** Describes why a node stopped and what to do about it. */
 export function describeStop(reason: StopReason): string {
@@ -28,12 +29,12 @@ function describeFault(reason: FaultReason): string {
     case "CommitBeyondLog":
       return `its data is older than it was: the log ends at ${reason.last}, but this node had acknowledged entries up to ` +
         `${reason.commit}. An old copy of the data directory was restored, or the disk lost synced writes. Do ` +
-        `not start it with this data again: ${REPLACE_IT}`;
+        `not start it with this data again: ${REPLACE_NODE_ADVICE}`;
     case "PersistedFromTheFuture":
     case "AppliedOutOfRange":
     case "CompactBeyondApplied":
     case "CompactBeyondSnapshot":
     case "ConfChangeNotApplicable":
-      return `its stored state is inconsistent. Keep the data directory and the logs for a bug report, then ${REPLACE_IT}`;
+      return `its stored state is inconsistent. Keep the data directory and the logs for a bug report, then ${REPLACE_NODE_ADVICE}`;
   }
 }

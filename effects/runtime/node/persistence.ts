@@ -22,7 +22,7 @@ export interface PersistenceParts {
   readonly send: (message: PeerMessage) => void;
   /** A clock that excludes process pauses, so that they are not blamed on the disk. */
   readonly clock: Pick<Clock, "now">;
-  readonly journal: Pick<Journal, "goesOn">;
+  readonly journal: Pick<Journal, "recordOngoing">;
   readonly meters?: Meters;
   /** An fsync that takes longer counts toward `slowSyncs`. */
   readonly slowMs: number;
@@ -134,7 +134,7 @@ export class Persistence {
   #note(ms: number): void {
     const { engine, journal, journalMs } = this.#parts;
     if (ms <= journalMs) return;
-    journal.goesOn({ type: "SlowDisk", leader: engine.node.role === "leader", slowestMs: ms }, ms);
+    journal.recordOngoing({ type: "SlowDisk", leader: engine.node.role === "leader", slowestMs: ms }, ms);
   }
 
   /** Sends the messages that waited for `group` to become durable. */
@@ -143,7 +143,7 @@ export class Persistence {
     let persisted: Persisted | null = null;
     for (const { then } of group) {
       for (const message of then) {
-        if (message.type === "Persisted") persisted = lastOf(persisted, message, engine);
+        if (message.type === "Persisted") persisted = coalescePersisted(persisted, message, engine);
         else if (message.to === engine.node.id) engine.deliver(message);
         else send(message);
       }
@@ -153,7 +153,7 @@ export class Persistence {
 }
 
 /** Only a group's last `Persisted` is needed, unless an earlier one reports a snapshot. */
-function lastOf(before: Persisted | null, message: Persisted, engine: Engine): Persisted {
+function coalescePersisted(before: Persisted | null, message: Persisted, engine: Engine): Persisted {
   if (before !== null && O.isSome(before.snapshot) && O.isNone(message.snapshot)) engine.deliver(before);
   return message;
 }

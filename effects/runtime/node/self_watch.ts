@@ -32,7 +32,7 @@ export interface SelfWatchParts {
 /** The grace period after startup in which absent members are not reported, since nodes start one by one. */
 const START_MS = 10_000;
 
-const BEHIND_S = THRESHOLDS.lagMs / 1_000;
+const MAX_LAG_SECONDS = THRESHOLDS.lagMs / 1_000;
 
 export class SelfWatch {
   readonly #parts: SelfWatchParts;
@@ -105,18 +105,18 @@ export class SelfWatch {
     const gapMs = now - this.#tickAt;
     // A node that was paused itself cannot blame its peers or its state machine for that time.
     if (gapMs > electionMs / 2) this.#listensSince = this.#appliedAt = now;
-    else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs) journal.goesOn({ type: "Starved", times: 1 }, gapMs);
+    else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs) journal.recordOngoing({ type: "Starved", times: 1 }, gapMs);
     this.#tickAt = now;
     const isStarting = now - this.#began < START_MS;
     if (O.isNone(leaderOf(node)) && (this.#leader !== null || !isStarting)) {
-      journal.goesOn({ type: "NoLeader", before: this.#leader });
+      journal.recordOngoing({ type: "NoLeader", before: this.#leader });
     }
     this.#checkStall(now);
     this.#checkPeers(now, isStarting);
     if (now - this.#secondAt < 1_000) return;
     this.#secondAt = now;
-    this.#commits = node.role === "leader" ? [...this.#commits, node.commit].slice(-BEHIND_S) : [];
-    if (node.role === "leader" && this.#commits.length === BEHIND_S) this.#checkLaggards(node);
+    this.#commits = node.role === "leader" ? [...this.#commits, node.commit].slice(-MAX_LAG_SECONDS) : [];
+    if (node.role === "leader" && this.#commits.length === MAX_LAG_SECONDS) this.#checkLaggards(node);
   }
 
   #checkPeers(now: number, isStarting: boolean): void {
@@ -135,18 +135,18 @@ export class SelfWatch {
       if (connected ? speaks && silentMs >= electionMs : before !== undefined || !isStarting) {
         // A former leader has been silent since its last heartbeat, not just since the election.
         const ms = before?.wasLeader ? now - before.at : speaks ? silentMs : 0;
-        journal.goesOn(
+        journal.recordOngoing(
           { type: "Unreachable", peer, connected, ...refusal !== undefined && { refusal } },
           ms,
         );
       }
       const roundTripMs = tripTo(peer) ?? 0;
       if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs) {
-        journal.goesOn({ type: "SlowPeer", peer, roundTripMs });
+        journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs });
       }
       const aheadMs = clockAheadMs(peer);
       if (aheadMs !== undefined && Math.abs(aheadMs) >= THRESHOLDS.clockOffsetMs) {
-        journal.goesOn({ type: "ClockDiffers", peer, aheadMs });
+        journal.recordOngoing({ type: "ClockDiffers", peer, aheadMs });
       }
     }
   }
@@ -155,21 +155,23 @@ export class SelfWatch {
     const { applied, engine: { node }, journal, waiting } = this.#parts;
     const index = applied();
     if (index !== this.#progress.applied || index >= Math.min(node.commit, node.stable)) this.#appliedAt = now;
-    if (now - this.#appliedAt >= THRESHOLDS.totalDelayMs) journal.goesOn({ type: "SlowApply" }, now - this.#appliedAt);
+    if (now - this.#appliedAt >= THRESHOLDS.totalDelayMs) {
+      journal.recordOngoing({ type: "SlowApply" }, now - this.#appliedAt);
+    }
     if (waiting() === 0 || index !== this.#progress.applied) this.#progress = { applied: index, at: now };
     // Pipelined writes can all be slow while the log advances steadily, so one entry is followed as well.
     if (waiting() === 0 || index >= this.#probe.index || node.log.last.index < this.#probe.index) {
       this.#probe = { index: node.log.last.index, at: now };
     }
     const ms = now - Math.min(this.#progress.at, this.#probe.at);
-    if (ms >= THRESHOLDS.slowWriteMs) journal.goesOn({ type: "Stalled", longestMs: ms }, ms);
+    if (ms >= THRESHOLDS.slowWriteMs) journal.recordOngoing({ type: "Stalled", longestMs: ms }, ms);
   }
 
   #checkLaggards({ commit, configuration, id, own }: Leader): void {
     configuration.members.forEach((peer, position) => {
       const { match } = own.progress[position];
       if (peer === id || match >= this.#commits[0] || !this.#heard.has(peer)) return;
-      this.#parts.journal.goesOn({ type: "Behind", peer, entries: commit - match });
+      this.#parts.journal.recordOngoing({ type: "Behind", peer, entries: commit - match });
     });
   }
 }

@@ -26,7 +26,7 @@ import {
 import type { LocalNode } from "../transport/transport.ts";
 import type { StartedNode } from "./assemble.ts";
 import { checkSettings } from "./check_settings.ts";
-import { REPLACE_IT } from "./describe_stop.ts";
+import { REPLACE_NODE_ADVICE } from "./describe_stop.ts";
 import { EventLoop } from "./event_loop.ts";
 import { identify } from "./identity.ts";
 import { recoverMachine, repairOptions } from "./machine/recover_machine.ts";
@@ -227,8 +227,10 @@ function startReducer(
 function describeContradiction(error: StartError): string {
   return error.type === "AppliedOutOfRange" && error.applied > error.last
     ? `the log ends at ${error.last}, but the state machine has applied entries up to ${error.applied}. Part of the data directory ` +
-      `is missing or was replaced by an old copy: ${REPLACE_IT}`
-    : `the stored state is inconsistent (${JSON.stringify(error)}). Keep it for a bug report, then ${REPLACE_IT}`;
+      `is missing or was replaced by an old copy: ${REPLACE_NODE_ADVICE}`
+    : `the stored state is inconsistent (${
+      JSON.stringify(error)
+    }). Keep it for a bug report, then ${REPLACE_NODE_ADVICE}`;
 }
 
 /** Opens the transport and starts the event loop. */

@@ -38,7 +38,7 @@ export function statusOf<Command, Reply, Query, Answer>(parts: NodeParts<Command
     }),
     configuration: { voters, votersOutgoing, learners, learnersNext, autoLeave },
     members: node.configuration.members.map((id) => {
-      const known = member(id, node, system, peers?.get(id)?.connected ?? id === node.id);
+      const known = memberStatus(id, node, system, peers?.get(id)?.connected ?? id === node.id);
       const report = id === node.id
         ? { applied: applier.index, priority: health.priority, stalled: health.stalled }
         : parts.clocks.reportOf(id);
@@ -72,7 +72,12 @@ function withoutUndefined<A extends object>(fields: A): Partial<A> {
   return defined;
 }
 
-function member(id: NodeId, { configuration, role, own }: Node, system: SystemState, connected: boolean): MemberStatus {
+function memberStatus(
+  id: NodeId,
+  { configuration, role, own }: Node,
+  system: SystemState,
+  connected: boolean,
+): MemberStatus {
   const position = positionOf(configuration, id);
   return {
     id,

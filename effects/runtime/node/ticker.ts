@@ -21,7 +21,7 @@ export interface TickerParts {
 }
 
 /** Absorbs floating-point error, so that a punctual timer always finds its tick due. */
-const ROUNDING = 1e-6;
+const TICK_EPSILON = 1e-6;
 
 export class Ticker {
   readonly #parts: TickerParts;
@@ -37,7 +37,7 @@ export class Ticker {
   /** Delivers the ticks that are due by now. */
   catchUp(): void {
     const { clock, engine, random, tickMs } = this.#parts;
-    const missed = Math.floor((clock.now() - this.#last) / tickMs + ROUNDING);
+    const missed = Math.floor((clock.now() - this.#last) / tickMs + TICK_EPSILON);
     if (missed <= 0) return;
     this.#last += missed * tickMs;
     const { electionTick, heartbeatTick } = engine.node.options;

@@ -1,7 +1,7 @@
 /** Extracting request details from server, client library and application errors. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { proposeError, withClue } from "../../../effects/kv/redis/error_replies.ts";
+import { proposeError, withDiagnostics } from "../../../effects/kv/redis/error_replies.ts";
 import { extractClues } from "../../../effects/replay/explain/client_clues.ts";
 import { withFailureLocation } from "../../../effects/runtime/http/http_problem.ts";
 import { nodeProblem } from "../../../effects/runtime/http/node_problem.ts";
@@ -19,7 +19,7 @@ Deno.test("every Redis and HTTP error of a node is classified", () => {
     [{ type: "Rejected", reason: "Overloaded", leader: O.none }, "no", null],
   ];
   for (const [error, executed, index] of errors) {
-    const redis = withClue(proposeError(error, true, () => O.none), SOURCE);
+    const redis = withDiagnostics(proposeError(error, true, () => O.none), SOURCE);
     const http = JSON.stringify({ error: withFailureLocation(nodeProblem(error, "write"), SOURCE).error });
     for (const text of [redis.text, http]) {
       const clues = extractClues(text);
@@ -27,7 +27,7 @@ Deno.test("every Redis and HTTP error of a node is classified", () => {
       assertEquals(clues.time?.text, "2026-12-18T00:46:17.586Z", text);
     }
   }
-  const read = withClue(proposeError({ type: "Timeout" }, false, () => O.none), SOURCE);
+  const read = withDiagnostics(proposeError({ type: "Timeout" }, false, () => O.none), SOURCE);
   assertEquals(extractClues(read.text).isRead, true, read.text);
 });
 

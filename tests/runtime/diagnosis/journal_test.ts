@@ -14,7 +14,7 @@ Deno.test("a repeating observation is one entry, logged when it ends", async () 
   const from = clock.date();
   for (const slowestMs of [300, 900, 400]) {
     await clock.advance(1_000);
-    journal.goesOn({ type: "SlowDisk", leader: true, slowestMs }, slowestMs);
+    journal.recordOngoing({ type: "SlowDisk", leader: true, slowestMs }, slowestMs);
   }
   journal.tick();
   const open = { type: "SlowDisk", leader: true, slowestMs: 900, activeMs: 1_600, from: from + 700, to: null } as const;

@@ -15,7 +15,7 @@ for (const [width, colorScheme] of [[1440, "light"], [390, "dark"]] as const) {
 
     await kv.stop(3);
     const markup = `<i>${"x".repeat(200)}</i>`;
-    kv.nodes[0].journal.goesOn({ type: "Alert", peer: 1, what: markup });
+    kv.nodes[0].journal.recordOngoing({ type: "Alert", peer: 1, what: markup });
     await page.getByText(markup).waitFor();
     assertEquals(await page.locator("h1").textContent(), "Degraded");
     assertEquals(await page.evaluate("document.documentElement.scrollWidth"), width);

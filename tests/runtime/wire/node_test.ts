@@ -65,7 +65,7 @@ Deno.test("A node round-trips", async (t) => {
 Deno.test("A decoded node", async (t) => {
   await t.step("behaves like the original", () => {
     fc.assert(
-      fc.property(fc.constantFrom(...POOL), fc.array(plausibleMessages(), { maxLength: 8 }), goesOn),
+      fc.property(fc.constantFrom(...POOL), fc.array(plausibleMessages(), { maxLength: 8 }), recordOngoing),
       { seed: 2, numRuns: times(2000) },
     );
   });
@@ -165,7 +165,7 @@ function restored(node: Node): Node {
   return right(decode(encode(node, writeNode), readNode));
 }
 
-function goesOn(first: Node, messages: readonly Message[]): void {
+function recordOngoing(first: Node, messages: readonly Message[]): void {
   let [node, again] = [first, restored(first)];
   for (const message of messages) {
     const [after, outbox] = step(node, message);

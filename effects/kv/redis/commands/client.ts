@@ -36,16 +36,16 @@ const ON_OR_OFF: Argument = { name: "enabled", type: "oneof", arguments: [token(
 export const CLIENT: CommandSpec = container(
   { name: "client", summary: "Inspects and configures connections", since: "2.4.0", group: "connection" },
   [
-    sub("id", 2, "Returns the id of this connection", [], (_, { client }) => integer(client.id)),
-    sub(
+    subcommand("id", 2, "Returns the id of this connection", [], (_, { client }) => integer(client.id)),
+    subcommand(
       "getname",
       2,
       "Returns the name of this connection",
       [],
       (_, { client }) => client.name === "" ? NIL : text(client.name),
     ),
-    sub("setname", 3, "Names this connection", [{ name: "connection-name", type: "string" }], setName),
-    sub("setinfo", 4, "Records the client's library", [
+    subcommand("setname", 3, "Names this connection", [{ name: "connection-name", type: "string" }], setName),
+    subcommand("setinfo", 4, "Records the client's library", [
       {
         name: "attr",
         type: "oneof",
@@ -55,31 +55,31 @@ export const CLIENT: CommandSpec = container(
         ],
       },
     ], setInfo),
-    sub(
+    subcommand(
       "info",
       2,
       "Describes this connection",
       [],
       (_, { server, client }) => verbatim(describe(client, server.clock.now())),
     ),
-    sub("list", -2, "Describes every connection", [], listClients),
-    sub("unblock", -3, "Ends the blocking command of a client on this node", [
+    subcommand("list", -2, "Describes every connection", [], listClients),
+    subcommand("unblock", -3, "Ends the blocking command of a client on this node", [
       { name: "client-id", type: "integer" },
       { name: "reason", type: "oneof", optional: true, arguments: [token("TIMEOUT"), token("ERROR")] },
     ], unblock),
-    sub("no-evict", 3, "Has no effect", [ON_OR_OFF], onOrOff),
-    sub("no-touch", 3, "Has no effect", [ON_OR_OFF], onOrOff),
-    sub("reply", 3, "Enables or suppresses replies", [
+    subcommand("no-evict", 3, "Has no effect", [ON_OR_OFF], onOrOff),
+    subcommand("no-touch", 3, "Has no effect", [ON_OR_OFF], onOrOff),
+    subcommand("reply", 3, "Enables or suppresses replies", [
       { name: "action", type: "oneof", arguments: [token("ON"), token("OFF"), token("SKIP")] },
     ], (request) => REPLIES.find(([word]) => isWord(request[2], word))?.[1] ?? SYNTAX_ERROR),
-    sub(
+    subcommand(
       "tracking",
       -3,
       "Accepts opt-in tracking, without tracking keys",
       [ON_OR_OFF, optional(token("OPTIN"))],
       track,
     ),
-    sub(
+    subcommand(
       "caching",
       3,
       "Is not supported",
@@ -157,7 +157,7 @@ function describe(client: Client, now: number): string {
     `db=0 cmd=${lastCommand} user=default lib-name=${library} lib-ver=${libraryVersion} resp=${protocol}\n`;
 }
 
-function sub(
+function subcommand(
   name: string,
   arity: number,
   summary: string,

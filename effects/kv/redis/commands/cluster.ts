@@ -24,17 +24,17 @@ const SLOTS = 16_384;
 export const CLUSTER: CommandSpec = container(
   { name: "cluster", summary: "Describes the nodes to Redis Cluster clients", since: "3.0.0", group: "cluster" },
   [
-    sub("slots", "Returns one slot range with all nodes", (nodes) =>
+    subcommand("slots", "Returns one slot range with all nodes", (nodes) =>
       list([list([
         ...[integer(0), integer(SLOTS - 1)],
         ...nodes.map(({ hostname, name, port }) => list([text(hostname), integer(port), text(name), list([])])),
       ])])),
-    sub("shards", "Returns one shard with all nodes", (nodes, { commit }) =>
+    subcommand("shards", "Returns one shard with all nodes", (nodes, { commit }) =>
       list([map([
         ...[text("slots"), list([integer(0), integer(SLOTS - 1)])],
         ...[text("nodes"), list(nodes.map((node) => shardNode(node, commit)))],
       ])])),
-    sub("info", "Returns the cluster state", (nodes) =>
+    subcommand("info", "Returns the cluster state", (nodes) =>
       verbatim(
         `cluster_state:ok\r\ncluster_slots_assigned:${SLOTS}\r\ncluster_slots_ok:${SLOTS}\r\n` +
           `cluster_known_nodes:${nodes.length}\r\ncluster_size:1\r\n`,
@@ -87,7 +87,7 @@ function shardNode({ hostname, isConnected, isMaster, name, port }: ClusterNode,
   ]);
 }
 
-function sub(
+function subcommand(
   name: string,
   summary: string,
   reply: (nodes: readonly ClusterNode[], status: Status) => RespReply,

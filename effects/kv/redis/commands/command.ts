@@ -30,20 +30,20 @@ export function commandCommand(table: () => CommandTable<CommandSpec>): CommandS
       interpret: () => answer(everyInfo()),
     },
     [
-      sub("count", 2, "Returns the number of commands", [], () => integer(table().all.length)),
-      sub("list", 2, "Returns the names of commands", [], () => list(table().all.map(({ name }) => text(name)))),
-      sub("info", -2, "Returns arities, flags and key positions", [NAMES], (request) => {
+      subcommand("count", 2, "Returns the number of commands", [], () => integer(table().all.length)),
+      subcommand("list", 2, "Returns the names of commands", [], () => list(table().all.map(({ name }) => text(name)))),
+      subcommand("info", -2, "Returns arities, flags and key positions", [NAMES], (request) => {
         if (request.length === 2) return everyInfo();
         return list(named(table(), request).map((found) => O.isSome(found) ? info(found.value) : NIL));
       }),
-      sub("docs", -2, "Returns summaries and arguments", [NAMES], (request) => {
+      subcommand("docs", -2, "Returns summaries and arguments", [NAMES], (request) => {
         const all = table().all.map((spec): FoundCommand<CommandSpec> => ({ spec, fullName: spec.name }));
         const found = request.length === 2
           ? all
           : named(table(), request).flatMap((found) => O.isSome(found) ? [found.value] : []);
         return map(found.flatMap(({ spec, fullName }) => [text(fullName), docs(spec, fullName)]));
       }),
-      sub("getkeys", -4, "Returns the keys of a request", [
+      subcommand("getkeys", -4, "Returns the keys of a request", [
         { name: "command", type: "string" },
         { name: "arg", type: "string", optional: true, multiple: true },
       ], (request) => keysOf(table(), request.slice(2))),
@@ -110,7 +110,7 @@ function keysOf(table: CommandTable<CommandSpec>, request: RespRequest): RespRep
   return list(keysIn(spec, request).map(bulk));
 }
 
-function sub(
+function subcommand(
   name: string,
   arity: number,
   summary: string,

@@ -16,12 +16,12 @@ import { container } from "./container.ts";
 const CHANNEL: Argument = { name: "channel", type: "string" };
 const PATTERN: Argument = { name: "pattern", type: "pattern" };
 
-export const SUBSCRIBE: CommandSpec = subscribing("subscribe", "channel");
-export const PSUBSCRIBE: CommandSpec = subscribing("psubscribe", "pattern");
-export const SSUBSCRIBE: CommandSpec = subscribing("ssubscribe", "shard");
-export const UNSUBSCRIBE: CommandSpec = unsubscribing("unsubscribe", "channel");
-export const PUNSUBSCRIBE: CommandSpec = unsubscribing("punsubscribe", "pattern");
-export const SUNSUBSCRIBE: CommandSpec = unsubscribing("sunsubscribe", "shard");
+export const SUBSCRIBE: CommandSpec = subscribeCommand("subscribe", "channel");
+export const PSUBSCRIBE: CommandSpec = subscribeCommand("psubscribe", "pattern");
+export const SSUBSCRIBE: CommandSpec = subscribeCommand("ssubscribe", "shard");
+export const UNSUBSCRIBE: CommandSpec = unsubscribeCommand("unsubscribe", "channel");
+export const PUNSUBSCRIBE: CommandSpec = unsubscribeCommand("punsubscribe", "pattern");
+export const SUNSUBSCRIBE: CommandSpec = unsubscribeCommand("sunsubscribe", "shard");
 
 /** Reports only the clients of this node. */
 export const PUBSUB: CommandSpec = container(
@@ -43,7 +43,7 @@ export const PUBSUB: CommandSpec = container(
 /** The bytes charged per subscription in addition to its name. */
 const SUBSCRIPTION_OVERHEAD = 64;
 
-function subscribing(name: string, kind: TopicKind): CommandSpec {
+function subscribeCommand(name: string, kind: TopicKind): CommandSpec {
   return subscriptionCommand(name, kind, "Subscribes to channels or patterns", (names, { client, server }) => {
     const { maxSubscriptionBytes: max } = server.limits;
     const all = [...Object.values(client.topics).flatMap((topics) => [...topics.values()]), ...names];
@@ -58,7 +58,7 @@ function subscribing(name: string, kind: TopicKind): CommandSpec {
   });
 }
 
-function unsubscribing(name: string, kind: TopicKind): CommandSpec {
+function unsubscribeCommand(name: string, kind: TopicKind): CommandSpec {
   return subscriptionCommand(name, kind, "Ends the given subscriptions, or all", (names, { client, server }) => {
     const topics = names.length > 0 ? names : [...client.topics[kind].values()];
     for (const topic of topics) {

@@ -28,21 +28,21 @@ const ADDRESS: Argument = { name: "host:port", type: "string" };
 export const RAFT: CommandSpec = container(
   { name: "raft", summary: "Shows and changes the cluster", since: "0.1.0", group: "raft" },
   [
-    sub(
+    subcommand(
       "status",
       2,
       "Returns this node's status",
       [],
       (_, { server }) => answer(status(server.node.status())),
     ),
-    sub(
+    subcommand(
       "transfer",
       -2,
       "Transfers leadership and returns the new leader",
       [{ ...NODE, optional: true }],
       transfer,
     ),
-    sub("member", -4, "Adds a voter or learner, promotes a learner, or removes a node; returns the members", [{
+    subcommand("member", -4, "Adds a voter or learner, promotes a learner, or removes a node; returns the members", [{
       name: "change",
       type: "oneof",
       arguments: [
@@ -52,10 +52,16 @@ export const RAFT: CommandSpec = container(
         { ...NODE, token: "REMOVE" },
       ],
     }, { name: "force", type: "pure-token", token: "FORCE", optional: true }], member),
-    sub("snapshot", 2, "Takes a snapshot, compacts the log, and returns the snapshot's index", [], (_, { server }) => ({
-      type: "RunAlone",
-      run: async () => integer(await server.node.compact()),
-    })),
+    subcommand(
+      "snapshot",
+      2,
+      "Takes a snapshot, compacts the log, and returns the snapshot's index",
+      [],
+      (_, { server }) => ({
+        type: "RunAlone",
+        run: async () => integer(await server.node.compact()),
+      }),
+    ),
   ],
 );
 
@@ -158,7 +164,7 @@ function ids(ids: readonly NodeId[]): RespReply {
   return list(ids.map(integer));
 }
 
-function sub(
+function subcommand(
   name: string,
   arity: number,
   summary: string,

@@ -25,7 +25,7 @@ const MAX_BLOCKS = 1 << 20;
 const MIN_SLOTS = 1024;
 
 /** Integers per hash table slot: key hash, block number (from 1; 0 is an empty slot) and offset in the block. */
-const STRIDE = 3;
+const SLOT_STRIDE = 3;
 
 /** Backs the copies that `get` returns. Records can be overwritten in place, so views would be unsafe. */
 const read = new Slab();
@@ -62,7 +62,7 @@ export class Memtable {
     const keys = like === undefined ? 0 : like.#entries;
     this.#mask = MIN_SLOTS - 1;
     while (this.#mask >> 1 < keys) this.#mask = 2 * this.#mask + 1;
-    this.#table = new Int32Array(STRIDE * (this.#mask + 1));
+    this.#table = new Int32Array(SLOT_STRIDE * (this.#mask + 1));
   }
 
   /** The total size of the records in bytes. */
@@ -135,7 +135,7 @@ export class Memtable {
     for (const [key, value] of this.records) rest.records.set(key, value);
     rest.#cleared = [...this.#cleared.filter((other) => other !== family), family];
     const table = this.#table;
-    for (let entry = 0; entry < table.length; entry += STRIDE) {
+    for (let entry = 0; entry < table.length; entry += SLOT_STRIDE) {
       if (table[entry + 1] !== 0) rest.#copyRecord(this.#blocks[table[entry + 1] - 1], table[entry + 2], table[entry]);
     }
     return rest;
@@ -211,7 +211,7 @@ export class Memtable {
     const mask = this.#mask;
     const blocks = this.#blocks;
     for (let slot = hash & mask;; slot = (slot + 1) & mask) {
-      const entry = STRIDE * slot;
+      const entry = SLOT_STRIDE * slot;
       const block = table[entry + 1];
       if (block === 0) return entry;
       if (table[entry] === hash && hasKey(blocks[block - 1], table[entry + 2], family, key)) return entry;
@@ -221,14 +221,14 @@ export class Memtable {
   #grow(): void {
     const table = this.#table;
     const mask = this.#mask = 2 * this.#mask + 1;
-    const grown = this.#table = new Int32Array(STRIDE * (mask + 1));
-    for (let from = 0; from < table.length; from += STRIDE) {
+    const grown = this.#table = new Int32Array(SLOT_STRIDE * (mask + 1));
+    for (let from = 0; from < table.length; from += SLOT_STRIDE) {
       if (table[from + 1] === 0) continue;
       let slot = table[from] & mask;
-      while (grown[STRIDE * slot + 1] !== 0) slot = (slot + 1) & mask;
-      grown[STRIDE * slot] = table[from];
-      grown[STRIDE * slot + 1] = table[from + 1];
-      grown[STRIDE * slot + 2] = table[from + 2];
+      while (grown[SLOT_STRIDE * slot + 1] !== 0) slot = (slot + 1) & mask;
+      grown[SLOT_STRIDE * slot] = table[from];
+      grown[SLOT_STRIDE * slot + 1] = table[from + 1];
+      grown[SLOT_STRIDE * slot + 2] = table[from + 2];
     }
   }
 }

@@ -23,7 +23,7 @@ const VERSION = `${MAJOR}.0`;
 export const BUSY_TIMEOUT_MS = 5000;
 
 /** The page size in bytes. Larger pages would overflow less often, but make random writes costlier. */
-export const PAGE = 8192;
+export const PAGE_BYTES = 8192;
 
 // REAL makes a corrupt checksum read as a wrong number, where a large INTEGER would throw. The column precedes the
 // value, so that reading it does not touch the value's overflow pages.
@@ -48,7 +48,7 @@ export function connect(path: string, cacheKiB: number, setUp: (database: Databa
   const database = new DatabaseSync(path);
   try {
     // Node before 22.16 has no `timeout` option.
-    database.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA page_size = ${PAGE}`);
+    database.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA page_size = ${PAGE_BYTES}`);
     database.exec(`PRAGMA cache_size = -${cacheKiB}; ${SQLITE_FULL_FSYNC}`);
     setUp(database);
     return database;

@@ -9,7 +9,7 @@
 import type { DatabaseSync } from "node:sqlite";
 import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { PairReader } from "./pair_reader.ts";
-import { BUSY_TIMEOUT_MS, connect, createTables, PAGE, readFacts, readRecords, Tables } from "./schema.ts";
+import { BUSY_TIMEOUT_MS, connect, createTables, PAGE_BYTES, readFacts, readRecords, Tables } from "./schema.ts";
 import { forEachSorted } from "./sorted_records.ts";
 import type { Commit, DatabaseStatus } from "./worker_messages.ts";
 
@@ -37,7 +37,7 @@ export class WritingConnection {
 
   get status(): DatabaseStatus {
     const bytes = (pragma: string, column = pragma): number =>
-      Number(this.#database.prepare(`PRAGMA ${pragma}`).get()?.[column] ?? 0) * PAGE;
+      Number(this.#database.prepare(`PRAGMA ${pragma}`).get()?.[column] ?? 0) * PAGE_BYTES;
     return {
       applied: this.#applied,
       durable: this.#durable,

@@ -99,7 +99,7 @@ export class AppendedProposals<Reply> {
   }
 
   /** Fails the proposals covered by an installed snapshot, since their outcomes are unknown. */
-  passedOver(last: EntryId): void {
+  snapshotRestored(last: EntryId): void {
     for (const at of this.#byIndex.keys()) {
       if (at > last.index) continue;
       const error: ProposeError = { type: "Unknown", message: "A snapshot took the place of the entry.", index: at };

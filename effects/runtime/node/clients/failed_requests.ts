@@ -22,13 +22,13 @@ const CLUSTER_FAILURES: ReadonlySet<WhyRejected> = new Set([
 
 /** The requests that have failed since the last tick. */
 export class FailedRequestCounter {
-  readonly #journal: Pick<Journal, "goesOn">;
+  readonly #journal: Pick<Journal, "recordOngoing">;
   #refused: Record<string, number> = {};
   #undecided = 0;
   #index: number | null = null;
   #hasAny = false;
 
-  constructor(journal: Pick<Journal, "goesOn">) {
+  constructor(journal: Pick<Journal, "recordOngoing">) {
     this.#journal = journal;
   }
 
@@ -55,6 +55,6 @@ export class FailedRequestCounter {
     this.#undecided = 0;
     this.#index = null;
     this.#hasAny = false;
-    this.#journal.goesOn({ type: "FailedRequests", refused, undecided, index });
+    this.#journal.recordOngoing({ type: "FailedRequests", refused, undecided, index });
   }
 }

@@ -116,7 +116,7 @@ export class ForwardedProposals<Reply> {
   #find(batch: Batch<Reply>, groups: readonly (readonly Entry[])[]): Entry | undefined {
     const tagged = this.#forwards.get(batch)?.tagged ?? null;
     if (tagged === null) return undefined;
-    return groups.flat().find(({ data, term }) => term === batch[0].term && holds(data, tagged));
+    return groups.flat().find(({ data, term }) => term === batch[0].term && containsProposal(data, tagged));
   }
 
   /**
@@ -126,7 +126,8 @@ export class ForwardedProposals<Reply> {
   #mayBeCommitted(batch: Batch<Reply>): boolean {
     const untagged = this.#forwards.get(batch)?.tagged === null ? batch : [];
     const mayMatch = ({ data, term }: Entry): boolean =>
-      term === batch[0].term && (data.length === 0 || untagged.some(({ proposal }) => holds(data, proposal.data)));
+      term === batch[0].term &&
+      (data.length === 0 || untagged.some(({ proposal }) => containsProposal(data, proposal.data)));
     return this.#isIncomplete || this.#committed.some((entries) => entries.some(mayMatch));
   }
 
@@ -142,7 +143,7 @@ function isAwaited(batch: Batch<unknown>): boolean {
 }
 
 /** A leader may prefix a proposal with a timestamp. */
-function holds(entry: Bytes, proposal: Bytes): boolean {
+function containsProposal(entry: Bytes, proposal: Bytes): boolean {
   const before = entry.length - proposal.length;
   return before >= 0 && equalBytes(entry.subarray(before), proposal);
 }

@@ -162,8 +162,8 @@ export class Proposals<Reply> {
   }
 
   /** Call after a snapshot that ends at `last` has been restored. */
-  passedOver(last: EntryId): void {
-    this.#appended.passedOver(last);
+  snapshotRestored(last: EntryId): void {
+    this.#appended.snapshotRestored(last);
   }
 
   /** Moves proposals that await a retry to the front of the queue. */

@@ -36,12 +36,12 @@ export interface Admission {
   readonly metadata: NodeMetadata;
 }
 
-const REPLACE = "Remove it from the cluster, then add it under a new id with an empty data directory.";
+const REPLACE_NODE_ADVICE = "Remove it from the cluster, then add it under a new id with an empty data directory.";
 
 /** The refusal message for a node whose data directory was rolled back. */
 export function rollbackMessage(id: NodeId): string {
   return `The data of node ${id} is older than it was: an old copy of its data directory was restored, or its disk ` +
-    `lost synced writes. ${REPLACE}`;
+    `lost synced writes. ${REPLACE_NODE_ADVICE}`;
 }
 
 /** Decides whether this node may exchange messages with `peer`. */
@@ -55,7 +55,7 @@ export function admit(local: LocalView, peer: Peer): Admission {
   const recordedAt = profile?.isRecorded ? profile.applied : 0;
   // A member that was removed and added again while this node lagged proves it with a newer cluster record.
   if (stored && stored.incarnation !== incarnation && recordedAt <= Math.max(stored.asOf, local.applied)) {
-    const message = `Node ${id} has lost its data, or a second node uses its id. ${REPLACE}`;
+    const message = `Node ${id} has lost its data, or a second node uses its id. ${REPLACE_NODE_ADVICE}`;
     return { refusal: { type: "LostData", message }, metadata };
   }
   const known = stored?.incarnation === incarnation ? stored : knownPeer(incarnation, local.applied);
@@ -105,7 +105,7 @@ type History = Pick<Profile, "lineage" | "identifiedAt" | "applied">;
 function checkHistory({ applied, id, metadata }: LocalView, { id: peer, profile }: Peer): Refusal | null {
   if (profile === undefined || profile.isEmpty) return null;
   const own = { ...metadata, applied };
-  if (canContinue(own, profile) && canContinue(profile, own)) return null;
+  if (isCompatibleHistory(own, profile) && isCompatibleHistory(profile, own)) return null;
   const [ours, theirs] = [own, profile].map(({ lineage }) => lineage.id ?? "not assigned yet");
   return {
     type: "OtherHistory",
@@ -116,7 +116,7 @@ function checkHistory({ applied, id, metadata }: LocalView, { id: peer, profile 
 }
 
 /** Whether `b` can belong to the history of `a`. It may lack the cluster id only if it has not applied that far. */
-function canContinue(a: History, b: History): boolean {
+function isCompatibleHistory(a: History, b: History): boolean {
   if (a.lineage.origin !== b.lineage.origin) return false;
   if (a.lineage.id === null) return true;
   return b.lineage.id === null ? b.applied < a.identifiedAt : b.lineage.id === a.lineage.id;

@@ -15,7 +15,7 @@ import type { Clock } from "../../clock/clock.ts";
 import type { Journal } from "../../diagnosis/journal.ts";
 import { type Random, randomName } from "../../random/random.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
-import { REPLACE_IT } from "../describe_stop.ts";
+import { REPLACE_NODE_ADVICE } from "../describe_stop.ts";
 import type { LeaderClient } from "../leader/leader_client.ts";
 import { memberChange } from "../members/member_change.ts";
 import type { PeerNetwork } from "../peer_network.ts";
@@ -35,7 +35,7 @@ export interface ClusterGuardParts extends LocalStateParts {
   };
   readonly network: PeerNetwork;
   readonly client: Pick<LeaderClient, "ask">;
-  readonly journal: Pick<Journal, "goesOn">;
+  readonly journal: Pick<Journal, "recordOngoing">;
   readonly emit: (event: NodeEvent) => void;
   /** Appends an entry to this leader's log. */
   readonly append: (entry: Proposal) => void;
@@ -257,7 +257,7 @@ export class ClusterGuard {
     this.local.save(metadata, () => isNew && this.#unsynced.delete(id));
     if (refusal === null) return null;
     if (refusal.type === "RolledBack") {
-      this.#parts.journal.goesOn({ type: "OldData", peer: id });
+      this.#parts.journal.recordOngoing({ type: "OldData", peer: id });
       if (profile !== undefined) this.#refusedTokens.set(id, profile.startTokens[0]);
     }
     this.counters.peersRefused++;
@@ -291,7 +291,7 @@ export class ClusterGuard {
     if (members.size > 1 || !members.has(id) || !this.local.metadata.sawCluster || !this.local.view.isEmpty) return;
     engine.stop({
       type: "Failed",
-      message: `Node ${id} has lost its data, but its cluster still exists: ${REPLACE_IT}`,
+      message: `Node ${id} has lost its data, but its cluster still exists: ${REPLACE_NODE_ADVICE}`,
     });
   }
 

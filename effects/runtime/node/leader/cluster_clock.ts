@@ -16,7 +16,7 @@ export interface ClusterClockParts {
   readonly clock: Clock;
   readonly probes: Pick<PeerProbes, "voterDates">;
   readonly logTime: Pick<LogTime, "now" | "resets">;
-  readonly journal: Pick<Journal, "goesOn">;
+  readonly journal: Pick<Journal, "recordOngoing">;
   /** Must limit repeated lines. */
   readonly logger: Logger;
 }
@@ -88,7 +88,7 @@ export class ClusterClock {
       );
     }
     if (aheadMs !== undefined && node.role === "leader") {
-      journal.goesOn({
+      journal.recordOngoing({
         type: "Alert",
         peer: node.id,
         what: `log time is ${Math.round(aheadMs / 1_000)} s ahead of the clocks`,

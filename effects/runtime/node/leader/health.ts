@@ -19,7 +19,7 @@ export interface HealthParts {
   readonly applied: () => number;
   /** False while the replica is known to be corrupt. */
   readonly mayLead: () => boolean;
-  readonly journal: Pick<Journal, "goesOn">;
+  readonly journal: Pick<Journal, "recordOngoing">;
   readonly logger: Logger;
   readonly electionMs: number;
   readonly leaderPriority: number;
@@ -65,7 +65,7 @@ export class Health {
       else logger.log("warn", STALL_MESSAGES[stalled], { limitMs, applied, commit: node.commit });
     }
     if (stalled === "stateMachine") {
-      journal.goesOn(
+      journal.recordOngoing(
         { type: "Alert", peer: node.id, what: `its state machine is stalled after index ${applied}` },
         applyMs,
       );

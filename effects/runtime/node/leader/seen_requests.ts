@@ -13,7 +13,7 @@ const WINDOW = 4096;
 const MAX_RUNS = 1024;
 
 /** The request counters seen from one peer process. */
-interface Run {
+interface ProcessRequests {
   highest: number;
   /** The counter of the latest `Propose` request. */
   lastProposals: number;
@@ -21,7 +21,7 @@ interface Run {
 }
 
 export class SeenRequests {
-  readonly #runs = new Map<string, Run>();
+  readonly #runs = new Map<string, ProcessRequests>();
 
   /**
    * Whether a later batch from the same sender has already arrived. Appending this one would reorder a client's writes.
@@ -46,7 +46,7 @@ export class SeenRequests {
     return true;
   }
 
-  #window(run: string): Run {
+  #window(run: string): ProcessRequests {
     let window = this.#runs.get(run);
     if (window === undefined) {
       window = { highest: 0, lastProposals: 0, seen: new Set() };

@@ -34,16 +34,20 @@ export async function serveLeaderRequest<Command, Reply, Query, Answer>(
       timing.requestForwarded();
       return pipe(
         await new Promise<ReadIndexResult>((settle) => readRounds.request({ settle, witness: request.witness })),
-        E.map(at),
+        E.map(indexResponse),
       );
     case "Transfer":
-      return pipe(await leadership.transfer(request.to, {}), E.map(at), E.mapLeft(whyRejected));
+      return pipe(await leadership.transfer(request.to, {}), E.map(indexResponse), E.mapLeft(whyRejected));
     case "Members":
-      return pipe(await membership.change(request.changes, {}), E.map(() => at(applier.index)), E.mapLeft(whyRejected));
+      return pipe(
+        await membership.change(request.changes, {}),
+        E.map(() => indexResponse(applier.index)),
+        E.mapLeft(whyRejected),
+      );
     case "Moved":
       return pipe(
         await membership.move(request.id, request.address),
-        E.map(() => at(applier.index)),
+        E.map(() => indexResponse(applier.index)),
         E.mapLeft(whyRejected),
       );
     case "Date":
@@ -57,7 +61,7 @@ export async function serveLeaderRequest<Command, Reply, Query, Answer>(
       return await parts.stamping.reset();
     case "Clients":
       clients.learn(request.id, request.addresses);
-      return E.right(at(0));
+      return E.right(indexResponse(0));
   }
 }
 
@@ -66,7 +70,7 @@ function dateResponse(clock: Clock, { commit, stable }: Node): LeaderResponse {
   return { index: dateOf(clock), term: Math.min(stable, commit) };
 }
 
-function at(index: number): LeaderResponse {
+function indexResponse(index: number): LeaderResponse {
   return { index, term: 0 };
 }
 

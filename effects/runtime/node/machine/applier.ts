@@ -17,7 +17,7 @@ import type { OpenStorage } from "../../storage/storage.ts";
 import { ApplyBatch } from "./apply_batch.ts";
 import type { Engine } from "../engine.ts";
 import type { Meters } from "../meters.ts";
-import { factsIn } from "../members/member_change.ts";
+import { recordUpdateIn } from "../members/member_change.ts";
 import type { EntryOutcome } from "./entry_outcome.ts";
 import { restoreMachine } from "./snapshot_stream.ts";
 import { QueryGate } from "./query_gate.ts";
@@ -312,7 +312,7 @@ export class Applier<Command, Reply, Query, Answer> {
     const { engine, machine, observer, system } = this.#parts;
     const change = this.#stepConfChange(entry);
     const { configuration } = engine.node;
-    system.setMembers(configuration, factsIn(change.context));
+    system.setMembers(configuration, recordUpdateIn(change.context));
     const done = (): void => {
       system.forgetChanges();
       this.#advance(entry.index);

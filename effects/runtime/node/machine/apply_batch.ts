@@ -127,7 +127,9 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     if (error instanceof StorageFailure || error instanceof StateCorruption) return error;
     const [first, last] = [this.#entries[0], this.#entries[this.#entries.length - 1]];
     const why = reasonOf(error).replace(/\.$/, "");
-    if (first === last) return stuckAt(first, `Cannot apply the committed entry ${nameOf(first)}: ${why}`);
+    if (first === last) {
+      return unappliableEntryError(first, `Cannot apply the committed entry ${nameOf(first)}: ${why}`);
+    }
     return new Error(
       `Cannot apply one of the committed entries ${first.index} to ${last.index}: ${why}. ` +
         "If that stops every node, start one with `skipEntries: []`: it names the entry.",
@@ -159,7 +161,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   /** Advances log time to the entry's timestamp and returns the entry's remaining data. */
   #advanceTime(entry: Entry): Bytes {
     const stamped = readStamp(entry.data);
-    if (E.isLeft(stamped)) throw cannotRead(entry, stamped.left);
+    if (E.isLeft(stamped)) throw unreadableEntryError(entry, stamped.left);
     const { data, stamp } = stamped.right;
     this.#system.time.advance(stamp);
     this.#system.sessions.expire(entry.index);
@@ -168,7 +170,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
 
   #plan(entry: Entry, data: Bytes): Plan {
     const envelope = decodeEnvelope(data);
-    if (E.isLeft(envelope)) throw cannotRead(entry, envelope.left);
+    if (E.isLeft(envelope)) throw unreadableEntryError(entry, envelope.left);
     return this.#planFor(entry, this.#system.sessions.judge(envelope.right, entry.index));
   }
 
@@ -176,7 +178,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     switch (verdict.type) {
       case "Apply": {
         const decoded = this.#codec.command.decode(verdict.command);
-        if (E.isLeft(decoded)) throw cannotRead(entry, decoded.left);
+        if (E.isLeft(decoded)) throw unreadableEntryError(entry, decoded.left);
         const position = this.#commands.push(decoded.right) - 1;
         if (verdict.kept !== null) this.#kept.push({ kept: verdict.kept, position });
         return { type: "Reply", position };
@@ -235,11 +237,11 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
 }
 
 /** An unreadable committed entry stops the node, because skipping it would make the replicas diverge. */
-function cannotRead(entry: EntryId, why: string): Error {
-  return stuckAt(entry, `Cannot read the committed entry ${nameOf(entry)}: ${why}`);
+function unreadableEntryError(entry: EntryId, why: string): Error {
+  return unappliableEntryError(entry, `Cannot read the committed entry ${nameOf(entry)}: ${why}`);
 }
 
-function stuckAt({ index }: EntryId, what: string): Error {
+function unappliableEntryError({ index }: EntryId, what: string): Error {
   return new Error(
     `${what}. If that stops every node, start all of them with \`skipEntries: [${index}]\`, or run \`recover --skip-entry ${index}\` on each.`,
   );

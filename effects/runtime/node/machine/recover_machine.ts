@@ -8,7 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { reasonOf } from "../../problem.ts";
 import type { OpenStorage, RepairOptions } from "../../storage/storage.ts";
-import { REPLACE_IT } from "../describe_stop.ts";
+import { REPLACE_NODE_ADVICE } from "../describe_stop.ts";
 import type { Durability, StateMachine } from "../state_machine.ts";
 import { restoreMachine } from "./snapshot_stream.ts";
 import type { SystemState } from "./system_state.ts";
@@ -34,7 +34,7 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
     if (log.snapshot.index === 0) return E.right(0);
     return E.left(
       `Cannot start: the log is compacted up to index ${log.snapshot.index}, but the state machine lacks those entries. ` +
-        `Start the node with its original store. If that is lost, ${REPLACE_IT}`,
+        `Start the node with its original store. If that is lost, ${REPLACE_NODE_ADVICE}`,
     );
   }
   try {

@@ -11,7 +11,7 @@
  */
 import type { Bytes } from "../../../../core/entry.ts";
 import { type SnapshotFile, type SnapshotWriter, StorageFailure } from "../../storage/storage.ts";
-import { LONGEST_CHUNK } from "../../storage/snapshots/snapshot_format.ts";
+import { MAX_CHUNK_BYTES } from "../../storage/snapshots/snapshot_format.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { StateMachine, SystemRecord } from "../state_machine.ts";
@@ -46,7 +46,7 @@ export async function writeSnapshot(
         throw new TypeError("`snapshot` must yield Uint8Array chunks.");
       }
       let at = 0;
-      do writer.write(result.value.subarray(at, at += LONGEST_CHUNK)); while (at < result.value.length);
+      do writer.write(result.value.subarray(at, at += MAX_CHUNK_BYTES)); while (at < result.value.length);
     }
   } catch (error) {
     await iterator.return?.(); // Lets the state machine release the snapshot's resources.

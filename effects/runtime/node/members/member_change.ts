@@ -24,7 +24,7 @@ export function memberChange(changes: readonly Change[], update: RecordUpdate, v
 }
 
 /** The record update in the context of a configuration change. Empty if the context holds something else. */
-export function factsIn(context: Bytes): RecordUpdate {
+export function recordUpdateIn(context: Bytes): RecordUpdate {
   const update = decode(context, readUpdate);
   return E.isRight(update) ? update.right : {};
 }

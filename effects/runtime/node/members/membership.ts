@@ -69,7 +69,7 @@ export class Membership<Reply> {
   }
 
   /** Call on every tick. Promotes the promised learners that have caught up. */
-  async keepPromises(): Promise<void> {
+  async promoteLearners(): Promise<void> {
     const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
     if (promised.size === 0 || this.#running > 0 || node.role !== "leader") return;
     const promote = [...promised].filter((id) => hasCaughtUp(node, id));

@@ -42,7 +42,7 @@ export function machineParts<Command, Reply, Query, Answer>(
     },
     restored: (snapshot, isRepair) => {
       integrity.restored(snapshot.index, isRepair);
-      node().proposals.passedOver(snapshot);
+      node().proposals.snapshotRestored(snapshot);
       history.restored({ index: snapshot.index, time: applier.time });
       compaction.restored();
       snapshots.restored(snapshot);
@@ -93,7 +93,7 @@ export function machineParts<Command, Reply, Query, Answer>(
       engine.node.configuration.members.filter((id) =>
         id !== engine.node.id && node().cluster.versionOf(id) >= RECORD_VERSION
       ),
-    alert: (peer, what) => parts.journal.goesOn({ type: "Alert", peer, what }),
+    alert: (peer, what) => parts.journal.recordOngoing({ type: "Alert", peer, what }),
   });
   return { applier, integrity, history, snapshots, compaction };
 }

@@ -30,7 +30,7 @@ export function tickComponents<Command, Reply, Query, Answer>(parts: NodeParts<C
 
   parts.clients.tick();
   void parts.addressChanges.replicate();
-  void parts.membership.keepPromises();
+  void parts.membership.promoteLearners();
   parts.cluster.tick();
 
   parts.selfWatch.tick();

@@ -10,12 +10,12 @@ import type { Health } from "../health.ts";
 import { segmentName } from "./segment.ts";
 
 /** The maximum bytes per write, to avoid blocking the event loop. */
-const SLICE = 1 << 20;
+const ZERO_FILL_BYTES = 1 << 20;
 
 /** The minimum bytes per write, because each write costs an fsync. */
 const MIN_SLICE = 1 << 17;
 
-const ZEROS = new Uint8Array(SLICE);
+const ZEROS = new Uint8Array(ZERO_FILL_BYTES);
 
 export class NextSegment {
   readonly #health: Health;
@@ -44,7 +44,7 @@ export class NextSegment {
   advance(share: number): void {
     const due = Math.min(Math.ceil(share * this.size), this.size) - this.#filled;
     if (due >= MIN_SLICE || (due > 0 && share >= 1)) {
-      const slice = Math.min(due, SLICE);
+      const slice = Math.min(due, ZERO_FILL_BYTES);
       this.file.write(ZEROS.subarray(0, slice), this.#filled);
       this.#filled += slice;
     }

@@ -27,7 +27,7 @@ export type SegmentStart =
   | { readonly type: "CutOff" }
   | { readonly type: "UnknownVersion"; readonly message: string };
 
-const NOT_BEGUN: SegmentStart = { type: "NotBegun" };
+const UNINITIALIZED_SEGMENT: SegmentStart = { type: "NotBegun" };
 
 /** Why a record with a valid checksum cannot be replayed. */
 export interface Contradiction {
@@ -54,13 +54,13 @@ export function readSegmentStart(bytes: Bytes, sequence: number): SegmentStart {
   const found = readSegmentHeader(bytes);
   if (found.type === "UnknownVersion") return found;
   if (found.type === "NoHeader") {
-    return bytes.length < SEGMENT_HEADER && endOfData(bytes, 0) > 0 ? { type: "CutOff" } : NOT_BEGUN;
+    return bytes.length < SEGMENT_HEADER && endOfData(bytes, 0) > 0 ? { type: "CutOff" } : UNINITIALIZED_SEGMENT;
   }
   const { header, version } = found;
-  if (header.sequence !== sequence) return NOT_BEGUN;
+  if (header.sequence !== sequence) return UNINITIALIZED_SEGMENT;
   if (bytes.length < header.size) return { type: "CutOff" };
   const first = recordAfter(bytes, SEGMENT_HEADER, header, header.chain);
-  return first === null ? NOT_BEGUN : { type: "Begun", head: { header, version, first } };
+  return first === null ? UNINITIALIZED_SEGMENT : { type: "Begun", head: { header, version, first } };
 }
 
 /** Feeds a segment's records to `replay`, up to the first invalid one. */

@@ -24,10 +24,10 @@ import type { Writer } from "../../wire/writer.ts";
 import { readFileHeader, writeFileHeader } from "../file_header.ts";
 import { frameChecksum } from "../frame_checksum.ts";
 
-export const LONGEST_CHUNK = 1 << 20;
+export const MAX_CHUNK_BYTES = 1 << 20;
 
 /** The maximum size in bytes of a frame or of the file header. */
-export const LONGEST_FRAME = FRAME_HEADER + 1 + LONGEST_CHUNK;
+export const MAX_FRAME_BYTES = FRAME_HEADER + 1 + MAX_CHUNK_BYTES;
 
 /** The size of the end frame in bytes. */
 export const SNAPSHOT_END = FRAME_HEADER + 21;
@@ -92,7 +92,7 @@ export function writeSnapshotEnd(writer: Writer, { chunks, bytes, digest }: Tota
 
 /** Parses the frame at offset `at`. `total` covers the preceding chunks. */
 export function readSnapshotPart(bytes: Bytes, at: number, total: Total): SnapshotPart {
-  const frame = frameAt(bytes, at, 1 + LONGEST_CHUNK);
+  const frame = frameAt(bytes, at, 1 + MAX_CHUNK_BYTES);
   if (frame.type === "CutShort") return frame;
   if (frame.type !== "Frame") return { type: "Damaged", message: frame.message };
   const { payload, next } = frame;

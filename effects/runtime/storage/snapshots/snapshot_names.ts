@@ -19,7 +19,7 @@ export function completeName(type: "Made" | "Received", { index, term }: EntryId
 }
 
 /** The temporary name of a local snapshot. `count` keeps concurrent ones apart. */
-export function makingName(count: number): string {
+export function partialSnapshotName(count: number): string {
   return `making-${count}.part`;
 }
 

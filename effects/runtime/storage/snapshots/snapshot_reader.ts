@@ -11,7 +11,7 @@ import type { DiskFile } from "../../disk/disk.ts";
 import type { Folder } from "../folder.ts";
 import { damaged, isCorruption } from "../health.ts";
 import {
-  LONGEST_FRAME,
+  MAX_FRAME_BYTES,
   NO_CHUNKS,
   readSnapshotEnd,
   readSnapshotHeader,
@@ -40,7 +40,7 @@ export interface SnapshotEnds {
 /** Validates a file's header, end frame and size without reading its chunks. `path` is used in errors. */
 export function readEnds(file: DiskFile, path: string): Either<StorageError, SnapshotEnds> {
   const size = file.size();
-  const header = readSnapshotHeader(readAt(file, 0, Math.min(size, LONGEST_FRAME)));
+  const header = readSnapshotHeader(readAt(file, 0, Math.min(size, MAX_FRAME_BYTES)));
   if (header.type === "UnknownVersion") {
     return E.left({ type: "UnknownVersion", path, message: `Cannot open ${path}: ${header.message}` });
   }
@@ -65,7 +65,7 @@ export async function* readChunks(
   let total = NO_CHUNKS;
   let unpaused = 0;
   for (let at = begin; at < size;) {
-    const buffer = new Uint8Array(Math.min(LONGEST_FRAME, size - at)); // Not reused: callers may keep the chunks.
+    const buffer = new Uint8Array(Math.min(MAX_FRAME_BYTES, size - at)); // Not reused: callers may keep the chunks.
     const bytes = buffer.subarray(0, file.read(buffer, at));
     let read = 0;
     for (;;) {

@@ -7,7 +7,7 @@ import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { Writer } from "../../wire/writer.ts";
 import { BackgroundSync } from "./background_sync.ts";
-import { LONGEST_CHUNK, NO_CHUNKS, writeChunk, writeSnapshotEnd, writeSnapshotHeader } from "./snapshot_format.ts";
+import { MAX_CHUNK_BYTES, NO_CHUNKS, writeChunk, writeSnapshotEnd, writeSnapshotHeader } from "./snapshot_format.ts";
 import type { ActiveSnapshot, SnapshotStore } from "./snapshot_store.ts";
 import type { SnapshotWriter } from "../storage.ts";
 
@@ -35,7 +35,7 @@ export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
 
   write(chunk: Bytes): void {
     this.#checkOpen();
-    if (chunk.length > LONGEST_CHUNK) {
+    if (chunk.length > MAX_CHUNK_BYTES) {
       throw new RangeError(`A snapshot chunk must be at most 1 MiB, got ${chunk.length} bytes.`);
     }
     this.#total = writeChunk(this.#writer, chunk, this.#total);

@@ -13,7 +13,7 @@ import type { Snapshot } from "../../../../core/snapshot.ts";
 import type { DiskFile } from "../../disk/disk.ts";
 import type { Folder } from "../folder.ts";
 import { type Health, isCorruption } from "../health.ts";
-import { completeName, incomingName, makingName, snapshotName } from "./snapshot_names.ts";
+import { completeName, incomingName, partialSnapshotName, snapshotName } from "./snapshot_names.ts";
 import { type Pause, readChunks } from "./snapshot_reader.ts";
 import { FileSnapshotReceiver } from "./snapshot_receiver.ts";
 import type { ActiveSnapshot, CompleteSnapshot, SnapshotContext, SnapshotStore } from "./snapshot_store.ts";
@@ -52,7 +52,7 @@ export class StoredSnapshots implements SnapshotStore {
   }
 
   create(snapshot: Snapshot): SnapshotWriter {
-    return new FileSnapshotWriter(this, makingName(this.#made++), snapshot);
+    return new FileSnapshotWriter(this, partialSnapshotName(this.#made++), snapshot);
   }
 
   /** Starts or resumes a transfer. An earlier transfer of the same file is assumed dead and is stopped. */

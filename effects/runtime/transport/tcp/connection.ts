@@ -30,7 +30,7 @@ export interface ConnectionEvents {
   closed(reason: string): void;
 }
 
-const TOO_EARLY = "The peer sent more data before the handshake was answered.";
+const DATA_BEFORE_HANDSHAKE = "The peer sent more data before the handshake was answered.";
 
 /** One end of a connection. Malformed input closes it and never throws. */
 export class Connection {
@@ -81,7 +81,7 @@ export class Connection {
     if (this.#isClosed || this.#isClosing) return;
     if (O.isSome(error)) return this.violate(error.value.message);
     if (O.isSome(this.#opened)) {
-      if (this.#frames.waiting > 0) return this.violate(TOO_EARLY);
+      if (this.#frames.waiting > 0) return this.violate(DATA_BEFORE_HANDSHAKE);
       this.#frames = this.#opened.value;
       this.#opened = O.none;
     }
@@ -124,7 +124,7 @@ export class Connection {
   // Returns whether to continue with the next frame.
   readonly #take = (payload: Bytes): boolean => {
     if (O.isSome(this.#opened)) {
-      this.violate(TOO_EARLY);
+      this.violate(DATA_BEFORE_HANDSHAKE);
     } else {
       const packet = decode(isConsumedImmediately(payload) ? payload : payload.slice(), readPacket);
       if (E.isLeft(packet)) this.violate(packet.left.message);

@@ -103,7 +103,7 @@ class TcpListener implements Listener {
   async #loop(accept: (socket: Socket) => void): Promise<void> {
     while (!this.#isClosed) {
       try {
-        take(await this.#listener.accept(), accept);
+        handleAccepted(await this.#listener.accept(), accept);
       } catch (error) {
         if (!this.#isClosed && !isConnectionError(error)) await this.#pause();
       }
@@ -122,7 +122,7 @@ class TcpListener implements Listener {
 }
 
 // Setting socket options throws if the connection has already been reset.
-function take(conn: Deno.TcpConn, accept: (socket: Socket) => void): void {
+function handleAccepted(conn: Deno.TcpConn, accept: (socket: Socket) => void): void {
   let socket: Socket;
   try {
     socket = new TcpSocket(conn);

@@ -20,13 +20,13 @@ export interface OutgoingEvents {
 }
 
 /** Once a frame of messages exceeds this size, the next message starts a new frame. */
-const FULL_FRAME = 1024 * 1024;
+const TARGET_FRAME_BYTES = 1024 * 1024;
 
 /** The initial buffer size, in bytes. */
 const INITIAL_CAPACITY = 4 * 1024;
 
 /** A buffer that grows beyond this size is released after use. */
-const MAX_RETAINED_BYTES = 2 * FULL_FRAME;
+const MAX_RETAINED_BYTES = 2 * TARGET_FRAME_BYTES;
 
 const NO_FRAME = -1;
 
@@ -68,7 +68,7 @@ export class Outgoing {
   message(message: PeerMessage): boolean {
     if (this.#ended) return false;
     const pending = this.#pending;
-    if (this.#frame !== NO_FRAME && pending.length - this.#frame > FULL_FRAME) this.#closeFrame();
+    if (this.#frame !== NO_FRAME && pending.length - this.#frame > TARGET_FRAME_BYTES) this.#closeFrame();
     const isFirst = this.#frame === NO_FRAME;
     if (isFirst) this.#openFrame();
     const before = pending.length;

@@ -5,7 +5,7 @@ import { readLegacyMetadata } from "../../../../effects/runtime/node/cluster/leg
 import { decodePeer } from "../../../../effects/runtime/node/cluster/profile.ts";
 import { firstTermOfEpoch } from "../../../../effects/runtime/node/cluster/record.ts";
 import { LOG_TIME_VERSION, RECORD_VERSION } from "../../../../effects/runtime/node/cluster/version.ts";
-import { factsIn, memberChange } from "../../../../effects/runtime/node/members/member_change.ts";
+import { memberChange, recordUpdateIn } from "../../../../effects/runtime/node/members/member_change.ts";
 import { StartFailure } from "../../../../effects/runtime/node/start_node.ts";
 import { left, right } from "../../../either.ts";
 import { among } from "../older_peers.ts";
@@ -101,16 +101,16 @@ describe("encodings", () => {
         incarnations: new Map([[id, "ab"]]),
       };
       for (const version of [LOG_TIME_VERSION, RECORD_VERSION]) {
-        assertEquals(factsIn(memberChange([], update, version).context), update);
+        assertEquals(recordUpdateIn(memberChange([], update, version).context), update);
       }
     }
   });
 
   it("a truncated update is empty, and a corrupt one never yields an invalid version", () => {
     const { context } = memberChange([], { version: 3, removed: new Set([2]) }, RECORD_VERSION);
-    for (let length = 2; length < context.length; length++) assertEquals(factsIn(context.slice(0, length)), {});
+    for (let length = 2; length < context.length; length++) assertEquals(recordUpdateIn(context.slice(0, length)), {});
     for (let bit = 0; bit < 8 * context.length; bit++) {
-      const { version = 0 } = factsIn(context.with(bit >> 3, context[bit >> 3] ^ (1 << (bit & 7))));
+      const { version = 0 } = recordUpdateIn(context.with(bit >> 3, context[bit >> 3] ^ (1 << (bit & 7))));
       assertEquals(Number.isSafeInteger(version), true);
     }
   });

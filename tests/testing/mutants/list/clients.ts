@@ -149,7 +149,7 @@ export const CLIENTS: readonly Mutant[] = [
     name: "transaction-without-conditions",
     area: "shell",
     file: "effects/kv/machine/transaction.ts",
-    find: "if (!holds(space, expectation)) return",
+    find: "if (!preconditionHolds(space, expectation)) return",
     replace: "if (unexpected < 0) return",
     description: "A transaction is executed although a watched key has changed.",
     detector: NETWORK,
