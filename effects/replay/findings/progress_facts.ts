@@ -6,7 +6,10 @@
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { LEADER, type RecordedCluster } from "./recorded_cluster.ts";
+
+const HEARTBEAT_RESPONSE = MESSAGE_TYPES.code("HeartbeatResponse");
 
 /** Times without an active leader. Recordings do not show requests that wait for one. */
 export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
@@ -24,13 +27,16 @@ export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster)
 
 /** Follows one entry at a time from its append on the leader to its commit, also across a leader change. */
 export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterable<Fact> {
-  const { columns: { at, commit, node, role, term }, nodes } = timeline;
+  const { columns: { at, commit, message, node, role, term }, nodes } = timeline;
   let probe: { readonly from: number; readonly node: number; index: number } | null = null;
   let [committed, committedAt, commitGapMs, leaderTerm] = [0, NaN, NaN, 0];
+  /** When a leader last heard a follower while it had no write to commit. */
+  let idleAt = -Infinity;
   for (let i = 0; i < at.length && at[i] <= span.to; i++) {
     if (role[i] === LEADER && term[i] > leaderTerm) {
-      // Clients that were writing steadily have been waiting since the last commit.
-      if (commitGapMs < THRESHOLDS.longDelayMs && at[i] - committedAt < THRESHOLDS.lagMs) {
+      // Clients that were writing steadily until the leader failed have been waiting since the last commit.
+      const wereWriting = Math.max(commitGapMs, idleAt - committedAt) < THRESHOLDS.longDelayMs;
+      if (wereWriting && at[i] - committedAt < THRESHOLDS.lagMs) {
         probe ??= { from: committedAt, node: nodes[node[i]], index: 0 };
       }
       if (probe !== null) probe.index = committed + 1;
@@ -38,6 +44,7 @@ export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterabl
     }
     if (commit[i] > committed) [committed, committedAt, commitGapMs] = [commit[i], at[i], at[i] - committedAt];
     const isLeader = role[i] === LEADER && term[i] === leaderTerm;
+    if (isLeader && steps.unapplied[i] === 0 && message[i] === HEARTBEAT_RESPONSE) idleAt = at[i];
     if (probe !== null && (committed >= probe.index || (isLeader && steps.unapplied[i] === 0))) {
       const slowestMs = at[i] - probe.from;
       if (slowestMs >= THRESHOLDS.slowWriteMs) {

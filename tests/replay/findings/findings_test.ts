@@ -44,6 +44,20 @@ test("a partitioned node is reported", async () => {
   assertEquals(cause, { type: "Cut", senders: [1], receivers: [2, 3], bothWays: true });
 });
 
+test("a cut between two nodes is not extended to a node that only ignored vote requests", async () => {
+  const [{ cause }] = await findingsWith([{ type: "partialCuts", at, pairs: [[1, 2]], forMs: 3_000 }], { seconds: 6 });
+  assertEquals(cause.type === "Cut" && [...cause.senders, ...cause.receivers].sort(), [1, 2]);
+});
+
+test("no writes are said to have waited if the clients had stopped before the leader failed", async () => {
+  const findings = await findingsWith([{ type: "crashes", at: 4_000, node: "leader", forMs }], {
+    seconds: 7,
+    idleAt: 2_000,
+  });
+  const types = findings.flatMap(({ cause, effects }) => [cause, ...effects].map(({ type }) => type));
+  assertEquals(types, ["Crashed", "Elected"]);
+});
+
 test("slow messages are reported", async () => {
   const event = { type: "slowLinks", at, node: 2, delayMs: 300, forMs } as const;
   const { cause } = assertSingleFinding(await findingsWith([event], { seconds: 4 }));

@@ -16,15 +16,20 @@ import { counterApp, planOf, proposals } from "../../testing/sim/setup.ts";
 
 type Setup = Parameters<typeof planOf>[1];
 
-/** Simulates `events` and returns the timeline. With `only`, uses just that node's recording. */
+/** Simulates `events` and returns the timeline. With `only`, uses just that node's recording. Clients stop at `idleAt`. */
 export async function timelineWith(
   events: readonly PlannedEvent[],
-  { only, ...setup }: Setup & { readonly only?: number } = {},
+  { idleAt, only, ...setup }: Setup & { readonly idleAt?: number; readonly only?: number } = {},
 ): Promise<Timeline> {
   const folder = await Deno.makeTempDir();
   try {
     const recording = new RunRecording();
-    const { failure } = await runPlan(counterApp, planOf(events, setup), recording.hooks(proposals));
+    const clients: typeof proposals = (world) => {
+      const workload = proposals(world);
+      if (idleAt !== undefined) world.watch(world.sleep(idleAt).then(() => workload.settle()));
+      return workload;
+    };
+    const { failure } = await runPlan(counterApp, planOf(events, setup), recording.hooks(clients));
     assertEquals(failure, null);
     await recording.copyTo(folder);
     return orThrow(await openTimeline([only === undefined ? folder : `${folder}/node-${only}`], { verify: false }));

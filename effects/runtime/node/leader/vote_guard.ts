@@ -5,6 +5,7 @@
  * @module
  */
 import type { PeerMessage } from "../../../../core/message.ts";
+import { isLeased } from "../../../../core/term.ts";
 import type { Clock } from "../../clock/clock.ts";
 import type { Engine } from "../engine.ts";
 import { breaksPromise, startsCandidacy } from "../policy/lease.ts";
@@ -44,7 +45,10 @@ export class VoteGuard {
     if (message.type === "Heartbeat" && message.term >= engine.node.term) {
       this.#promisedUntil = Math.max(this.#promisedUntil, now + promiseMs);
     }
-    if (now < this.#promisedUntil && breaksPromise(message)) return false;
+    if (now < this.#promisedUntil && breaksPromise(message)) {
+      // A request that the reducer ignores anyway is passed on, because recordings would otherwise show it as lost.
+      return message.term > engine.node.term && isLeased(engine.node, message);
+    }
     return !startsCandidacy(message) || mayLead();
   }
 }
