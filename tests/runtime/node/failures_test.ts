@@ -139,3 +139,25 @@ Deno.test("the description of a data fault includes the remedy", () => {
   const odd = describeStop({ type: "Fault", reason: { type: "PersistedFromTheFuture", term: 3 } });
   assertStringIncludes(odd, "its stored state is inconsistent. Keep the data directory and the logs for a bug report");
 });
+
+Deno.test("a peer may connect while a node whose disk has failed waits for its state machine to stop", async () => {
+  const cluster = new Cluster(3);
+  let isBroken = false;
+  const disk = memoryDisk({ onSync: () => isBroken ? Promise.reject(new Error("I/O error")) : Promise.resolve() });
+  const counter = new Counter();
+  const apply = counter.apply.bind(counter);
+  const stateMachine = Object.assign(counter, {
+    apply: (batch: Parameters<typeof apply>[0]) => wait(20_000, cluster.clock).then(() => apply(batch)),
+  });
+  const node = await cluster.start(1, { stateMachine, storage: fileStorage("data", { disk, clock: cluster.clock }) });
+  for (const id of [2, 3]) await cluster.start(id);
+  await cluster.leader();
+  await cluster.waitFor(cluster.node(2).propose(1));
+  await cluster.clock.advance(200);
+  isBroken = true;
+  await cluster.waitFor(cluster.node(2).propose(1));
+  await cluster.stop(3);
+  await cluster.start(3);
+  assertEquals((await cluster.waitFor(node.stopped)).type, "StorageFailed");
+  await cluster.close();
+});

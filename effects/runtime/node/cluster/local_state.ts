@@ -130,7 +130,10 @@ export class LocalState {
     this.#metadata = withPeer(this.#metadata, id, { ...known, durableIndex: index });
   }
 
-  /** Writes and syncs `metadata` if it has changed. A storage failure stops the node and is rethrown. */
+  /**
+   * Writes and syncs `metadata` if it has changed. A storage failure stops the node instead of throwing, because the
+   * transport calls this too, even while a failed node is shutting down.
+   */
   save(metadata: NodeMetadata, durable: () => void = () => {}): void {
     const { engine, identity, settings: { logger }, storage, wantSync } = this.#parts;
     const before = this.#metadata;
@@ -145,7 +148,6 @@ export class LocalState {
       wantSync(durable);
     } catch (error) {
       engine.stop(stopReason(error, "Failed"));
-      throw error;
     }
   }
 }

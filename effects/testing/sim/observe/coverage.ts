@@ -58,9 +58,7 @@ const EXEMPT_PAIRS: Readonly<Partial<Record<MessageType, ExemptRoles>>> = {
   },
   Beat: unreachable(REPLACED_BY_TICKS),
   CheckQuorum: unreachable(REPLACED_BY_TICKS),
-  Propose: {
-    candidate: { never: true, reason: "proposals go only to a leader, and a candidate's term has none" },
-  },
+  Propose: rare("a forwarded batch arrives after its leader has stepped down and campaigns again", "candidate"),
   ReadIndex: {
     ...rare("a leader steps down just as it requests a read index", "follower", "preCandidate"),
     candidate: {
