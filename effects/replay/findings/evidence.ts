@@ -4,19 +4,21 @@
  * @module
  */
 import type { Timeline, TimelineEvidence } from "../timeline/timeline.ts";
+import { unappliedKibOf } from "../timeline/track.ts";
 import { forEachSent } from "../timeline/track.ts";
 
 /** Returns the timeline's precomputed data, or computes it by replaying every step. */
 export function evidenceIn(timeline: Timeline): TimelineEvidence {
   if (timeline.evidence !== undefined) return timeline.evidence;
   const { length } = timeline;
-  const [from, unapplied] = [new Int32Array(length), new Int32Array(length)];
+  const [from, unapplied, unappliedKib] = Array.from({ length: 3 }, () => new Int32Array(length));
   const [sent, to, received, waits]: readonly number[][] = [[], [], [], []];
   for (let number = 1; number <= length; number++) {
     const { deliveries, message, node, outbox } = timeline.step(number);
-    const { applied, log } = timeline.after(number);
+    const after = timeline.after(number);
     from[number - 1] = "from" in message && message.from !== node ? message.from : 0;
-    unapplied[number - 1] = log.last.index - applied;
+    unapplied[number - 1] = after.log.last.index - after.applied;
+    unappliedKib[number - 1] = unappliedKibOf(after);
     const waiting = new Set<unknown>();
     forEachSent(outbox, (message, waits) => waits && waiting.add(message));
     for (const delivery of deliveries) {
@@ -32,5 +34,5 @@ export function evidenceIn(timeline: Timeline): TimelineEvidence {
     received: Int32Array.from(received),
     waits: Uint8Array.from(waits),
   };
-  return { from, unapplied, messages };
+  return { from, unapplied, unappliedKib, messages };
 }

@@ -67,17 +67,19 @@ export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterabl
 /** A leader is overloaded if it keeps a backlog although it commits quickly. A blocked leader has a backlog too. */
 export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
   const { columns: { at, commit, node, role }, nodes } = timeline;
+  const { backlogEntries, largeBacklog, longDelayMs } = THRESHOLDS;
+  const minEntriesAt = (i: number): number =>
+    steps.unappliedKib[i] >= largeBacklog.kib ? largeBacklog.entries : backlogEntries;
   const periods: { readonly first: number; last: number }[] = [];
   for (let i = 0; i < at.length; i++) {
-    if (role[i] !== LEADER || steps.unapplied[i] < THRESHOLDS.backlogEntries) continue;
+    if (role[i] !== LEADER || steps.unapplied[i] < minEntriesAt(i)) continue;
     const open = periods.at(-1);
     if (open !== undefined && node[open.last] === node[i] && at[i] - at[open.last] < timeoutMs) open.last = i;
     else periods.push({ first: i, last: i });
   }
   for (const { first, last } of periods) {
     const span = { from: at[first], to: at[last] };
-    const isFast =
-      (commit[last] - commit[first]) / lengthOf(span) >= THRESHOLDS.backlogEntries / THRESHOLDS.longDelayMs;
+    const isFast = (commit[last] - commit[first]) / lengthOf(span) >= minEntriesAt(first) / longDelayMs;
     if (isFast && lengthOf(span) >= timeoutMs) {
       yield fact({ type: "Overload", node: nodes[node[first]], refused: 0, slowestMs: null }, span);
     }

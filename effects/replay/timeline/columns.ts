@@ -47,17 +47,18 @@ export function evidenceOf(
   tracks: readonly Track[],
   { fates: { bases, received, sent }, local, track }: StepOrder,
 ): TimelineEvidence {
-  const [from, unapplied] = [new Int32Array(track.length), new Int32Array(track.length)];
+  const [from, unapplied, unappliedKib] = Array.from({ length: 3 }, () => new Int32Array(track.length));
   for (let i = 0; i < track.length; i++) {
     from[i] = tracks[track[i]].senders.at(local[i]);
     unapplied[i] = tracks[track[i]].unapplied.at(local[i]);
+    unappliedKib[i] = tracks[track[i]].unappliedKib.at(local[i]);
   }
   const [to, waits] = [new Int32Array(sent.length), new Uint8Array(sent.length)];
   tracks.forEach(({ receivers, waits: waiting }, t) => {
     to.set(receivers.finish(), bases[t]);
     waits.set(waiting.finish(), bases[t]);
   });
-  return { from, unapplied, messages: { sent, to, received, waits } };
+  return { from, unapplied, unappliedKib, messages: { sent, to, received, waits } };
 }
 
 /** Marks the steps that sent a message known not to have been received. */

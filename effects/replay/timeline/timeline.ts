@@ -153,6 +153,8 @@ export interface TimelineEvidence {
   readonly from: Int32Array;
   /** The number of unapplied log entries after each step. */
   readonly unapplied: Int32Array;
+  /** Their size in KiB on a leader, and 0 on other nodes. */
+  readonly unappliedKib: Int32Array;
   /** The delivery outcome of every message. */
   readonly messages: SentMessages;
 }

@@ -82,6 +82,7 @@ export class Track {
   readonly senders: GrowableWords = growableWords();
   /** The number of unapplied log entries after each step. */
   readonly unapplied: GrowableWords = growableWords();
+  readonly unappliedKib: GrowableWords = growableWords();
   /** The type tag of each step's message. */
   readonly tags: GrowableBytes = growableBytes();
   /** The role after each step: 0 follower, 1 pre-candidate, 2 candidate, 3 leader. */
@@ -160,6 +161,7 @@ export class Track {
     });
     this.senders.push("from" in message && message.from !== this.node ? message.from : 0);
     this.unapplied.push(after.log.last.index - after.applied);
+    this.unappliedKib.push(unappliedKibOf(after));
     this.tags.push(MESSAGE_TYPES.code(message.type));
     this.roles.push(ROLE_NAMES.code(after.role));
     this.marks.push(marksOf(before, message, after, outbox));
@@ -233,4 +235,9 @@ function markOf(effect: Effect): number {
     case "Appended":
       return 0;
   }
+}
+
+/** The size of a leader's unapplied proposals in KiB. Other nodes do not track it. */
+export function unappliedKibOf(node: Node): number {
+  return node.role === "leader" ? Math.floor(node.own.uncommittedSize / 1_024) : 0;
 }

@@ -21,6 +21,8 @@ export const THRESHOLDS = {
   badMessages: 10,
   /** The number of unapplied entries that marks an overloaded leader. */
   backlogEntries: 100,
+  /** Fewer entries suffice if they are this large in total, because one entry can hold hundreds of merged writes. */
+  largeBacklog: { entries: 40, kib: 2_048 },
   /** Restarts within this time of each other form one incident. */
   restartGapMs: 60_000,
   /** The effects of a fault may outlast it by this many election timeouts. */
