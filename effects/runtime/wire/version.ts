@@ -17,6 +17,7 @@ import type { Writer } from "./writer.ts";
 /** The name of a versioned format. */
 export type FormatName = "segment" | "snapshot" | "recording" | "handshake";
 
+/** The version of a file format or of the handshake. */
 export interface Version {
   /** Incremented for incompatible changes. */
   readonly major: number;

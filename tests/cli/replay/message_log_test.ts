@@ -78,6 +78,14 @@ test("replay prints only the first and last events of a long log", async () => {
   });
 });
 
+test("the README shows what replay prints for its example", async () => {
+  const readme = await Deno.readTextFile(`${ROOT}/README.md`);
+  const [, file, shown] = /^\$ deno task replay (\S+)\n…(.+)$/m.exec(readme) ?? [];
+  const { code, out } = await run("replay", `${ROOT}/${file}`);
+  assertEquals(code, 1);
+  assertStringIncludes(out, shown);
+});
+
 test("explain does not deny an entry to a node whose acknowledgement is in the log", async () => {
   await inFolder(async (_, log) => {
     const { out } = await run("explain", log, "--ticket", "7");
