@@ -6,9 +6,12 @@
 import type { Bytes } from "../../../core/entry.ts";
 import type { KvCommand } from "../../kv/machine/command.ts";
 import * as O from "fp-ts/lib/Option.js";
-import { DATA_COMMANDS } from "../../kv/commands/mod.ts";
-import { fitsArity, keysIn } from "../../kv/engine/command_table.ts";
+import { COMMANDS_WITHOUT_SCRIPTS } from "../../kv/commands/without_scripts.ts";
+import { CommandTable, fitsArity, keysIn } from "../../kv/engine/command_table.ts";
+import { asLatin1 } from "../../kv/engine/words.ts";
 import { isQuery } from "../../kv/machine/transaction_codec.ts";
+
+const COMMANDS = new CommandTable(COMMANDS_WITHOUT_SCRIPTS);
 
 /** Returns the part of `command` that may change a key accepted by `meant`, or null. */
 export function partAffectingKey(command: KvCommand, meant: (key: Bytes) => boolean): KvCommand | null {
@@ -55,7 +58,10 @@ export function keysChangedBy(command: KvCommand): readonly Bytes[] {
 
 /** For a script, only the keys that it declares are known. */
 function mayWrite(request: readonly Bytes[], meant: (key: Bytes) => boolean): boolean {
-  const spec = request.length === 0 ? undefined : O.toUndefined(DATA_COMMANDS.commandOf(request))?.spec;
+  if (request.length > 2 && /^eval(sha)?$/i.test(asLatin1(request[0]))) {
+    return request.slice(3, 3 + Math.max(0, Number(asLatin1(request[2])) || 0)).some((key) => meant(key));
+  }
+  const spec = request.length === 0 ? undefined : O.toUndefined(COMMANDS.commandOf(request))?.spec;
   if (!spec?.isWrite || spec.name === "watch" || !fitsArity(spec, request.length)) return false;
   return /^flush(db|all)$/.test(spec.name) || keysIn(spec, request).some((key) => meant(key));
 }

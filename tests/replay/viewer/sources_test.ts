@@ -98,6 +98,7 @@ testsThatNeed("read", "write", "run", "env")(
         );
         const isSame = shipped === await Deno.readTextFile(`${folder}/${name}`);
         assert(isSame, `${name} is out of date: run "deno run -A effects/replay/viewer/build.ts"`);
+        assertEquals(/Dynamic require|"node:(?!zlib)/.exec(shipped)?.[0], undefined, `${name} must run in a browser`);
         const getter = /get: ?\(\) ?=> ?\w+\[\w+\]/.exec(shipped);
         assertEquals(getter, null, `${name} imports by getters, which cost the reducer half of its speed`);
       }

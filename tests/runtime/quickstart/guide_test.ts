@@ -58,7 +58,9 @@ longTest("the quickstart job moves to another process with a higher fence", asyn
 
 longTest("the quickstart store keeps its state when every process is killed", async () => {
   await using program = await example(1);
-  const latest = ({ output }: { output: string }): string[] => output.split("[").at(-1)?.match(/(?<=from )\d/g) ?? [];
+  // Only the subscriber's output counts: the result of a concurrent read may be older and still be printed later.
+  const latest = ({ output }: { output: string }): string[] =>
+    output.split("changed").at(-1)?.split("]")[0].match(/(?<=from )\d/g) ?? [];
   const processes = [1, 2, 3].map(program.start);
   await eventually(() => processes.every((process) => latest(process).length === 3));
   await Promise.all(processes.map(({ kill }) => kill()));
