@@ -12,7 +12,7 @@ const CHECK_MS = 20;
 
 /** A forced collection pauses the node for tens of milliseconds, so it runs only near the limit and if it can help. */
 export function needsCollection(budget: number, rss: number, growth: number): boolean {
-  return rss > 0.8 * budget && growth > budget / 8;
+  return rss > 0.8 * budget && growth > budget / 16;
 }
 
 /** Forces a garbage collection whenever the process approaches `budget` bytes, until it is closed. */
