@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { ForwardedProposals } from "../../../effects/runtime/node/clients/forwarded_proposals.ts";
-import { type Bytes, type Entry, proposal } from "../../../core/entry.ts";
+import { type Bytes, EMPTY_PROPOSAL, type Entry, entryAt, NO_BYTES, proposal } from "../../../core/entry.ts";
 import { writeStamp } from "../../../effects/runtime/session/stamp.ts";
 import { Waiter } from "../../../effects/runtime/node/clients/waiter.ts";
 import * as E from "fp-ts/lib/Either.js";
@@ -32,7 +32,7 @@ Deno.test("a committed entry of a later term settles batches sent to the earlier
 });
 
 Deno.test("an untagged batch that may be in the earlier leader's log is not retried", () => {
-  for (const data of [DATA, writeStamp({ time: 1, rememberMs: 1 }, DATA), new Uint8Array(0)]) {
+  for (const data of [DATA, writeStamp({ time: 1, rememberMs: 1 }, DATA)]) {
     const { forwarded, batch } = batchInFlight();
     forwarded.committed([entry(5, 2, data)]);
     assertEquals(forwarded.committed([entry(6, 3, DATA)]), [batch]);
@@ -42,6 +42,15 @@ Deno.test("an untagged batch that may be in the earlier leader's log is not retr
   assertEquals(forwarded.skipped(2), []);
   assertEquals(forwarded.committed([entry(6, 3)]), [batch]);
   assertEquals(forwarded.outcomeOf(batch), O.none, "a snapshot has hidden entries");
+});
+
+Deno.test("a leader's no-op is not mistaken for a proposal that the leader emptied", () => {
+  const cases = [[proposal(NO_BYTES), O.some(E.left("Replaced" as const))], [EMPTY_PROPOSAL, O.none]] as const;
+  for (const [empty, outcome] of cases) {
+    const { forwarded, batch } = batchInFlight(entryTagger(2, "0a1b2c3d")(DATA));
+    assertEquals(forwarded.committed([entryAt(empty, 5, 2), entry(6, 3)]), [batch]);
+    assertEquals(forwarded.outcomeOf(batch), outcome, empty.type);
+  }
 });
 
 Deno.test("an unanswered batch is located by its tag, not by another client's equal command", () => {
@@ -59,6 +68,6 @@ Deno.test("an unanswered batch has an unknown outcome if its leader stays in off
   assertEquals(forwarded.abandoned(() => true), [], "the response may still arrive");
   forwarded.unanswered(batch, 50);
   assertEquals(forwarded.abandoned(() => false), []);
-  assertEquals(forwarded.abandoned((leader, failedAt) => leader === 2 && failedAt === 50), [batch]);
+  assertEquals(forwarded.abandoned((term, failedAt) => term === 2 && failedAt === 50), [batch]);
   assertEquals(forwarded.outcomeOf(batch), O.none);
 });

@@ -1,7 +1,7 @@
-import { assertEquals, assertLess } from "@std/assert";
+import { assertEquals, assertLess, assertObjectMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { right } from "../../either.ts";
-import { type Cluster, withCluster } from "./cluster.ts";
+import { left, right } from "../../either.ts";
+import { Cluster, withCluster } from "./cluster.ts";
 
 const ELECTION_MS = 1_000;
 
@@ -73,4 +73,55 @@ Deno.test("a read forwarded to a lost leader is retried with the next leader", (
     const elected = cluster.clock.now();
     assertEquals(await cluster.waitFor(reads), [E.right(0), E.right(0)]);
     assertLess(cluster.clock.now() - elected, 150, "a client waited for the leader that was cut off");
+  }));
+
+Deno.test("a forwarded write gets its reply, whenever a newly elected leader crashes", async () => {
+  for (let ms = 0; ms <= 100; ms += 4) {
+    await withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {
+      const first = await cluster.leader();
+      const [second, third] = [1, 2, 3].filter((id) => id !== first.id).map((id) => cluster.node(id));
+      await cluster.clock.advance(500);
+      cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+      void first.transferLeadership(second.id);
+      await cluster.clock.runUntil(() => second.status().role === "leader", ELECTION_MS);
+      const write = third.propose(1);
+      await cluster.clock.advance(ms);
+      await cluster.stop(second.id);
+      assertEquals(await cluster.waitFor(write), E.right(1), `after ${ms} ms`);
+    });
+  }
+});
+
+Deno.test("a forwarded write gets its reply if the crashed leader restarts before the next election", async () => {
+  for (let seed = 1; seed <= 8; seed++) {
+    const cluster = await Cluster.started(3, { electionMs: ELECTION_MS }, seed);
+    try {
+      const [leader, follower] = [await cluster.leader(), await cluster.follower()];
+      await cluster.clock.advance(500);
+      cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+      const write = follower.propose(1);
+      await cluster.clock.advance(5);
+      await cluster.stop(leader.id);
+      await cluster.clock.advance(1.1 * ELECTION_MS);
+      await cluster.start(leader.id, { electionMs: ELECTION_MS });
+      assertEquals(await cluster.waitFor(write), E.right(1), `seed ${seed}`);
+    } finally {
+      await cluster.close();
+    }
+  }
+});
+
+Deno.test("a deposed leader rejects its overwritten membership change, and forwards the later writes", () =>
+  withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {
+    const leader = await cluster.leader();
+    await cluster.clock.advance(500);
+    cluster.isolate(leader.id);
+    const change = leader.changeMembers({ learners: new Map([[4, "node-4"]]) }, { timeoutMs: 20_000 });
+    await cluster.clock.advance(20);
+    const write = leader.propose(1, { timeoutMs: 20_000 });
+    await cluster.leader([1, 2, 3].filter((id) => id !== leader.id));
+    cluster.network.healAll();
+    assertEquals(await cluster.waitFor(write), E.right(1));
+    assertObjectMatch(left(await cluster.waitFor(change)), { type: "Rejected", reason: "SteppedDown" });
+    assertEquals(leader.status().configuration.learners, []);
   }));

@@ -19,7 +19,7 @@ export type Batch<Reply> = readonly PendingProposal<Reply>[];
 
 interface Forward {
   readonly leader: NodeId;
-  /** The first entry as it was sent, or null while a member cannot read tags. */
+  /** The first entry as it was sent, or null if it has no tag. */
   readonly tagged: Bytes | null;
   /** When the request ended without a response, or `Infinity`. */
   failedAt: number;
@@ -99,9 +99,9 @@ export class ForwardedProposals<Reply> {
    * The unanswered batches that are no longer worth waiting for: their clients have left, or their leader has outlived
    * the failed request, so that no later term will settle them.
    */
-  abandoned(hasOutlived: (leader: NodeId, failedAt: number) => boolean): readonly Batch<Reply>[] {
-    return this.#filter((batch, { failedAt, leader }) =>
-      failedAt < Infinity && (!isAwaited(batch) || hasOutlived(leader, failedAt))
+  abandoned(hasOutlived: (term: number, failedAt: number) => boolean): readonly Batch<Reply>[] {
+    return this.#filter((batch, { failedAt }) =>
+      failedAt < Infinity && (!isAwaited(batch) || hasOutlived(batch[0].term, failedAt))
     );
   }
 
@@ -120,14 +120,14 @@ export class ForwardedProposals<Reply> {
   }
 
   /**
-   * A leader replaces an undecodable proposal with an empty entry, which has no tag. Without a tag, a match is not proof
-   * either: another client may have sent the same bytes.
+   * A leader replaces an undecodable proposal with an entry of type `empty`, which has no tag. Its no-op has another
+   * type. Without a tag, a match is not proof either: another client may have sent the same bytes.
    */
   #mayBeCommitted(batch: Batch<Reply>): boolean {
     const untagged = this.#forwards.get(batch)?.tagged === null ? batch : [];
-    const mayMatch = ({ data, term }: Entry): boolean =>
+    const mayMatch = ({ data, term, type }: Entry): boolean =>
       term === batch[0].term &&
-      (data.length === 0 || untagged.some(({ proposal }) => containsProposal(data, proposal.data)));
+      (type === "empty" || untagged.some(({ proposal }) => containsProposal(data, proposal.data)));
     return this.#isIncomplete || this.#committed.some((entries) => entries.some(mayMatch));
   }
 

@@ -12,7 +12,15 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { type Bytes, type Entry, type EntryId, type NodeId, type Proposal, proposal } from "../../../../core/entry.ts";
+import {
+  type Bytes,
+  type Entry,
+  type EntryId,
+  isConfChange,
+  type NodeId,
+  type Proposal,
+  proposal,
+} from "../../../../core/entry.ts";
 import type { Ticket } from "../../../../core/message.ts";
 import type { Appended, Rejected } from "../../../../core/outbox.ts";
 import type { Clock } from "../../clock/clock.ts";
@@ -34,8 +42,8 @@ export interface ProposalParts<Reply> {
   readonly forward: (leader: NodeId, proposals: readonly Proposal[]) => Promise<Option<AppendResult>>;
   /** Makes an entry's data unique in the log. Returns null while a member cannot read tags. */
   readonly tag: (data: Bytes) => Bytes | null;
-  /** Whether `leader` was still heard well after `time`, which rules out a crash at that time. */
-  readonly hasOutlived: (leader: NodeId, time: number) => boolean;
+  /** Whether the leader of `term` still leads well after `time`, which rules out a crash at that time. */
+  readonly hasOutlived: (term: number, time: number) => boolean;
   readonly clock: Pick<Clock, "after" | "now">;
   readonly ticket: () => Ticket;
   readonly stamping: Pick<Stamping, "stamp" | "rejected">;
@@ -121,7 +129,7 @@ export class Proposals<Reply> {
     const leader = this.#maySubmitQueue(node.term) ? O.toNullable(leaderOf(node)) : null;
     if (leader !== null && leader !== node.id) {
       // Only one batch is in flight, so that batches cannot be reordered.
-      if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, queue.take(node.term, MAX_FORWARDED_BYTES));
+      if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable());
     } else if (leader !== null && node.role === "leader" && !holdBack()) {
       const batch = queue.take(node.term);
       const report = (result: AppendResult): void => this.#settle(batch, O.some(result));
@@ -240,6 +248,14 @@ export class Proposals<Reply> {
     if (E.isLeft(result)) this.#parts.stamping.rejected();
     report(result);
     return true;
+  }
+
+  /** Rejects configuration changes, because only the leader that validated one may append it. */
+  #takeForwardable(): Batch<Reply> {
+    const { engine, queue, rejected } = this.#parts;
+    const taken = queue.take(engine.node.term, MAX_FORWARDED_BYTES);
+    for (const { proposal, waiter } of taken) if (isConfChange(proposal)) waiter.reject(rejected("SteppedDown"));
+    return taken.filter(({ proposal }) => !isConfChange(proposal));
   }
 
   async #forward(leader: NodeId, batch: readonly PendingProposal<Reply>[]): Promise<void> {

@@ -56,12 +56,18 @@ export function requestParts<Command, Reply, Query, Answer>(
     maxBytes: settings.maxQueuedBytes,
   });
   const tag = entryTagger(engine.node.id, parts.run);
+  const hasOutlived = (term: number, time: number): boolean => {
+    const { electionElapsed, lead } = engine.node;
+    // A leader that has restarted is heard too, but it no longer resets the election timer.
+    return engine.node.term === term && electionElapsed <= 1 && O.isSome(lead) &&
+      node().cluster.heardAt(lead.value) > time + electionMs;
+  };
   const proposals = new Proposals<Reply>({
     engine,
     queue: proposalQueue,
     forward: (leader, proposals) => leaderClient.ask(leader, { type: "Propose", term: engine.node.term, proposals }),
     tag: (data) => parts.system.cluster.version >= RECORD_VERSION ? tag(data) : null,
-    hasOutlived: (leader, time) => node().cluster.heardAt(leader) > time + electionMs,
+    hasOutlived,
     clock,
     holdBack: () => persistence.busy || !stamping.knowsTime,
     stamping,
