@@ -23,7 +23,7 @@ import type { NodeEvent } from "../raft_node.ts";
 import { admit, adoptLineage, observe } from "./admission.ts";
 import { LocalState, type LocalStateParts } from "./local_state.ts";
 import { decodePeer, type Peer, startsOf, versionOf } from "./profile.ts";
-import { planUpdate, type SeenMember } from "./record_plan.ts";
+import { planUpdate, raisesVersion, type SeenMember } from "./record_plan.ts";
 import { LOG_TIME_VERSION, RECORD_VERSION, SUPPORTED_VERSION } from "./version.ts";
 
 /** Dependencies of {@linkcode ClusterGuard}. */
@@ -72,6 +72,9 @@ export class ClusterGuard {
    */
   #highestEpoch = { term: 0, until: 0 };
   #hasReportedRemoval = false;
+  /** The last term in which this node proposed an update of the record. */
+  #updatedTerm = 0;
+  #isVersionDue = false;
 
   constructor(parts: ClusterGuardParts) {
     this.#parts = parts;
@@ -82,6 +85,14 @@ export class ClusterGuard {
   /** The cluster version that every member supports. */
   get version(): number {
     return this.local.version;
+  }
+
+  /**
+   * Whether this new leader will raise the cluster version as soon as it has applied the earlier terms' entries. Commands
+   * must wait, or a new cluster whose first leader failed would run them without its features.
+   */
+  get isVersionDue(): boolean {
+    return this.#isVersionDue;
   }
 
   /** 0 until a restore or recovery, and different after each. */
@@ -211,11 +222,18 @@ export class ClusterGuard {
   /** On a leader, proposes any update that is due. Call on election too, so that the record precedes the first command. */
   updateRecord(): void {
     const { append, engine: { node }, settings: { random }, system } = this.#parts;
-    if (node.role !== "leader" || node.own.pendingConfIndex > node.applied || isJoint(node.configuration)) return;
+    this.#isVersionDue = false;
+    if (node.role !== "leader" || isJoint(node.configuration)) return;
     const { origin } = this.local.metadata.lineage;
     const newLineage = () => ({ id: randomName(random), origin, epoch: origin === "" ? 0 : node.term });
-    const update = planUpdate(system.cluster, this.#seenMembers(), newLineage);
+    const members = this.#seenMembers();
+    if (node.own.pendingConfIndex > node.applied) {
+      this.#isVersionDue = this.#updatedTerm < node.term && raisesVersion(system.cluster, members);
+      return;
+    }
+    const update = planUpdate(system.cluster, members, newLineage);
     if (update === null) return;
+    this.#updatedTerm = node.term;
     const version = update.version ?? system.cluster.version;
     this.local.require(version, update.appVersion);
     append(proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update, version)));

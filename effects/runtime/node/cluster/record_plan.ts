@@ -28,17 +28,27 @@ export function planUpdate(
   members: readonly SeenMember[],
   newLineage: () => Lineage,
 ): RecordUpdate | null {
-  const version = Math.max(record.version, Math.min(...members.map((member) => member.version)));
+  const version = commonVersion(record, members);
   const appVersion = Math.min(...members.map((member) => member.appVersion));
   const unrecorded = members.filter(({ id }) => !record.incarnations.has(id));
   const hasRecord = version >= RECORD_VERSION;
   const update: RecordUpdate = {
     ...hasRecord && record.lineage.id === null ? { lineage: newLineage() } : {},
-    ...hasRecord && version > record.version ? { version } : {},
+    ...raisesVersion(record, members) ? { version } : {},
     ...hasRecord && appVersion > record.appVersion ? { appVersion } : {},
     ...version >= LOG_TIME_VERSION && unrecorded.length > 0
       ? { incarnations: new Map(unrecorded.map(({ id, incarnation }) => [id, incarnation])) }
       : {},
   };
   return Object.keys(update).length === 0 ? null : update;
+}
+
+/** Whether the next update raises the cluster version. */
+export function raisesVersion(record: ClusterRecord, members: readonly SeenMember[]): boolean {
+  const version = commonVersion(record, members);
+  return version >= RECORD_VERSION && version > record.version;
+}
+
+function commonVersion(record: ClusterRecord, members: readonly SeenMember[]): number {
+  return Math.max(record.version, Math.min(...members.map((member) => member.version)));
 }

@@ -24,7 +24,7 @@ export async function serveLeaderRequest<Command, Reply, Query, Answer>(
   const { clock, stateMachine: { codec } } = parts.settings;
   switch (request.type) {
     case "Propose":
-      if (!parts.stamping.knowsTime) return E.left("NoLeader");
+      if (!parts.stamping.knowsTime || parts.cluster.isVersionDue) return E.left("NoLeader");
       timing.requestForwarded();
       return await proposals.receive(
         request.proposals.map((entry) => emptyIfUndecodable(codec.command, entry)),

@@ -69,7 +69,7 @@ export function requestParts<Command, Reply, Query, Answer>(
     tag: (data) => parts.system.cluster.version >= RECORD_VERSION ? tag(data) : null,
     hasOutlived,
     clock,
-    holdBack: () => persistence.busy || !stamping.knowsTime,
+    holdBack: () => persistence.busy || !stamping.knowsTime || node().cluster.isVersionDue,
     stamping,
     ticket,
     rejected,

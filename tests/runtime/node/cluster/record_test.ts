@@ -35,6 +35,25 @@ describe("versions", () => {
     assertEquals(fleet.node(3).status().lead, O.none);
   });
 
+  it("a new cluster has its version before the first command, whenever its first leader crashes", async () => {
+    for (let ms = 0; ms <= 40; ms += 5) {
+      for (const via of [0, 1]) {
+        await using fleet = new Fleet(3);
+        fleet.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+        for (const id of [1, 2, 3]) await fleet.start(id);
+        const findLeader = () => [...fleet.nodes.values()].find((node) => node.status().role === "leader");
+        await fleet.clock.runUntil(() => findLeader() !== undefined, 30_000);
+        const first = findLeader()!.id;
+        await fleet.clock.advance(ms);
+        await fleet.stop(first);
+        const node = [...fleet.nodes.values()][via];
+        const written = node.propose(1, { timeoutMs: 20_000 });
+        const version = await fleet.waitFor(written.then(right).then(() => node.status().clusterVersion));
+        assertEquals(version, RECORD_VERSION, `at node ${node.id}, after ${ms} ms`);
+      }
+    }
+  });
+
   it("a member that stopped before the first election counts with the versions it reported", async () => {
     await using fleet = new Fleet(3);
     for (const id of [1, 2, 3]) await fleet.start(id, { appVersion: 1 });
