@@ -70,14 +70,13 @@ export class Backend {
   async probe(): Promise<ErrorReply | undefined> {
     if (this.hasEngine) return undefined;
     const { node } = this.#access;
-    const isUpgraded = (): boolean => (node.status().clusterVersion ?? 0) >= RECORD_VERSION;
-    if (!isUpgraded()) {
+    if (!this.#isUpgraded()) {
       // This node may be behind, or the log may be new. A no-op brings it up to date.
       const result = await node.propose({ type: "Delete", cf, keys: [] });
       if (E.isLeft(result)) return errorOf(result.left, this.#access, false);
     }
-    this.#hasLogTime = isUpgraded() || node.status().time !== undefined;
-    if (!isUpgraded()) return this.#hasLogTime ? undefined : NOT_UPGRADED;
+    this.#hasLogTime = this.#isUpgraded() || node.status().time !== undefined;
+    if (!this.#isUpgraded()) return this.#hasLogTime ? undefined : NOT_UPGRADED;
     const found = await node.read({ type: "Read", cf, calls: [] }, STALE);
     if (E.isLeft(found)) return errorOf(found.left, this.#access, false);
     if (this.hasEngine || found.right.type !== "Replies" || !found.right.keepsCollections) return undefined;
@@ -106,9 +105,11 @@ export class Backend {
   async run(call: Call, expected: readonly Expectation[] = []): Promise<RespReply> {
     const refusal = await this.probe();
     if (refusal !== undefined) return refusal;
-    return await (this.hasEngine && expected.length === 0
-      ? this.write(this.#runAction(call))
-      : this.#fallback.run(call, expected));
+    if (this.hasEngine && expected.length === 0) return await this.write(this.#runAction(call));
+    // After the upgrade other clients can store collections, which the fallback would take for endless conflicts.
+    const wasUpgraded = this.#isUpgraded();
+    const isObsolete = (): boolean => !wasUpgraded && this.#isUpgraded();
+    return await this.#fallback.run(call, expected, isObsolete) ?? await this.run(call, expected);
   }
 
   async write({ command, reply }: Omit<Write, "type">): Promise<RespReply> {
@@ -135,11 +136,15 @@ export class Backend {
       return await this.read(calls, false);
     }
     if (logs.length > 0) writeLogs(this.#access, logs);
-    if (followUps.length > 0 && (this.#access.node.status().clusterVersion ?? 0) >= RECORD_VERSION) {
+    if (followUps.length > 0 && this.#isUpgraded()) {
       await this.probe();
       if (this.hasEngine) await this.#replicate(followUps, stale ? STALE_FOLLOW_UP_MS : undefined);
     }
     return replies;
+  }
+
+  #isUpgraded(): boolean {
+    return (this.#access.node.status().clusterVersion ?? 0) >= RECORD_VERSION;
   }
 
   #runAction(call: Call): Write {
@@ -163,7 +168,7 @@ export class Backend {
   /** A typed append carries no limit. A stale length is close enough to enforce one. */
   async #checkAppend(append: AppendValue): Promise<ErrorReply | undefined> {
     const { node } = this.#access;
-    if ((node.status().clusterVersion ?? 0) >= RECORD_VERSION) await this.probe();
+    if (this.#isUpgraded()) await this.probe();
     const found = await node.read({ type: "GetLengths", cf, keys: [append.key] }, STALE);
     const length = E.isRight(found) && found.right.type === "Lengths" ? found.right.lengths[0] : O.none;
     return isTooLong(append, length, this.#limits) ? FAILURES.TooLong : undefined;

@@ -43,18 +43,27 @@ export class Fallback {
     this.#scheduler = new Scheduler(access.clock);
   }
 
-  /** The reply is `NoList` if one of the `watched` expectations does not hold. */
-  async run(call: Call, watched: readonly Expectation[] = []): Promise<RespReply> {
+  /**
+   * The reply is `NoList` if one of the `watched` expectations does not hold. If `isObsolete` holds before an attempt,
+   * the call is not executed and has no reply.
+   */
+  async run(call: Call, watched: readonly Expectation[], isObsolete: () => boolean): Promise<RespReply | undefined> {
     try {
-      return await this.#scheduler.run(this.#retry(call, watched, this.#access.clock.now() + RETRY_MS));
+      return await this.#scheduler.run(this.#retry(call, watched, isObsolete, this.#access.clock.now() + RETRY_MS));
     } catch (cause) {
       return replyOfError(cause);
     }
   }
 
-  *#retry(call: Call, watched: readonly Expectation[], deadline: number): Steps<RespReply> {
+  *#retry(
+    call: Call,
+    watched: readonly Expectation[],
+    isObsolete: () => boolean,
+    deadline: number,
+  ): Steps<RespReply | undefined> {
     const access = this.#access;
     while (access.clock.now() <= deadline) {
+      if (isObsolete()) return undefined;
       const copy = new LocalCopy(access);
       const { space } = copy;
       const [writes, logs]: [SingleCommand[], ScriptLog[]] = [[], []];

@@ -5,6 +5,7 @@
  */
 import { assertEquals, assertMatch } from "@std/assert";
 import { beforeAll, describe, it } from "@std/testing/bdd";
+import { fromLatin1 } from "../../../effects/kv/engine/words.ts";
 import { loadLua } from "../../../effects/kv/lua/mod.ts";
 import { set } from "../store/kv_support.ts";
 import { TestClient } from "./test_client.ts";
@@ -48,6 +49,20 @@ describe("before every member is upgraded", () => {
       );
     });
   }
+
+  it("a script that the end of the upgrade overtakes sees the collections of other clients", async () => {
+    const redis = mixedCluster();
+    const { node } = redis;
+    const { read } = node;
+    const requests = [["HSET", "h", "f", "v"].map(fromLatin1)];
+    node.read = async (query) => {
+      node.read = read;
+      node.about = {};
+      await node.propose({ type: "Run", cf: "default", calls: [{ requests }] });
+      return await node.read(query);
+    };
+    assertEquals(await redis.ask(`EVAL "return redis.call('hget', 'h', 'f')" 0`), "$1\r\nv\r\n");
+  });
 
   it("loaded scripts and watches survive the end of the upgrade", async () => {
     const redis = mixedCluster();
