@@ -14,7 +14,7 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import type { IdentifySender } from "./identify_sender.ts";
 import { NodeProcess, type ReadyLine } from "./node_process.ts";
 import { selfCommand } from "./self_command.ts";
-import { freeAddresses } from "./ports.ts";
+import { type Reservation, reserveAddresses } from "./ports.ts";
 import { ProxiedNetwork } from "./proxy.ts";
 import { RespClient } from "./resp_client.ts";
 import { respConnection } from "./resp_connection.ts";
@@ -62,18 +62,19 @@ export class ProcessCluster implements Cluster {
   /** Controls the faults on each link. Has no effect without proxies. */
   readonly links: Links;
   readonly #options: ProcessClusterOptions;
+  readonly #ports: Reservation;
   readonly #locations: ReadonlyMap<NodeId, NodeLocation>;
   readonly #processes = new Map<NodeId, NodeProcess>();
   readonly #paused = new Set<NodeId>();
   /** Client connections, by client and node. */
   readonly #clients = new Map<string, RespClient>();
 
-  /** Allocates the nodes' addresses without starting them. */
+  /** Reserves the nodes' addresses until `close`, without starting the nodes. */
   constructor(options: ProcessClusterOptions) {
     this.#options = options;
     this.clock = options.clock ?? systemClock;
     this.ids = Array.from({ length: options.nodes }, (_, i) => i + 1);
-    const addresses = freeAddresses(3 * options.nodes);
+    const { addresses } = this.#ports = reserveAddresses(3 * options.nodes);
     this.#locations = new Map(this.ids.map((id) => {
       const [peer, resp, http] = addresses.slice(3 * (id - 1));
       const data = `${options.folder}/node-${id}`;
@@ -181,6 +182,7 @@ export class ProcessCluster implements Cluster {
     await Promise.all([...this.#clients.values()].map((client) => client.close()));
     await this.kill(...this.ids);
     if (O.isSome(this.network)) await this.network.value.close();
+    this.#ports.release();
   }
 
   async #each(ids: readonly NodeId[], work: (process: NodeProcess) => Promise<unknown>): Promise<void> {

@@ -1,36 +1,55 @@
 /**
  * Picks ports in advance, because nodes need each other's addresses at startup.
  *
+ * A port is unbound until its node starts, and again while the node is down. To keep concurrent test runs from picking
+ * it meanwhile, its owner listens on a second port that serves as its lock.
+ *
  * @module
  */
+import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 
-/** Below the ephemeral ports, so that no connection takes one while its node is down. */
+/** The ports, followed by their locks, lie below the ephemeral ports, so that no connection takes one. */
 const FIRST_PORT = 10_000;
-const PORT_COUNT = 20_000;
+const PORT_COUNT = 11_000;
 
-/** Returns `count` free loopback addresses. Another program may take one before it is used. */
+/** Loopback addresses that this module gives to nobody else, in any process, until they are released. */
+export interface Reservation {
+  readonly addresses: readonly Address[];
+  release(): void;
+}
+
+/** Reserves `count` free loopback addresses. An unrelated program may still take one. */
+export function reserveAddresses(count: number, random: Pick<Random, "next"> = systemRandom): Reservation {
+  const locks: Deno.TcpListener[] = [];
+  while (locks.length < count) {
+    const port = FIRST_PORT + Math.floor(random.next() * PORT_COUNT);
+    // Lock first, because probing a reserved port could keep its node from starting.
+    const lock = tryListen(port + PORT_COUNT);
+    if (lock === null) continue;
+    using probe = tryListen(port);
+    if (probe === null) lock.close();
+    else locks.push(lock);
+  }
+  return {
+    addresses: locks.map(({ addr }) => `127.0.0.1:${addr.port - PORT_COUNT}`),
+    release: () => locks.splice(0).forEach((lock) => lock.close()),
+  };
+}
+
+/** Returns `count` loopback addresses that are free and unreserved now. */
 export function freeAddresses(count: number): readonly Address[] {
-  // Keep the listeners open until all are found, so that no port is returned twice.
-  const listeners: Deno.TcpListener[] = [];
-  while (listeners.length < count) listeners.push(...tryListen(FIRST_PORT + ephemeralPort() % PORT_COUNT));
-  const addresses = listeners.map(({ addr }) => `127.0.0.1:${addr.port}`);
-  for (const listener of listeners) listener.close();
+  const { addresses, release } = reserveAddresses(count);
+  release();
   return addresses;
 }
 
-/** Listens on `port`. Returns an empty array if the port is in use. */
-function tryListen(port: number): readonly Deno.TcpListener[] {
+/** Listens on `port`. Returns null if the port is in use. */
+function tryListen(port: number): Deno.TcpListener | null {
   try {
-    return [Deno.listen({ hostname: "127.0.0.1", port })];
+    return Deno.listen({ hostname: "127.0.0.1", port });
   } catch (error) {
-    if (error instanceof Deno.errors.AddrInUse) return [];
+    if (error instanceof Deno.errors.AddrInUse) return null;
     throw error;
   }
-}
-
-/** An ephemeral port number, used as a source of randomness. */
-function ephemeralPort(): number {
-  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  return listener.addr.port;
 }

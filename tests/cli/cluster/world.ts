@@ -14,7 +14,7 @@ import type { KvAnswer, KvCommand } from "../../../effects/kv/mod.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import type { Problem } from "../../../effects/runtime/problem.ts";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { type Reservation, reserveAddresses } from "../../../effects/testing/processes/ports.ts";
 import { type RaftKvNode, startRaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { bytes } from "../../bytes.ts";
 import { right } from "../../either.ts";
@@ -50,6 +50,7 @@ export type ServeFlags = Parameters<typeof serveCommand.parse>[0];
 export class World {
   readonly folder: string;
   readonly #running = new Set<RaftKvNode>();
+  readonly #reservations: Reservation[] = [];
 
   constructor(folder: string) {
     this.folder = folder;
@@ -62,7 +63,9 @@ export class World {
 
   /** A `--cluster` value with `size` free addresses. */
   cluster(size: number): string {
-    return freeAddresses(size).map((address, i) => `${i + 1}=${address}`).join(",");
+    const reservation = reserveAddresses(size);
+    this.#reservations.push(reservation);
+    return reservation.addresses.map((address, i) => `${i + 1}=${address}`).join(",");
   }
 
   /** Starts a node, or returns the error on the left. */
@@ -91,6 +94,7 @@ export class World {
 
   async close(): Promise<void> {
     await Promise.all([...this.#running].map((server) => server.close()));
+    for (const { release } of this.#reservations) release();
   }
 }
 

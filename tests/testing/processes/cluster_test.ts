@@ -8,9 +8,10 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { fileURLToPath } from "node:url";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../../../effects/testing/processes/cluster.ts";
 import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { freeAddresses, reserveAddresses } from "../../../effects/testing/processes/ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { left, right, some } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
@@ -146,6 +147,12 @@ test("free addresses are distinct and outside the ephemeral port range", () => {
   assertEquals(new Set(addresses).size, 20);
   const ports = addresses.map((address) => Number(address.split(":")[1]));
   assert(ports.every((port) => port >= 10_000 && port < 30_000), ports.join(", "));
+});
+
+test("a reserved address is not handed out again, although nothing listens on it", () => {
+  const [first, second] = [reserveAddresses(3, seededRandom(1)), reserveAddresses(3, seededRandom(1))];
+  for (const { release } of [first, second]) release();
+  assertEquals(new Set([...first.addresses, ...second.addresses]).size, 6);
 });
 
 async function withCluster(
