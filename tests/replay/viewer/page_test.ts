@@ -117,6 +117,7 @@ Deno.test(inBrowser("playback advances by recorded time and can be paused", asyn
 Deno.test(
   inBrowser("the demo page autoplays, and the leader crashes within ten seconds", async (page) => {
     await page.clock.install({ time: 0 });
+    await page.clock.pauseAt(3_600_000); // An installed clock keeps running, so a slow page load would count as playback.
     await openDemoPage(page, async () => {
       await page.getByRole("button", { name: "Pause" }).waitFor();
       const happened = (what: RegExp): Promise<void> =>
