@@ -3,10 +3,9 @@
  *
  * @module
  */
-import { createReadStream } from "node:fs";
 import { open, readdir, stat } from "node:fs/promises";
-import { createGunzip } from "node:zlib";
 import { BadInput } from "../../runtime/input/bad_input.ts";
+import { readChunks } from "../../runtime/input/file_chunks.ts";
 import { describeFileError } from "../../runtime/input/file_error.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
@@ -15,7 +14,6 @@ import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
 const MAX_SEARCH_DEPTH = 4;
 /** Longer lines are truncated. */
 const MAX_LINE_CHARS = 1 << 16;
-const CHUNK_BYTES = 1 << 18;
 
 /** Typical log file names: `node.log`, `node.log.2.gz`, `messages-20261218`, `raftfold.err`. */
 const LOG_NAME_PATTERN = /log|\.(?:txt|out|err|json|jsonl|ndjson)\b|^(?:messages|syslog|journal|std(?:out|err))/i;
@@ -39,12 +37,9 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
 export async function* readLogLines(path: string): AsyncGenerator<readonly string[]> {
   const text = new TextLines({ fatal: false, longest: MAX_LINE_CHARS });
-  const file = createReadStream(path, { highWaterMark: CHUNK_BYTES });
   const compressed = isGzip(await readHead(path));
-  const gunzip = createGunzip({ chunkSize: CHUNK_BYTES });
-  file.on("error", (error: Error) => gunzip.destroy(error));
   try {
-    for await (const chunk of compressed ? file.pipe(gunzip) : file) yield text.push(chunk);
+    for await (const chunk of readChunks(path, compressed)) yield text.push(chunk);
   } catch (error) {
     // A gzip file that is truncated or still being written fails here, but its earlier lines are valid.
     if (!compressed) throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);

@@ -3,12 +3,10 @@
  *
  * @module
  */
-import type { Buffer } from "node:buffer";
-import { createReadStream } from "node:fs";
 import { open, stat } from "node:fs/promises";
-import { createGunzip } from "node:zlib";
 import { reasonOf } from "../problem.ts";
 import { BadInput } from "./bad_input.ts";
+import { readChunks } from "./file_chunks.ts";
 import { isGzip } from "./gzip.ts";
 import type { ReadCount } from "./read_count.ts";
 import { TextLines, type TextLinesOptions } from "./text_lines.ts";
@@ -28,7 +26,7 @@ export async function* readLines(
   };
   let last: readonly string[] = [];
   try {
-    for await (const chunk of chunks(path, compressed, count)) {
+    for await (const chunk of readChunks(path, compressed, count)) {
       const lines = text.push(chunk);
       yield lines;
       line += lines.length;
@@ -43,17 +41,6 @@ export async function* readLines(
   }
   if (last.length > 0) yield last;
 }
-
-async function* chunks(path: string, compressed: boolean, count: ReadCount): AsyncGenerator<Uint8Array> {
-  const file = createReadStream(path, { highWaterMark: CHUNK_BYTES });
-  file.on("data", (chunk: string | Buffer) => count.bytes += chunk.length);
-  if (!compressed) return yield* file;
-  const gunzip = createGunzip({ chunkSize: CHUNK_BYTES });
-  file.on("error", (error: Error) => gunzip.destroy(error));
-  yield* file.pipe(gunzip);
-}
-
-const CHUNK_BYTES = 1 << 18;
 
 /** Checks that `path` is a non-empty file and returns its size in bytes. */
 export async function checkFile(path: string): Promise<number> {

@@ -1,0 +1,36 @@
+import { assertEquals } from "@std/assert";
+import { stub } from "@std/testing/mock";
+import { ReadStream } from "node:fs";
+import { gzipSync } from "node:zlib";
+import { readLogLines } from "../../../effects/replay/open/log_files.ts";
+import { readLines } from "../../../effects/runtime/input/reader.ts";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { testsThatNeed } from "../../permissions.ts";
+
+const test = testsThatNeed("read", "write");
+
+for (const read of [readLines, readLogLines]) {
+  for (const format of ["plain", "gzipped"]) {
+    test(`${read.name} closes a ${format} file when the caller stops early`, async () => {
+      const random = seededRandom(1);
+      const lines = Array.from({ length: 150_000 }, () => `${random.next()}\n`);
+      const text = new TextEncoder().encode(`first\n${lines.join("")}`);
+      const path = await Deno.makeTempFile();
+      try {
+        await Deno.writeFile(path, format === "plain" ? text : gzipSync(text, { level: 1 }));
+        const streams = new Set<ReadStream>();
+        const { _read } = ReadStream.prototype;
+        using _ = stub(ReadStream.prototype, "_read", function (this: ReadStream, size: number) {
+          streams.add(this);
+          _read.call(this, size);
+        });
+        const batches = read(path);
+        assertEquals((await batches.next()).value[0], "first");
+        await batches.return(undefined);
+        assertEquals([...streams].map(({ closed }) => closed), [true]);
+      } finally {
+        Deno.removeSync(path);
+      }
+    });
+  }
+}
