@@ -47,9 +47,11 @@ Deno.test("an untagged batch that may be in the earlier leader's log is not retr
 Deno.test("a leader's no-op is not mistaken for a proposal that the leader emptied", () => {
   const cases = [[proposal(NO_BYTES), O.some(E.left("Replaced" as const))], [EMPTY_PROPOSAL, O.none]] as const;
   for (const [empty, outcome] of cases) {
-    const { forwarded, batch } = batchInFlight(entryTagger(2, "0a1b2c3d")(DATA));
-    assertEquals(forwarded.committed([entryAt(empty, 5, 2), entry(6, 3)]), [batch]);
-    assertEquals(forwarded.outcomeOf(batch), outcome, empty.type);
+    for (const tagged of [null, entryTagger(2, "0a1b2c3d")(DATA)]) {
+      const { forwarded, batch } = batchInFlight(tagged);
+      assertEquals(forwarded.committed([entryAt(empty, 5, 2), entry(6, 3)]), [batch]);
+      assertEquals(forwarded.outcomeOf(batch), outcome, `${empty.type}, tag ${tagged}`);
+    }
   }
 });
 

@@ -19,7 +19,7 @@ export type Batch<Reply> = readonly PendingProposal<Reply>[];
 
 interface Forward {
   readonly leader: NodeId;
-  /** The first entry as it was sent, or null if it has no tag. */
+  /** The first entry as it was sent, or null while a member cannot read tags. */
   readonly tagged: Bytes | null;
   /** When the request ended without a response, or `Infinity`. */
   failedAt: number;
