@@ -3,9 +3,10 @@
  *
  * @module
  */
-import type { NodeId } from "../../../core/entry.ts";
+import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import type { ProofLine } from "../safety/rules.ts";
 
 /** The origin of a message log: this library, TinyKV's eraftpb, etcd's raftpb, or etcd-io/raft's trace logger. */
 export type LogFormat = "raftfold" | "tinykv" | "etcd" | "etcd-trace";
@@ -18,29 +19,107 @@ export const SUPPORTED_FORMATS: string =
   "TinyKV's eraftpb and etcd's raftpb messages, one per line, as JSON, String() or %+v; etcd-io/raft traces";
 
 export interface LogEvent {
-  /** 0 for markers that concern no particular node. */
+  /** The node that received, sent or reported something. 0 for events that concern no particular node. */
   readonly node: NodeId;
   /** The time in milliseconds, if logged. */
   readonly at: number | null;
+  /** The line, from 1. When files are merged, this is the line of the merged log, which the report maps back. */
   readonly line: number;
   readonly happened:
     /** The node received a message. */
     | { readonly message: Message }
     /** The node started in a state. An inferred state corrects an illustration and is not a restart. */
     | { readonly state: Node; readonly isInferred?: true }
-    /** The node sent a message, which may never have been delivered. */
-    | { readonly sent: PeerMessage }
+    /** The node sent a message, which may never have been delivered. `isDropped` means that the log says so. */
+    | { readonly sent: PeerMessage; readonly isDropped?: true }
+    /** The node reported its own state, as in "became leader at term 2". */
+    | { readonly status: NodeStatus }
     /** The node started or restarted in an unknown state, a message is unreadable, or the next Go test begins. */
     | { readonly marker: "start" | "restart" | "unreadable" | "newCluster" };
 }
 
-/** Reads one log, line by line. Both methods may throw a `RecordingError`. */
+/** What a node says about itself. A field that the line does not give is omitted. */
+export interface NodeStatus {
+  /** The process started, or restarted, in this state. */
+  readonly isStart?: true;
+  /** A leader claims its term, and a candidate votes for itself. A pre-candidate promises nothing. */
+  readonly role?: "follower" | "preCandidate" | "candidate" | "leader";
+  readonly term?: number;
+  /** The candidate that the node voted for in `term`, or 0 for none. */
+  readonly vote?: NodeId;
+  /** The leader that the node knows, or 0 for none. */
+  readonly leader?: NodeId;
+  /** The last entry of the node's log. */
+  readonly last?: EntryId;
+  readonly commit?: number;
+  readonly voters?: readonly NodeId[];
+  /** Why the role changed, as a clause such as "its quorum is not active". */
+  readonly reason?: string;
+}
+
+/** Reads one file, line by line. Both methods may throw a `RecordingError`. The fields are final after `finish`. */
 export interface EventReader {
   readonly format: LogFormat;
   readonly messages: number;
   /** The number of non-blank lines that were not used. */
   readonly skippedLines: number;
+  /**
+   * Why this log cannot show every delivery in order, as a clause such as "default logging omits appends". It turns off
+   * the rules that argue from a missing message.
+   */
+  readonly gap?: string | null;
+  /** Whether a positive response always carries the term of its request, as when the reader pairs them. */
+  readonly exactTerms?: boolean;
+  /** Remarks for the report, such as lines that were only half understood. */
+  readonly notes?: readonly string[];
   take(text: string): readonly LogEvent[];
   /** Call after the last line. */
   finish(): void;
+}
+
+/** Positive integers up to this limit stand for themselves. All other names get the ids above it. */
+const MAX_PLAIN_ID = 1_000_000;
+
+/** Numbers the nodes of a log and remembers how the log writes them. The readers of merged files share one instance. */
+export class NodeNames {
+  readonly #ids = new Map<string, NodeId>();
+  readonly #names: string[] = [];
+
+  /** The id of the node that the log calls `name`, such as `3`, `0`, `node-a` or `bfe768987c06012c`. Never 0. */
+  readonly idOf = (name: string): NodeId => {
+    if (/^[1-9]\d{0,6}$/.test(name) && Number(name) <= MAX_PLAIN_ID) return Number(name);
+    const id = this.#ids.get(name) ?? MAX_PLAIN_ID + this.#names.push(name);
+    this.#ids.set(name, id);
+    return id;
+  };
+
+  readonly nameOf = (id: NodeId): string => this.#names[id - MAX_PLAIN_ID - 1] ?? String(id);
+}
+
+/** The events of one Raft group, within one test if the log has tests. */
+export interface LogGroup {
+  readonly format: LogFormat;
+  /** The Go test, and its outcome. `unfinished` means that the log ends, or the process panics, during the test. */
+  readonly test: { readonly name: string; readonly outcome: "passed" | "failed" | "skipped" | "unfinished" } | null;
+  /** In order. */
+  readonly events: readonly LogEvent[];
+  /** Every node that sends, receives or reports something, in ascending order. */
+  readonly nodes: readonly NodeId[];
+  /** The nodes that a test may be playing: they send messages, but no line shows them receiving one. */
+  readonly played: ReadonlySet<NodeId>;
+  /** Why deliveries may be missing from `events`, or null if they look complete. */
+  readonly gap: string | null;
+  readonly nameOf: (id: NodeId) => string;
+}
+
+/** A likely reason why a group has no leader or makes no progress. Unlike a violation, it proves no bug. */
+export interface Hint {
+  /** A stable name, such as `split-votes`. */
+  readonly kind: string;
+  /** What the log shows, as a clause without line numbers. */
+  readonly message: string;
+  /** The lines to quote, in order. */
+  readonly evidence: readonly ProofLine[];
+  /** The usual cause, or what to do, in full sentences. */
+  readonly cause: string;
 }
