@@ -8,10 +8,10 @@ import { committedIndex } from "./commit.ts";
 import { positionOf } from "./configuration.ts";
 import { draftLeader } from "./draft.ts";
 import { type EntryId, isWhole } from "./entry.ts";
-import { type Handled, noEffects, persistThen, refuse, volatileChange } from "./handled.ts";
+import { type Handled, noEffects, refuse } from "./handled.ts";
 import type { AppendResponse } from "./message.ts";
 import type { Leader } from "./node.ts";
-import { acknowledged, active, advances, canBumpCommit, type Progress, rejected, sharedProgress } from "./progress.ts";
+import { acknowledged, active, advances, canBumpCommit, type Progress, rejected } from "./progress.ts";
 import { releaseHeldReads } from "./read_index.ts";
 import { Replication } from "./replicate.ts";
 import { timeoutNow } from "./transfer.ts";
@@ -28,14 +28,12 @@ export function stepAppendResponse(leader: Leader, message: AppendResponse): Han
   const after = draftLeader(leader);
   const { progress } = after.own;
   progress[position] = acknowledged(before, index, leader.log.first);
-  progress[position] = sharedProgress(progress, position);
   if (index > leader.commit) after.commit = committedIndex(leader, progress);
   const own = from === leader.id;
   const committed = after.commit > leader.commit;
-  if (own && !committed) return volatileChange(after);
+  if (own && !committed) return noEffects(after);
   const replication = new Replication(after);
   if (committed) { // broadcast the new commit index (§5.3)
-    replication.emit(persistThen(after, null));
     releaseHeldReads(after, replication);
     replication.appendToAll(true);
   } else if (canBumpCommit(progress[position], after.commit)) {
@@ -47,7 +45,7 @@ export function stepAppendResponse(leader: Leader, message: AppendResponse): Han
   if (O.isSome(transfer) && transfer.value.transferee === from && index === leader.log.lastIndex) {
     replication.emit(timeoutNow(leader, from));
   }
-  return replication.isEmpty ? volatileChange(after) : replication.handled();
+  return replication.handled();
 }
 
 /** Replaces the progress of the member at `position`. */

@@ -64,13 +64,7 @@ export function configuration(ids: ConfigurationIds): Configuration {
 
 /** The position of `id` in `members`, or -1. */
 export function positionOf(configuration: Configuration, id: NodeId): number {
-  return positionIn(configuration.members, id);
-}
-
-// Unlike `indexOf`, this loop is inlined by JavaScript engines.
-function positionIn(ids: readonly NodeId[], id: NodeId): number {
-  for (let i = 0; i < ids.length; i++) if (ids[i] === id) return i;
-  return -1;
+  return configuration.members.indexOf(id);
 }
 
 /** Whether `id` is a member that does not vote. */
@@ -80,7 +74,7 @@ export function isLearner(configuration: ConfigurationIds, id: NodeId): boolean 
 
 /** Whether `id` is an incoming or outgoing voter. */
 export function isVoter(configuration: ConfigurationIds, id: NodeId): boolean {
-  return positionIn(configuration.voters, id) >= 0 || positionIn(configuration.votersOutgoing, id) >= 0;
+  return configuration.voters.includes(id) || configuration.votersOutgoing.includes(id);
 }
 
 /** Whether the configuration is in joint consensus. */

@@ -6,7 +6,6 @@
  *
  * @module
  */
-import { copyOf } from "./lists.ts";
 import type { Common, Leader, Leadership, Node } from "./node.ts";
 import type { RoleName } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
@@ -47,7 +46,7 @@ export function draftLeader(leader: Leader): DraftLeader {
     pendingConfIndex,
     uncommittedSize,
     reads,
-    progress: copyOf(progress),
+    progress: progress.slice(),
   });
 }
 

@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { type Draft, draft, draftLeader } from "./draft.ts";
 import { isWhole } from "./entry.ts";
-import { fault, type Handled, noEffects, ONLY_STABLE, refuse } from "./handled.ts";
+import { fault, type Handled, noEffects, refuse } from "./handled.ts";
 import type { Log } from "./log.ts";
 import type { Applied, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
@@ -23,7 +23,7 @@ export function stepPersisted(node: Node, message: Persisted): Handled {
   if (!stored && O.isNone(snapshot)) return noEffects(node);
   const after = draft(node);
   if (stored) after.stable = last.index;
-  if (O.isNone(snapshot)) return [after, ONLY_STABLE];
+  if (O.isNone(snapshot)) return noEffects(after);
   if (!isWhole(snapshot.value)) return refuse(node, { type: "NotAWholeNumber" });
   if (snapshot.value > node.commit) return outOfRange(node, snapshot.value);
   if (O.isSome(node.pendingSnapshot) && node.pendingSnapshot.value.index === snapshot.value) {

@@ -91,11 +91,8 @@ export function entryAt(proposal: Proposal, index: number, term: number): Entry 
   return { index, term, type, data, size: size + 2 + varintSize(index) + varintSize(term) };
 }
 
-/**
- * An empty entry list. It is sliced from a non-empty array so that V8 gives it the same elements kind as other entry
- * lists, which keeps the code that reads them monomorphic.
- */
-export const NO_ENTRIES: readonly Entry[] = [entryAt(EMPTY_PROPOSAL, 1, 1)].slice(1);
+/** An empty entry list. */
+export const NO_ENTRIES: readonly Entry[] = [];
 
 /** Whether the entry changes the configuration when it is applied (§6). */
 export function isConfChange(entry: Proposal): boolean {

@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
 import { defaultCampaign, stepCampaign } from "./campaign.ts";
-import { type Handled, noEffects } from "./handled.ts";
+import { type Handled, noEffects, type RoleMessage } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
 import { stepInstallSnapshot } from "./install_snapshot.ts";
 import type { Follower } from "./node.ts";
@@ -14,7 +14,6 @@ import { forwardPropose } from "./propose.ts";
 import { forwardReadIndex, stepReadIndexResponse } from "./read_index.ts";
 import { tickElection } from "./timeout.ts";
 import { forwardTransferLeader } from "./transfer.ts";
-import type { RoleMessage } from "./role_message.ts";
 
 /** Handles a message of the follower's current term. */
 export function stepFollower(follower: Follower, message: RoleMessage): Handled {

@@ -1,32 +1,34 @@
 /**
- * The result of a message handler, and helpers that build it.
+ * What a message handler takes and returns, and helpers that build its result.
  *
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import type { Draft } from "./draft.ts";
-import { NO_ENTRIES, ORIGIN } from "./entry.ts";
-import type { Acknowledgement, Persisted } from "./message.ts";
+import { NO_ENTRIES } from "./entry.ts";
+import type { Acknowledgement, Message, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
 import { type Effect, type FaultReason, NO_EFFECTS, type Outbox, type Persist, type RefusedReason } from "./outbox.ts";
 
-/** A handler's new node and effects. `deriveEffects` completes the pair, and a leading `Persist`, in place. */
-export type Handled = [node: Node, effects: Outbox];
+/** The messages that all roles handle in the same way. */
+type SharedType =
+  | "RequestVote"
+  | "RequestPreVote"
+  | "Persisted"
+  | "Applied"
+  | "ApplyConfChange"
+  | "SnapshotAvailable"
+  | "SnapshotUnavailable"
+  | "Compact";
 
-/** An empty outbox that marks a step with nothing to persist, apply or report. Compared by identity. */
-export const ONLY_VOLATILE: Outbox = NO_EFFECTS.slice();
+/** The messages whose handling depends on the node's role. */
+export type RoleMessage = Exclude<Message, { readonly type: SharedType }>;
 
-/** An empty outbox that marks a step in which only `stable` advanced. Compared by identity. */
-export const ONLY_STABLE: Outbox = NO_EFFECTS.slice();
+/** A handler's new node and its explicit effects. `deriveEffects` adds those that follow from the change of state. */
+export type Handled = readonly [node: Node, effects: Outbox];
 
 /** A result without explicit effects. Derived effects are still added. */
 export function noEffects(node: Node): Handled {
   return [node, NO_EFFECTS];
-}
-
-/** A result in which only timers or peer progress changed, so deriving effects can be skipped. */
-export function volatileChange(node: Node): Handled {
-  return [node, ONLY_VOLATILE];
 }
 
 /** A result with one effect. */
@@ -50,7 +52,7 @@ export function fault(node: Node, reason: FaultReason): Handled {
 }
 
 /** Creates an empty `Persist` that releases `ack`. `deriveEffects` fills in the data to write. */
-export function persistThen(node: Node, ack: Acknowledgement | null): Draft<Persist> {
+export function persistThen(node: Node, ack: Acknowledgement | null): Persist {
   return {
     type: "Persist",
     hardState: O.none,
@@ -66,15 +68,10 @@ function messagesAfterWrite(node: Node, ack: Acknowledgement | null): Persist["t
   if (node.stable < node.log.lastIndex || O.isSome(node.pendingSnapshot)) {
     return ack === null ? [persisted(node)] : [ack, persisted(node)];
   }
-  return ack === null ? NO_MESSAGES : [ack];
+  return ack === null ? [] : [ack];
 }
 
 function persisted({ term, log, pendingSnapshot }: Node): Persisted {
   const snapshot = O.isSome(pendingSnapshot) ? O.some(pendingSnapshot.value.index) : O.none;
   return { type: "Persisted", term, last: log.last, snapshot };
 }
-
-const ANY_REPORT: Persisted = { type: "Persisted", term: 0, last: ORIGIN, snapshot: O.none };
-
-// Sliced for the same reason as NO_ENTRIES.
-const NO_MESSAGES: Persist["then"] = [ANY_REPORT].slice(1);

@@ -10,14 +10,13 @@ import { stepAppendResponse } from "./append_response.ts";
 import { isVoter } from "./configuration.ts";
 import { draftLeader } from "./draft.ts";
 import type { NodeId } from "./entry.ts";
-import { type Handled, noEffects, volatileChange, withEffect } from "./handled.ts";
+import { type Handled, noEffects, type RoleMessage, withEffect } from "./handled.ts";
 import { beat, stepBeat, stepHeartbeatResponse } from "./heartbeat.ts";
 import type { Leader } from "./node.ts";
 import { inactive, type Progress } from "./progress.ts";
 import { stepPropose } from "./propose.ts";
 import { voteResult } from "./quorum.ts";
 import { stepReadIndex } from "./read_index.ts";
-import type { RoleMessage } from "./role_message.ts";
 import { becomeFollower } from "./roles.ts";
 import { abortedTransfer, stepTransferLeader, timeoutNow } from "./transfer.ts";
 import { stepSnapshotStatus, stepUnreachable } from "./transport_report.ts";
@@ -80,7 +79,7 @@ function tickLeader(leader: Leader): Handled {
   }
   const beats = own.heartbeatElapsed >= heartbeatTick;
   if (beats) own.heartbeatElapsed = 0;
-  const handled = beats ? beat(after) : volatileChange(after);
+  const handled = beats ? beat(after) : noEffects(after);
   const aborted = expired ? abortedTransfer(leader, "TransferTimedOut") : O.none;
   return O.isNone(aborted) ? handled : [handled[0], [aborted.value, ...handled[1]]];
 }

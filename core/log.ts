@@ -14,7 +14,6 @@ import type { Snapshot } from "./snapshot.ts";
 const CHUNK_BITS = 10;
 const CHUNK = 1 << CHUNK_BITS;
 const MASK = CHUNK - 1;
-const NO_CHUNKS: Chunks["spine"] = [NO_ENTRIES].slice(1);
 
 /** Storage shared between versions until a chunk fills up or the log is truncated or compacted. */
 interface Chunks {
@@ -44,7 +43,7 @@ export class Log {
 
   /** An empty log that starts after `snapshot`. */
   static after(snapshot: EntryId = ORIGIN): Log {
-    const chunks = { snapshot, base: snapshot.index + 1, spine: NO_CHUNKS, tail: NO_ENTRIES.slice() };
+    const chunks = { snapshot, base: snapshot.index + 1, spine: [], tail: [] };
     return new Log(chunks, snapshot.index, snapshot.term, NO_ENTRIES);
   }
 
@@ -163,14 +162,14 @@ export class Log {
       spine = spine.slice(0, chunk);
     } else if (chunk > spine.length) { // the tail is full
       spine = [...spine, tail];
-      tail = NO_ENTRIES.slice();
+      tail = [];
     } else if (tail.length !== length) { // another version has appended to the tail, or this is a truncation
       tail = tail.slice(0, length);
     }
     for (let i = 0; i < entries.length; i++) {
       if (length === CHUNK) {
         spine = [...spine, tail];
-        tail = NO_ENTRIES.slice();
+        tail = [];
         length = 0;
       }
       tail[length++] = entries[i];
@@ -190,7 +189,7 @@ export class Log {
     const [head, ...rest] = [...spine.slice(gone), tail];
     // Overwrite the discarded slots of the first chunk, which would otherwise keep their entries' data alive.
     const first = head.slice().fill(this.at(index + 1), 0, (index + 1 - base) & MASK);
-    const kept = rest.length === 0 ? { spine: NO_CHUNKS, tail: first } : { spine: [first, ...rest.slice(0, -1)], tail };
+    const kept = rest.length === 0 ? { spine: [], tail: first } : { spine: [first, ...rest.slice(0, -1)], tail };
     const chunks = { snapshot, base: base + (gone << CHUNK_BITS), spine: kept.spine, tail: kept.tail };
     return new Log(chunks, this.lastIndex, this.lastTerm, NO_ENTRIES);
   }

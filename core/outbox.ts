@@ -204,7 +204,5 @@ export type Effect =
 /** The effects of one step, in execution order. */
 export type Outbox = readonly Effect[];
 
-const ANY_EFFECT: Effect = { type: "SnapshotWanted", to: 0 };
-
-/** An empty outbox. Sliced for the same reason as {@linkcode NO_ENTRIES}. */
-export const NO_EFFECTS: Outbox = [ANY_EFFECT].slice(1);
+/** An empty outbox. */
+export const NO_EFFECTS: Outbox = [];

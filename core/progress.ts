@@ -184,8 +184,9 @@ export function resumed(progress: Progress): Progress {
 }
 
 /**
- * Returns another peer's progress object if it equals the one at `position`, otherwise that one. Sharing objects lets a
- * broadcast compute one `Append` for all peers that are equally far.
+ * Returns another peer's progress object if it equals the one at `position`, otherwise that one.
+ *
+ * @deprecated The reducer no longer shares progress objects between peers.
  */
 export function sharedProgress(all: readonly Progress[], position: number): Progress {
   const progress = all[position];

@@ -10,16 +10,7 @@ import { accepted } from "./append.ts";
 import { isJoint, positionOf } from "./configuration.ts";
 import { decodeConfChange } from "./conf_change_bytes.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
-import {
-  EMPTY_PROPOSAL,
-  type Entry,
-  entryAt,
-  isConfChange,
-  NO_BYTES,
-  payloadSize,
-  type Proposal,
-  proposal,
-} from "./entry.ts";
+import { EMPTY_PROPOSAL, entryAt, isConfChange, NO_BYTES, payloadSize, type Proposal, proposal } from "./entry.ts";
 import { type Handled, noEffects, persistThen, refuse, withEffect } from "./handled.ts";
 import type { ForwardedPropose, Propose } from "./message.ts";
 import type { Candidate, Follower, Leader, PreCandidate } from "./node.ts";
@@ -35,7 +26,7 @@ export function stepPropose(leader: Leader, request: Request): Handled {
   if (!hasBytePayloads(request.entries)) return refuse(leader, { type: "NotAWholeNumber" }); // their size is undefined
   if (positionOf(leader.configuration, leader.id) < 0) return withEffect(leader, rejection(request, "NotAMember"));
   if (O.isSome(leader.own.transfer)) return withEffect(leader, rejection(request, "TransferInProgress"));
-  if (!hasConfChange(request.entries)) return append(leader, request, request.entries, leader.own.pendingConfIndex);
+  if (!request.entries.some(isConfChange)) return append(leader, request, request.entries, leader.own.pendingConfIndex);
   const checked = checkConfChanges(leader, request.entries);
   if (E.isLeft(checked)) return refuse(leader, { type: "UnreadableConfChange" });
   const { entries, pendingConfIndex, reasons } = checked.right;
@@ -48,8 +39,7 @@ export function stepPropose(leader: Leader, request: Request): Handled {
 
 /** Whether every payload is a byte array. A JSON round trip yields plain objects, which would corrupt the log. */
 function hasBytePayloads(entries: readonly Proposal[]): boolean {
-  for (let i = 0; i < entries.length; i++) if (!ArrayBuffer.isView(entries[i].data)) return false;
-  return true;
+  return entries.every(({ data }) => ArrayBuffer.isView(data));
 }
 
 function append(
@@ -118,17 +108,11 @@ const LEAVE_JOINT: readonly Proposal[] = [proposal(NO_BYTES, "confChangeV2")];
 // leader counts towards the quorum only after its own write is durable.
 function appendProposals(leader: DraftLeader, proposals: readonly Proposal[]): Replication {
   const first = leader.log.lastIndex + 1;
-  leader.log = leader.log.append(entriesAt(first, leader.term, proposals));
+  leader.log = leader.log.append(proposals.map((proposed, i) => entryAt(proposed, first + i, leader.term)));
   const replication = new Replication(leader);
   replication.emit(persistThen(leader, accepted(leader, leader.id, leader.log.lastIndex)));
   replication.appendToAll(true);
   return replication;
-}
-
-function entriesAt(first: number, term: number, proposals: readonly Proposal[]): readonly Entry[] {
-  const entries = [entryAt(proposals[0], first, term)];
-  for (let i = 1; i < proposals.length; i++) entries.push(entryAt(proposals[i], first + i, term));
-  return entries;
 }
 
 interface Checked {
@@ -159,11 +143,6 @@ function checkConfChanges(leader: Leader, entries: readonly Proposal[]): Either<
     checked.push(accepted);
   }
   return E.right({ entries: checked, pendingConfIndex, reasons });
-}
-
-function hasConfChange(entries: readonly Proposal[]): boolean {
-  for (let i = 0; i < entries.length; i++) if (isConfChange(entries[i])) return true;
-  return false;
 }
 
 function confChangeRejection(leader: Leader, pendingConfIndex: number, leaves: boolean): RejectReason | null {

@@ -19,7 +19,7 @@ export interface Reached {
  * no limit, so a configuration without voters yields `Infinity`.
  *
  * @param reached Each member's progress, in the order of `configuration.members`.
- * @param least A known lower bound for the result.
+ * @param min A known lower bound for the result.
  */
 export function quorumMatch(configuration: Configuration, reached: readonly Reached[], min = 0): number {
   const incoming = majorityMatch(configuration.incoming, reached, min);

@@ -10,15 +10,7 @@ import { NO_ENTRIES, payloadSize } from "./entry.ts";
 import { type Handled, refuse } from "./handled.ts";
 import type { PeerMessage } from "./message.ts";
 import type { Effect, RefusedReason } from "./outbox.ts";
-import {
-  becomeSnapshot,
-  isFull,
-  type Probe,
-  type Progress,
-  type Replicate,
-  sentAppend,
-  sentCommit,
-} from "./progress.ts";
+import { becomeSnapshot, isFull, type Probe, type Replicate, sentAppend, sentCommit } from "./progress.ts";
 
 /** Collects a leader's effects during one step, and updates each peer's progress in the draft as messages are sent. */
 export class Replication {
@@ -30,11 +22,6 @@ export class Replication {
     this.#leader = leader;
   }
 
-  /** Whether there are no effects and no refusal. */
-  get isEmpty(): boolean {
-    return this.#effects.length === 0 && this.#refusal === null;
-  }
-
   /** The handler's result. */
   handled(): Handled {
     return this.#refusal === null ? [this.#leader, this.#effects] : refuse(this.#leader, this.#refusal);
@@ -42,28 +29,8 @@ export class Replication {
 
   /** Sends each peer its missing entries. With `evenIfEmpty`, up-to-date peers receive the commit index. */
   appendToAll(evenIfEmpty: boolean): void {
-    const { id, configuration: { members }, own: { progress } } = this.#leader;
-    let before: Progress | null = null; // the progress of the peer at `sent`, before its Append
-    let sent = -1;
-    for (let i = 0; i < members.length; i++) {
-      if (members[i] === id) continue;
-      const known = progress[i];
-      if (known === before && this.#repeatAppend(i, sent)) continue;
-      if (!this.appendTo(i, evenIfEmpty)) continue;
-      before = known;
-      sent = i;
-    }
-  }
-
-  // Reuses the last `Append`, which went to the peer at `sent`, for a peer with identical progress.
-  #repeatAppend(position: number, sent: number): boolean {
-    const last = this.#effects[this.#effects.length - 1];
-    if (last.type !== "Send" || last.message.type !== "Append") return false;
-    const { from, term, prev, entries, commit } = last.message;
-    const { configuration, own } = this.#leader;
-    this.#send({ type: "Append", from, to: configuration.members[position], term, prev, entries, commit });
-    own.progress[position] = own.progress[sent];
-    return true;
+    const { id, configuration: { members } } = this.#leader;
+    for (let i = 0; i < members.length; i++) if (members[i] !== id) this.appendTo(i, evenIfEmpty);
   }
 
   /**

@@ -9,13 +9,12 @@ import { stepCompact, stepSnapshotAvailable, stepSnapshotUnavailable } from "./c
 import { stepApplied, stepPersisted } from "./durable.ts";
 import { stepFollower } from "./follower.ts";
 import { isWhole } from "./entry.ts";
-import { type Handled, noEffects, refuse } from "./handled.ts";
+import { type Handled, noEffects, refuse, type RoleMessage } from "./handled.ts";
 import { stepLeader } from "./leader.ts";
 import type { Message, PeerMessage } from "./message.ts";
 import type { Node } from "./node.ts";
 import type { Outbox } from "./outbox.ts";
 import { stepApplyConfChange } from "./reconfigure.ts";
-import type { RoleMessage } from "./role_message.ts";
 import { adoptTerm, isLeased, stepStaleTerm } from "./term.ts";
 import { stepRequestPreVote, stepRequestVote } from "./vote.ts";
 
@@ -39,40 +38,20 @@ export type Step = readonly [node: Node, outbox: Outbox];
  * ```
  */
 export function step(before: Node, message: Message): Step {
-  const handled = dispatch(before, message);
-  deriveEffects(before, message, handled);
-  return handled;
+  return deriveEffects(before, message, dispatch(before, message));
 }
 
-// Checks a peer message's term (§5.1), handles role-independent messages, then dispatches by role (Figure 4). Frequent
-// messages come first. The term check is repeated so that each inline cache sees only a few message shapes.
+// Checks a peer message's term (§5.1), handles the messages that every role treats alike, then dispatches by role
+// (Figure 4).
 function dispatch(node: Node, message: Message): Handled {
+  if ("from" in message && message.term !== node.term && message.term !== 0) return stepOtherTerm(node, message);
   switch (message.type) {
-    case "Append":
-    case "AppendResponse":
-    case "Heartbeat":
-    case "HeartbeatResponse": {
-      const { term } = message;
-      if (term !== node.term && term !== 0) return stepOtherTerm(node, message);
-      break;
-    }
+    case "RequestVote":
+      return stepRequestVote(node, message);
+    case "RequestPreVote":
+      return stepRequestPreVote(node, message);
     case "Persisted":
       return stepPersisted(node, message);
-    case "Tick":
-      break;
-    case "RequestVote":
-      if (message.term !== node.term && message.term !== 0) return stepOtherTerm(node, message);
-      return stepRequestVote(node, message);
-    case "Propose":
-    case "Campaign":
-    case "Beat":
-    case "CheckQuorum":
-    case "ReadIndex":
-    case "TransferLeader":
-    case "ForgetLeader":
-    case "Unreachable":
-    case "SnapshotStatus":
-      break;
     case "Applied":
       return stepApplied(node, message);
     case "ApplyConfChange":
@@ -83,14 +62,9 @@ function dispatch(node: Node, message: Message): Handled {
       return stepSnapshotUnavailable(node);
     case "Compact":
       return stepCompact(node, message);
-    case "RequestPreVote":
-      if (message.term !== node.term && message.term !== 0) return stepOtherTerm(node, message);
-      return stepRequestPreVote(node, message);
-    default: // the remaining peer messages; a host message that is missing above is a type error here
-      if (message.term !== node.term && message.term !== 0) return stepOtherTerm(node, message);
-      break;
+    default:
+      return stepRole(node, message);
   }
-  return stepRole(node, message);
 }
 
 function stepRole(node: Node, message: RoleMessage): Handled {

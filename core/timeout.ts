@@ -7,7 +7,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import { defaultCampaign, isPromotable, stepCampaign } from "./campaign.ts";
 import type { Option } from "fp-ts/lib/Option.js";
-import { type Handled, refuse, volatileChange } from "./handled.ts";
+import { type Handled, noEffects, refuse } from "./handled.ts";
 import type { Tick } from "./message.ts";
 import type { Candidate, Follower, PreCandidate } from "./node.ts";
 
@@ -20,7 +20,7 @@ export function tickElection(node: NonLeader, { random }: Tick): Handled {
   return pipe(
     expireTimer(ticked),
     O.match(
-      () => volatileChange(ticked),
+      () => noEffects(ticked),
       (expired) => stepCampaign(expired, defaultCampaign(expired)),
     ),
   );

@@ -11,7 +11,6 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Configuration } from "./configuration.ts";
 import { idOrNone, type NodeId, sameId } from "./entry.ts";
 import { ackWhenDurable, type Handled, refuse } from "./handled.ts";
-import { appended } from "./lists.ts";
 import type { RequestPreVote, RequestVote } from "./message.ts";
 import type { Node, Votes } from "./node.ts";
 import { type VoteResult, voteResult } from "./quorum.ts";
@@ -56,7 +55,7 @@ export function checkVote(node: Node, request: RequestVote | RequestPreVote): Ei
 
 /** Adds a response to `votes`. Only the first response of each voter counts. */
 export function recordVote(votes: Votes, from: NodeId, granted: boolean): Votes {
-  return votes.some((vote) => vote.from === from) ? votes : appended(votes, { from, granted });
+  return votes.some((vote) => vote.from === from) ? votes : [...votes, { from, granted }];
 }
 
 /** The outcome of an election, or none while it is undecided (§5.2, §6). Votes of non-members are ignored. */

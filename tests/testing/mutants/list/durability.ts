@@ -47,13 +47,8 @@ export const DURABILITY: readonly Mutant[] = [
     name: "applies-before-the-sync",
     area: "shell",
     file: "core/changes.ts",
-    find: "let given = Math.min(before.commit, before.stable);",
-    replace: "let given = before.commit;",
-    also: [{
-      file: "core/changes.ts",
-      find: "const to = Math.min(after.commit, after.stable);",
-      replace: "const to = after.commit;",
-    }],
+    find: "return Math.min(commit, stable);",
+    replace: "return Math.max(commit, 0 * stable);",
     description: "Committed entries are applied to a durable state machine before they are durable in the log. " +
       "After a crash, the state machine is ahead of the log.",
     detector: DURABLE_MACHINES,

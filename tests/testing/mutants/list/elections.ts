@@ -163,9 +163,8 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "term-and-vote-apart",
     area: "protocol",
     file: "core/changes.ts",
-    find: "  if (moved) persist.hardState = hardState(after);",
-    replace:
-      "  if (moved) persist.hardState = hardState(after.term === before.term ? after : { ...after, vote: O.none });",
+    find: "hardStateOf(after)",
+    replace: "hardStateOf(after.term === before.term ? after : { ...after, vote: O.none })",
     description:
       "The term and the vote are persisted in separate writes. After a crash between them, the node votes twice.",
     detector: NETWORK_OF_THREE,
