@@ -82,5 +82,8 @@ export function orThrow<A>(result: Either<Problem, A>): A {
 
 /** The message of a thrown value. */
 export function reasonOf(error: unknown): string {
+  if (error instanceof AggregateError && error.message === "") {
+    return [...new Set(error.errors.map(reasonOf))].join("; ") || error.name;
+  }
   return error instanceof Error ? error.message : String(error);
 }

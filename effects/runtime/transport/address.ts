@@ -61,6 +61,11 @@ export function formatAddress({ hostname, port }: HostAndPort): Address {
   return hostname.includes(":") ? `[${hostname}]:${port}` : `${hostname}:${port}`;
 }
 
+/** Whether the host in `address` is a name, as opposed to an IP address. */
+export function isHostName(address: Address): boolean {
+  return !/^(\[.*\]|[\d.]+):\d+$/.test(address);
+}
+
 /** Whether `hostname` is a loopback address. */
 export function isLoopback(hostname: string): boolean {
   return hostname === "localhost" || hostname === "::1" || /^127(\.\d{1,3}){3}$/.test(hostname);

@@ -28,7 +28,7 @@ export interface LocalNode {
   readonly starts?: number;
   /** The index of the last log entry at startup. */
   readonly last?: number;
-  /** The address at which peers reach the node, if known. */
+  /** The address at which peers reach the node, if known. Read it for each connection: discovery may update it. */
   readonly address: Option<Address>;
   /** The node's address in the cluster record. It differs from `address` after a move. */
   readonly formerAddress?: Address;
@@ -135,6 +135,11 @@ export interface OpenTransport {
    * `LocalNode.probed`, or with the error on the left. Only discovery needs this method.
    */
   probe?(address: Address, payload: string): Promise<Either<string, string>>;
+  /**
+   * Returns every `ip:port` that the host name in `address` stands for, or the error on the left. Without this method,
+   * discovery takes each listed address for one node.
+   */
+  resolve?(address: Address): Promise<Either<string, readonly Address[]>>;
   /** Returns per-peer statistics since the transport was opened. */
   counters(): ReadonlyMap<NodeId, PeerCounters>;
   /** Returns the number of connections refused or closed for a protocol violation. */

@@ -10,6 +10,7 @@ import { reasonOf } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
 import { Connection } from "./connection.ts";
 import type { ConnectionService } from "./connection_service.ts";
+import { dialFirst } from "./dial.ts";
 import { type ConnectionKind, identity, type Introduction, match, type UnknownVersion } from "./handshake.ts";
 import type { Packet, Refusal } from "./packet.ts";
 import { pump } from "./pump.ts";
@@ -21,7 +22,7 @@ export interface DialTarget {
   readonly id: NodeId;
   readonly address: Address;
   readonly kind: ConnectionKind;
-  readonly network: Pick<Network, "dial">;
+  readonly network: Pick<Network, "dial" | "resolve">;
 }
 
 /** Why a connection attempt failed. */
@@ -42,6 +43,7 @@ export class DialedConnection {
   readonly ended: Promise<void>;
   readonly #dialing = new AbortController();
   #answer: (result: Either<DialFailure, Introduction>) => void = () => {};
+  #cancelTimeout: () => void = () => {};
   #connection: Connection | null = null;
   #service: ConnectionService | null = null;
   #failure: DialFailure = { refused: false, reason: "the connection attempt was aborted" };
@@ -55,11 +57,9 @@ export class DialedConnection {
     this.#context = context;
     this.#target = target;
     this.#serve = serve;
-
-    const cancel = context.local.clock.after(context.limits.handshakeMs, () => this.close("the handshake timed out"));
     this.answered = new Promise((resolve) => {
       this.#answer = (result) => {
-        cancel();
+        this.#cancelTimeout();
         resolve(result);
       };
     });
@@ -74,10 +74,13 @@ export class DialedConnection {
   }
 
   async #run(): Promise<void> {
-    const target = this.#target;
+    const { address, id, network } = this.#target;
+    const { limits, local: { clock } } = this.#context;
     const dialing = this.#dialing;
     try {
-      const socket = await target.network.dial(target.address, target.id, dialing.signal);
+      const addresses = network.resolve ? await network.resolve(address, dialing.signal) : [address];
+      this.#cancelTimeout = clock.after(limits.handshakeMs, () => this.close("the handshake timed out"));
+      const socket = await dialFirst(network, { addresses, id }, clock, dialing.signal);
       if (dialing.signal.aborted) socket.close();
       else await this.#runHandshake(socket);
     } catch (error) {

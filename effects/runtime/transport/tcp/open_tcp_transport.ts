@@ -3,11 +3,13 @@
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../../core/message.ts";
+import { reasonOf } from "../../problem.ts";
 import type { Address, SnapshotFile } from "../../storage/storage.ts";
 import type { HostAndPort } from "../address.ts";
 import { PerPeerQueue } from "../per_peer_queue.ts";
@@ -90,6 +92,14 @@ export class OpenTcpTransport implements OpenTransport {
 
   probe(address: Address, payload: string): Promise<Either<string, string>> {
     return probe(this.#context, this.#network, { address, payload, closing: this.#closing.signal });
+  }
+
+  async resolve(address: Address): Promise<Either<string, readonly Address[]>> {
+    try {
+      return E.right(await this.#network.resolve?.(address, this.#closing.signal) ?? [address]);
+    } catch (error) {
+      return E.left(reasonOf(error));
+    }
   }
 
   counters(): ReadonlyMap<NodeId, PeerCounters> {

@@ -8,6 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { reasonOf } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
 import { Connection } from "./connection.ts";
+import { dialFirst } from "./dial.ts";
 import { pump } from "./pump.ts";
 import type { Network } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
@@ -16,16 +17,19 @@ import { UNASSIGNED_ID } from "./handshake.ts";
 /** Resolves with the answer, or with the error on the left. Gives up after the handshake timeout or on `closing`. */
 export async function probe(
   { limits, local: { clock }, log }: TransportContext,
-  network: Pick<Network, "dial">,
+  network: Pick<Network, "dial" | "resolve">,
   { address, closing, payload }: { readonly address: Address; readonly payload: string; readonly closing: AbortSignal },
 ): Promise<Either<string, string>> {
   const deadline = new AbortController();
   const abort = (): void => deadline.abort();
-  const cancel = clock.after(limits.handshakeMs, abort);
+  let cancel = ignore;
   closing.addEventListener("abort", abort);
   let result: Either<string, string> = E.left("no answer to the probe; check the peer's version and TLS settings");
   try {
-    const socket = await network.dial(address, UNASSIGNED_ID, deadline.signal);
+    closing.throwIfAborted();
+    const addresses = network.resolve ? await network.resolve(address, closing) : [address];
+    cancel = clock.after(limits.handshakeMs, abort);
+    const socket = await dialFirst(network, { addresses, id: UNASSIGNED_ID }, clock, deadline.signal);
     const connection: Connection = new Connection(socket, limits, {
       packet(packet): void {
         if (!socket.certifies(UNASSIGNED_ID)) result = E.left("the peer does not have the shared peer certificate");

@@ -39,6 +39,8 @@ export interface Network {
    * authentication fails.
    */
   dial(address: Address, id: NodeId, signal: AbortSignal): Promise<Socket>;
+  /** Returns every address that the host name in `address` stands for. Rejects if there is none, or on abort. */
+  resolve?(address: Address, signal: AbortSignal): Promise<readonly Address[]>;
   /** Binds a listener, or returns the error message on the left. */
   listen(at: HostAndPort): Promise<Either<string, Listener>>;
   /** Releases resources other than sockets. */

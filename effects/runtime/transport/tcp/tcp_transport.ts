@@ -9,6 +9,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
+import type { Clock } from "../../clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { HostAndPort } from "../address.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../limits.ts";
@@ -16,6 +17,7 @@ import type { TlsFiles } from "../tls/credentials.ts";
 import { tlsTcp } from "../tls/tls_tcp.ts";
 import type { LocalNode, OpenTransport, Transport, TransportError, TransportHandler } from "../transport.ts";
 import { denoTcp } from "./deno_tcp.ts";
+import { resolver } from "./dial.ts";
 import { isBindable } from "./former_address.ts";
 import { listenAddress, listenWhenResolved, ownAddress } from "./listen_address.ts";
 import { nodeTcp } from "./node_tcp.ts";
@@ -66,7 +68,7 @@ function open(
   return pipe(
     E.Do,
     E.apSW("address", listenAddress(options, local.address)),
-    E.bindW("network", () => makeNetwork(options, context)),
+    E.bindW("network", () => pipe(makeNetwork(options, context), E.map((network) => resolving(network, local.clock)))),
     TE.fromEither,
     TE.flatMap(({ address, network }) =>
       pipe(
@@ -79,7 +81,13 @@ function open(
           (listener) => {
             const own = ownAddress(address, listener.address);
             const former = formerAddress(options, local, own);
-            return E.right(new OpenTcpTransport({ ...context, address: own }, network, listener, former));
+            const opened: TransportContext = {
+              ...context,
+              get address() {
+                return options.advertise === undefined && O.isSome(local.address) ? local.address : own;
+              },
+            };
+            return E.right(new OpenTcpTransport(opened, network, listener, former));
           },
         ),
       )
@@ -101,6 +109,15 @@ function formerAddress(
     O.map(({ at }) => at),
     O.filter(isBindable),
   );
+}
+
+function resolving(network: Network, clock: Clock): Network {
+  return {
+    dial: (address, id, signal) => network.dial(address, id, signal),
+    resolve: resolver(clock),
+    listen: (at) => network.listen(at),
+    close: () => network.close(),
+  };
 }
 
 function makeNetwork({ tls }: TcpTransportOptions, context: TransportContext): Either<string, Network> {
