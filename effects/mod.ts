@@ -30,8 +30,8 @@ export type { ServedNode } from "./runtime/client/endpoints.ts";
 export type { RequestLimits } from "./runtime/http/limits.ts";
 
 // Backups.
-export { type Backup, openBackup } from "./kv/operations/backup_file.ts";
-export { restoreBackup, type RestoreOptions } from "./kv/operations/restore.ts";
+export { type Backup, openBackup } from "./runtime/backup/backup_file.ts";
+export { restoreBackup, type RestoreOptions } from "./runtime/backup/restore.ts";
 export { denoDisk, systemDisk } from "./runtime/disk/system_disk.ts";
 
 // Tests.

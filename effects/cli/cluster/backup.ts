@@ -11,7 +11,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { type BackupDestination, cannotWrite, hasFile, receiveBackup } from "../../kv/operations/receive_backup.ts";
+import { type BackupDestination, cannotWrite, hasFile, receiveBackup } from "../../runtime/backup/receive_backup.ts";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import type { Disk } from "../../runtime/disk/disk.ts";

@@ -11,7 +11,7 @@ import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { type Disk, DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { openBackup } from "../../../effects/kv/operations/backup_file.ts";
+import { openBackup } from "../../../effects/runtime/backup/backup_file.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { right } from "../../either.ts";
 import { withServer } from "../../kv/http/client.ts";

@@ -1,10 +1,10 @@
 import { assertEquals, assertGreater, assertMatch, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import { type Backup, openBackup } from "../../../../effects/kv/operations/backup_file.ts";
+import { type Backup, openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { knownConfiguration } from "../../../../effects/kv/operations/known_configuration.ts";
 import { planRecovery, runRecovery } from "../../../../effects/kv/operations/recover.ts";
-import { restoreBackup } from "../../../../effects/kv/operations/restore.ts";
+import { restoreBackup } from "../../../../effects/runtime/backup/restore.ts";
 import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { right } from "../../../either.ts";

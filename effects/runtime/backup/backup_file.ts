@@ -9,11 +9,11 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
-import type { Disk, DiskFile } from "../../runtime/disk/disk.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { attempt, attemptNow, type Problem } from "../../runtime/problem.ts";
-import { readChunks, readEnds, type SnapshotEnds } from "../../runtime/storage/snapshots/snapshot_reader.ts";
+import type { Clock } from "../clock/clock.ts";
+import type { Disk, DiskFile } from "../disk/disk.ts";
+import { BadInput } from "../input/bad_input.ts";
+import { attempt, attemptNow, type Problem } from "../problem.ts";
+import { readChunks, readEnds, type SnapshotEnds } from "../storage/snapshots/snapshot_reader.ts";
 
 /** An open backup file. */
 export interface Backup {

@@ -10,10 +10,10 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
-import type { Disk, DiskFile } from "../../runtime/disk/disk.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { attempt, attemptNow, type Problem } from "../../runtime/problem.ts";
+import type { Clock } from "../clock/clock.ts";
+import type { Disk, DiskFile } from "../disk/disk.ts";
+import { BadInput } from "../input/bad_input.ts";
+import { attempt, attemptNow, type Problem } from "../problem.ts";
 import { openBackup } from "./backup_file.ts";
 
 /** The download fails after this long without data. */
