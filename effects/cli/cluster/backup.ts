@@ -13,6 +13,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { type BackupDestination, cannotWrite, hasFile, receiveBackup } from "../../runtime/backup/receive_backup.ts";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { wait } from "../../runtime/clock/wait.ts";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import type { Disk } from "../../runtime/disk/disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
@@ -24,11 +25,15 @@ import { withProgress } from "../terminal/progress.ts";
 import type { BackupOptions } from "./backup_options.ts";
 import { authorizationHeaders, clientToken, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
 
+/** The node counts as frozen if it answers no health check for this long. */
+const SILENCE_MS = 30_000;
+const HEALTH_CHECK_MS = 5_000;
+
 /** Dependencies that tests can replace. */
 export interface BackupParts {
   readonly disk: Disk;
   readonly clock: Clock;
-  readonly ask: (url: string, headers: Readonly<Record<string, string>>) => Promise<Response>;
+  readonly ask: (url: string, headers: Readonly<Record<string, string>>, signal: AbortSignal) => Promise<Response>;
   /** Reads the token from the environment. */
   readonly token: () => string | undefined;
 }
@@ -40,13 +45,13 @@ export function backup(
   parts: BackupParts = defaultParts(options),
 ): TaskEither<Problem, ExitCode> {
   const { clock } = parts;
-  const { file, http, json } = options;
+  const { file, json } = options;
   const began = clock.now();
   return pipe(
     TE.Do,
     TE.bindW("place", () => TE.fromEither(resolveDestination(file, parts))),
     TE.bindW("token", () => TE.fromEither(clientToken(options.tokenFile, parts))),
-    TE.bindW("sent", ({ token }) => requestBackup(http, token, parts)),
+    TE.bindW("sent", ({ token }) => requestBackup(options, token, parts)),
     TE.bindW("snapshot", ({ place, sent }) => receive(sent, place, output)),
     TE.map(({ sent: { size }, snapshot }): ExitCode => {
       const ms = clock.now() - began;
@@ -60,7 +65,7 @@ function defaultParts({ file }: BackupOptions): BackupParts {
   return {
     disk: systemDisk(file.startsWith("/") ? "" : "."),
     clock: systemClock,
-    ask: (url, headers) => fetch(url, { headers, redirect: "error" }),
+    ask: (url, headers, signal) => fetch(url, { headers, signal, redirect: "error" }),
     token: () => Deno.env.get(TOKEN_VARIABLE),
   };
 }
@@ -84,12 +89,28 @@ interface Download {
   readonly size: number;
 }
 
-function requestBackup(address: Address, token: Option<string>, { ask }: BackupParts): TaskEither<Problem, Download> {
+function requestBackup(
+  options: BackupOptions,
+  token: Option<string>,
+  parts: BackupParts,
+): TaskEither<Problem, Download> {
+  const { http: address } = options;
   const url = `http://${address}/backup`;
   return pipe(
     TE.tryCatch(
-      () => ask(url, authorizationHeaders(token)),
-      (error) => new Failure(`Cannot reach ${url}: ${reasonOf(error)}`),
+      async () => {
+        const [request, watch] = [new AbortController(), new AbortController()];
+        const gaveUp = watchNode(options, parts, watch.signal).then((why) => {
+          if (!watch.signal.aborted) queueMicrotask(() => request.abort());
+          throw new Failure(`Cannot take a backup from ${address}: ${why}`);
+        });
+        try {
+          return await Promise.race([gaveUp, parts.ask(url, authorizationHeaders(token), request.signal)]);
+        } finally {
+          watch.abort();
+        }
+      },
+      (error) => error instanceof Failure ? error : new Failure(`Cannot reach ${url}: ${reasonOf(error)}`),
     ),
     TE.flatMap((response) => {
       const { body, status } = response;
@@ -99,6 +120,32 @@ function requestBackup(address: Address, token: Option<string>, { ask }: BackupP
         : errorFromResponse(address, response);
     }),
   );
+}
+
+/**
+ * A node sends nothing while it takes the snapshot, which can take minutes, so its health is checked meanwhile.
+ * Resolves with the reason to stop waiting.
+ */
+async function watchNode(
+  { http, waitSeconds }: BackupOptions,
+  { ask, clock }: BackupParts,
+  signal: AbortSignal,
+): Promise<string> {
+  const deadline = clock.now() + 1_000 * waitSeconds;
+  let answeredAt = clock.now();
+  for (;;) {
+    await wait(Math.min(HEALTH_CHECK_MS, deadline - clock.now()), clock, signal);
+    if (signal.aborted || clock.now() >= deadline) {
+      return `its snapshot is not ready after ${waitSeconds} seconds. Try another node, or raise --wait-seconds.`;
+    }
+    if (clock.now() - answeredAt >= SILENCE_MS) {
+      return `it has not answered for ${SILENCE_MS / 1_000} seconds. Try another node.`;
+    }
+    ask(`http://${http}/health`, {}, signal).then((response) => {
+      answeredAt = clock.now();
+      return response.body?.cancel();
+    }).catch(() => {}); // A failed check counts as silence.
+  }
 }
 
 /** Converts an error response. A missing or invalid token counts as invalid usage. */

@@ -136,6 +136,24 @@ Deno.test("a refused connection is reported", async () => {
   assertEquals(await run(parts), [1, "Cannot reach http://127.0.0.1:1/backup: connection refused"]);
 });
 
+for (const [isFrozen, seconds, why] of [[true, 30, "has not answered"], [false, 100, "is not ready"]] as const) {
+  Deno.test(`a backup ends if the node ${isFrozen ? "is frozen" : "never finishes its snapshot"}`, async () => {
+    const clock = new SimulatedClock();
+    const signals: AbortSignal[] = [];
+    const ask: BackupParts["ask"] = (url, _, signal) => {
+      signals.push(signal);
+      return isFrozen || url.endsWith("/backup") ? new Promise(() => {}) : Promise.resolve(new Response(null));
+    };
+    const began = clock.now();
+    const [code, said] = await clock.waitFor(
+      run({ ...partsWith(() => answerOf("")), ask, clock }, { waitSeconds: "100" }),
+      200_000,
+    );
+    assertStringIncludes(said, why);
+    assertEquals([code, clock.now() - began, signals.every(({ aborted }) => aborted)], [1, 1_000 * seconds, true]);
+  });
+}
+
 online("what a node says instead of a backup is passed on", () =>
   withServer({}, async ({ node, server }) => {
     const parts = { ...partsWith(() => answerOf("")), ask: (url: string) => fetch(url) };
