@@ -50,7 +50,7 @@ export {
 export type { Journal, JournalParts } from "./runtime/diagnosis/journal.ts";
 export type { FailedRequests, Noticed, Observation } from "./runtime/diagnosis/observation.ts";
 export { type Cancel, type Clock, systemClock } from "./runtime/clock/clock.ts";
-export { type Disk, DiskError, type DiskFile } from "./runtime/disk/disk.ts";
+export { type Disk, DiskError, type DiskFile, type DiskSpace } from "./runtime/disk/disk.ts";
 export * from "./runtime/storage/storage.ts";
 export type { Meters } from "./runtime/node/meters.ts";
 export type { Recorder } from "./runtime/node/recorder.ts";

@@ -111,6 +111,7 @@ export function kvStateMachine(
       index: durability.index,
       records: durability.records,
       wasCorrupt: durability.wasCorrupt,
+      notices: durability.notices,
       durable: () => durability.durable(),
       sync: async () => (await scheduler.run(between(() => durability.sync())))[0],
     },

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { statfsSync } from "node:fs";
+import { volumeSpace } from "../../runtime/platform/volume.ts";
 
 /** The log may take one eighth of a small volume. */
 const VOLUME_TO_LOG_RATIO = 8;
@@ -13,12 +13,7 @@ const LARGE_VOLUME_BYTES = 2 ** 31;
 
 /** The compaction threshold in bytes if `folder` is on a small volume, otherwise undefined. */
 export function logLimitIn(folder: string): number | undefined {
-  try {
-    const { blocks, bsize } = statfsSync(folder);
-    return logLimitOf(blocks * bsize);
-  } catch {
-    return undefined; // not every platform reports the volume size
-  }
+  return logLimitOf(volumeSpace(folder)?.totalBytes ?? 0);
 }
 
 /** The compaction threshold for a volume of `size` bytes. */

@@ -5,7 +5,9 @@
  * batches, and the node reapplies them from the Raft log, which is compacted only up to `durable()`.
  *
  * `durable()` advances with checkpoints and not with commits, so a database that loses its WAL is stale but consistent.
- * Only while a snapshot blocks checkpoints does `sync()` rely on an fsynced WAL.
+ * Only while a snapshot or a full disk blocks checkpoints does `sync()` rely on an fsynced WAL.
+ *
+ * Flushes and the WAL shrink as the volume fills. If it is full all the same, flushing waits for space.
  *
  * @module
  */
@@ -15,6 +17,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { wait } from "../../runtime/clock/wait.ts";
 import {
   type Durability,
   type Restored,
@@ -28,11 +31,14 @@ import { Memtables } from "./sqlite/memtables.ts";
 import { ReadingConnection } from "./sqlite/reading_connection.ts";
 import { SnapshotChunks } from "./sqlite/snapshot_chunks.ts";
 import { storeError } from "./sqlite/row_checksum.ts";
+import { PAGE_BYTES } from "./sqlite/schema.ts";
 import { Vacuum } from "./sqlite/vacuum.ts";
 import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
 import { WriteQueue } from "./sqlite/write_queue.ts";
 import { firstPairs, type KvStore, StoreFailure, type ValueLengths } from "./store.ts";
+
+const FULL_DISK_RETRY_MS = 500;
 
 /** Options for {@linkcode sqliteStore}. */
 export interface SqliteStoreOptions {
@@ -89,6 +95,10 @@ class OpenSqliteStore implements SqliteStore {
   readonly #memtables: Memtables;
   readonly #queue: WriteQueue;
   readonly #vacuum: Vacuum;
+  readonly #clock: Clock;
+  /** Aborts when the store starts to close. */
+  readonly #closing = new AbortController();
+  readonly #layerBytes: number;
   readonly #logBytes: number;
   readonly #cacheBytes: number;
   #reader: ReadingConnection;
@@ -97,23 +107,27 @@ class OpenSqliteStore implements SqliteStore {
   #snapshots = 0;
 
   constructor(options: SqliteStoreOptions, share: number, worker: WorkerClient, opened: Opened) {
-    const { path, records, status, wasCorrupt } = opened;
+    const { path, records, status, wasCorrupt, notices } = opened;
     this.#worker = worker;
     this.#memtables = new Memtables((options.random ?? systemRandom).next() * 0x1_0000_0000);
-    this.#queue = new WriteQueue(this.#memtables, options.layerBytes ?? share, (memtable) => this.#flush(memtable));
+    this.#clock = options.clock ?? systemClock;
+    this.#layerBytes = options.layerBytes ?? share;
+    this.#queue = new WriteQueue(this.#memtables, this.#layerBytes, (memtable) => this.#flush(memtable));
     this.#logBytes = options.logBytes ?? 24 << 20;
     this.#cacheBytes = 2 * share;
     this.#reader = new ReadingConnection(path, this.#cacheBytes);
     this.#status = status;
+    this.#limitFlushes();
     this.durability = {
       index: status.applied,
       records,
       wasCorrupt,
+      notices,
       durable: () => this.#status.durable,
       sync: () => this.#sync(),
     };
     this.#vacuum = new Vacuum({
-      clock: options.clock ?? systemClock,
+      clock: this.#clock,
       status: () => this.#status,
       requestFlush: () => this.#queue.requestFlush(),
       step: () => this.#queue.afterFrozen(() => this.#vacuumStep()),
@@ -203,12 +217,14 @@ class OpenSqliteStore implements SqliteStore {
       this.#reader = new ReadingConnection(path, this.#cacheBytes);
       this.#memtables.clear();
       this.#status = status;
+      this.#limitFlushes();
     });
   }
 
   async close(): Promise<void> {
     if (this.#isReleased) return;
     this.#vacuum.stop();
+    this.#closing.abort();
     try {
       if (this.#queue.failure === null && !this.#memtables.isInBatch) await this.#sync();
       const hasFailed = this.#queue.failure instanceof StoreFailure;
@@ -225,6 +241,7 @@ class OpenSqliteStore implements SqliteStore {
     this.#isReleased = true;
     this.#queue.fail(new StoreFailure("The store has crashed."));
     this.#vacuum.stop();
+    this.#closing.abort();
     this.#reader.close();
     this.#worker.terminate();
   }
@@ -264,13 +281,34 @@ class OpenSqliteStore implements SqliteStore {
   }
 
   async #flush(memtable: Memtable): Promise<void> {
-    await this.#stage(memtable);
-    const { cleared, index } = memtable;
-    this.#status = await this.#worker.call({ type: "Commit", cleared, index, records: memtable.changedRecords() });
+    let status = await this.#write(memtable);
+    while (status === null) {
+      this.#reader.refresh();
+      await this.#checkpoint(false);
+      await this.#worker.call({ type: "TruncateWal" });
+      if (this.#closing.signal.aborted) throw new StoreFailure("Cannot write to the database: the disk is full.");
+      await wait(FULL_DISK_RETRY_MS, this.#clock, this.#closing.signal);
+      status = await this.#write(memtable);
+    }
+    this.#status = status;
     this.#memtables.markFlushed(memtable);
     this.#reader.refresh();
-    if (this.#status.logBytes >= this.#logBytes) await this.#checkpoint(false);
+    if (status.logBytes >= Math.min(this.#logBytes, status.scratchBytes)) await this.#checkpoint(false);
+    this.#limitFlushes();
     this.#vacuum.startIfNeeded();
+  }
+
+  async #write(memtable: Memtable): Promise<DatabaseStatus | null> {
+    await this.#stage(memtable);
+    const { cleared, index } = memtable;
+    return await this.#worker.call({ type: "Commit", cleared, index, records: memtable.changedRecords() });
+  }
+
+  #limitFlushes(): void {
+    const { fileBytes, scratchBytes } = this.#status;
+    // However small its value, each key can add a page to the WAL, up to the size of the whole database.
+    const keys = fileBytes > 2 * scratchBytes ? scratchBytes / PAGE_BYTES : Infinity;
+    this.#queue.limits = { bytes: Math.min(this.#layerBytes, scratchBytes / 2), keys };
   }
 
   async #checkpoint(complete: boolean): Promise<void> {

@@ -24,6 +24,16 @@ export interface Disk {
   syncFolder(folder: string): void;
   /** Takes an exclusive lock on `path` and returns the unlock function, or none if the lock is already held. */
   lock(path: string): Option<() => void>;
+  /** Measures the volume that holds `folder`. Without a result, a node cannot protect itself from a full disk. */
+  space?(folder: string): DiskSpace | null;
+}
+
+/** The size of a volume. */
+export interface DiskSpace {
+  /** The bytes that this process can still write. */
+  readonly freeBytes: number;
+  /** The capacity in bytes. */
+  readonly totalBytes: number;
 }
 
 /** An open file. Every operation throws {@linkcode DiskError} on failure. */

@@ -10,7 +10,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Random } from "../random/random.ts";
-import { type Disk, DiskError, type DiskFile } from "./disk.ts";
+import { type Disk, DiskError, type DiskFile, type DiskSpace } from "./disk.ts";
 import { MemoryFile } from "./memory_file.ts";
 import { MemoryNames } from "./memory_names.ts";
 
@@ -72,6 +72,7 @@ function wrappable(memory: Memory): MemoryDisk {
     remove: (path) => memory.remove(path),
     syncFolder: (folder) => memory.syncFolder(folder),
     lock: (path) => memory.lock(path),
+    space: () => memory.space(),
     crash: (random, options) => memory.crash(random, options),
     fail: (type, after) => memory.fail(type, after),
     flip: (path, offset, bit) => memory.flip(path, offset, bit),
@@ -161,6 +162,10 @@ class Memory implements MemoryDisk {
 
   resize(capacity: number): void {
     this.#capacity = capacity;
+  }
+
+  space(): DiskSpace | null {
+    return this.#capacity === Infinity ? null : { freeBytes: this.freeBytes(), totalBytes: this.#capacity };
   }
 
   /** Free space in bytes. */

@@ -10,6 +10,7 @@ import { describeFileError } from "../input/file_error.ts";
 import { type Disk, DiskError, type DiskFile } from "./disk.ts";
 import { fsyncDirectory } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
+import { volumeSpace } from "../platform/volume.ts";
 import { withSpareFiles } from "./spare_files.ts";
 
 // The files hold client data, so only their owner may read them.
@@ -30,6 +31,7 @@ export function systemDisk(root: string): Disk {
     remove: (path) => attempt(at(path), fs.unlinkSync),
     syncFolder: (folder) => attempt(at(folder), fsyncDirectory),
     lock: (path) => attempt(at(path), (path) => lockFile(path, OWNER_FILE)),
+    space: (folder) => volumeSpace(at(folder)),
   };
 }
 

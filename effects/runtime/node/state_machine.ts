@@ -159,6 +159,8 @@ export interface Durability {
   readonly records: readonly SystemRecord[];
   /** True if the state machine is empty because it found its files corrupt. The node then rebuilds it. */
   readonly wasCorrupt?: boolean;
+  /** Describes the damage that the state machine found when it was opened. The node logs each as a warning. */
+  readonly notices?: readonly string[];
   /** Returns the highest applied index that would survive a power failure. */
   durable(): number;
   /** Makes all applied batches durable without blocking the event loop, and resolves with the durable index. */

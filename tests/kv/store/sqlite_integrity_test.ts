@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import {
   assertEquals,
@@ -107,30 +108,41 @@ describe("a SQLite store", { ignore: !isGranted("read", "write") }, () => {
       }));
   }
 
-  it("commits with settings under which checkpoints fsync", () =>
+  it("commits with settings under which checkpoints fsync, and fsyncs the WAL if it cannot checkpoint", () =>
     withDatabase((_, path) => {
-      const { exec } = DatabaseSync.prototype;
+      const [{ exec }, { fsyncSync }] = [DatabaseSync.prototype, fs];
       const settings: unknown[] = [];
+      const synced: number[] = [];
+      const writer = new WritingConnection(path, 1 << 20);
       DatabaseSync.prototype.exec = function (sql) {
-        for (const name of sql === "COMMIT" ? ["synchronous", "fullfsync", "checkpoint_fullfsync"] : []) {
+        for (const name of sql === "COMMIT" ? ["synchronous", "fullfsync", "checkpoint_fullfsync", "temp_store"] : []) {
           settings.push(this.prepare(`PRAGMA ${name}`).get()?.[name]);
         }
         exec.call(this, sql);
       };
-      const writer = new WritingConnection(path, 1 << 20);
-      const reader = new DatabaseSync(path);
+      fs.fsyncSync = (file) => void synced.push(fs.fstatSync(file).size);
       try {
-        reader.exec("BEGIN; SELECT * FROM facts"); // Blocks checkpoints, so that `sync` must fsync the WAL.
         writer.commit(new Uint8Array(), { cleared: [], index: 2, records: [] });
-        writer.sync(true);
-        writer.commit(new Uint8Array(), { cleared: [], index: 3, records: [] });
+        writer.sync(true, true);
+        assertEquals([writer.status.durable, synced[0]], [2, Deno.statSync(`${path}-wal`).size]);
       } finally {
         DatabaseSync.prototype.exec = exec;
-        reader.close();
+        fs.fsyncSync = fsyncSync;
         writer.close();
       }
-      const [NORMAL, FULL] = [[1, 1, 1], [2, 1, 1]];
-      assertEquals(settings, [...NORMAL, ...FULL, ...NORMAL]);
+      assertEquals(settings, [1, 1, 1, 2]); // Temporary data stays in memory: the root may be read-only.
+    }));
+
+  it("keeps every database that it has quarantined", () =>
+    withDatabase(async (folder) => {
+      for (const number of [1, 2]) {
+        Deno.writeTextFileSync(`${folder}/pairs-${number}.db`, `garbage ${number}`);
+        const store = await openSqlite(folder, { quarantine: true });
+        assertStringIncludes(String(store.durability.notices), "renamed to");
+        await store.close();
+      }
+      const kept = ["corrupt-1.db", "corrupt.db"].map((name) => Deno.readTextFileSync(`${folder}/${name}`));
+      assertEquals(kept, ["garbage 1", "garbage 2"]);
     }));
 
   it("returns disk space after deletes while it serves reads", () => {

@@ -17,7 +17,7 @@ export async function openSqlite(
 }
 
 /** Runs `work` with a temporary directory. */
-export async function withFolder(work: (folder: string) => Promise<void>): Promise<void> {
+export async function withFolder(work: (folder: string) => Promise<void> | void): Promise<void> {
   const folder = await Deno.makeTempDir();
   try {
     await work(folder);

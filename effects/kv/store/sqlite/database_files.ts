@@ -11,7 +11,8 @@ import process from "node:process";
 import { fsyncDirectory, fsyncFile } from "../../../runtime/platform/fsync.ts";
 
 const QUARANTINED = "corrupt.db";
-const NAME = /^pairs-(\d+)\.db$/;
+/** A mark without its database shows that the database was lost. */
+const NAME = /^pairs-(\d+)\.db(?:-mark)?$/;
 const DATABASE_FILE = /^pairs-\d+\.db/;
 
 /** Durably creates `folder` with owner-only permissions, unless it exists. */
@@ -56,7 +57,7 @@ export function partPath(folder: string, number: number): string {
 export function removeOthers(folder: string, kept: number): void {
   const name = `pairs-${kept}.db`;
   for (const file of readdirSync(folder)) {
-    const isKept = file === name || file === `${name}-wal` || file === `${name}-shm`;
+    const isKept = ["", "-wal", "-shm", "-mark"].some((suffix) => file === name + suffix);
     if (DATABASE_FILE.test(file) && !isKept) remove(`${folder}/${file}`);
   }
 }
@@ -76,12 +77,20 @@ function remove(path: string): void {
   }
 }
 
-/** Renames a corrupt database to `corrupt.db` for inspection, replacing any earlier one. */
-export function quarantine(folder: string, number: number): void {
-  const path = databasePath(folder, number);
-  remove(`${folder}/${QUARANTINED}-wal`);
-  renameSync(path, `${folder}/${QUARANTINED}`);
-  if (existsSync(`${path}-wal`)) renameSync(`${path}-wal`, `${folder}/${QUARANTINED}-wal`);
+/** Renames a corrupt or diverged database to `corrupt.db`, and returns that path. Earlier ones are kept and numbered. */
+export function quarantine(folder: string, number: number): string {
+  const [path, kept] = [databasePath(folder, number), `${folder}/${QUARANTINED}`];
+  let earlier = 1;
+  while (existsSync(`${folder}/corrupt-${earlier}.db`)) earlier++;
+  createFile(path); // Even if the database is missing, the next start must see that it was lost.
+  if (existsSync(kept)) renameDatabase(kept, `${folder}/corrupt-${earlier}.db`);
+  renameDatabase(path, kept);
+  return kept;
+}
+
+function renameDatabase(from: string, to: string): void {
+  renameSync(from, to);
+  if (existsSync(`${from}-wal`)) renameSync(`${from}-wal`, `${to}-wal`);
 }
 
 export function hasQuarantined(folder: string): boolean {

@@ -70,6 +70,10 @@ export class Memtable {
     return this.#total;
   }
 
+  get keyCount(): number {
+    return this.#entries;
+  }
+
   /** True until the first batch is committed. */
   get isEmpty(): boolean {
     return this.index === 0;

@@ -8,6 +8,7 @@
  */
 import type { Bytes } from "../../../../core/entry.ts";
 import { StateCorruption } from "../../../runtime/node/state_machine.ts";
+import { volumeSpace } from "../../../runtime/platform/volume.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
@@ -47,13 +48,22 @@ export function corruptTable(table: number, problem = "a row fails its checksum"
   return new StateCorruption(`The database is corrupt: in table ${tableName(table)}, ${problem}.`);
 }
 
+const CORRUPTION = /malformed|no such column|not a database|unsupported file format|too large to be represented/;
+
 /** Classifies an error from SQLite. It matches the message because not every runtime exposes the error code. */
 export function storeError(error: unknown): StateCorruption | StoreFailure {
   if (error instanceof StateCorruption || error instanceof StoreFailure) return error;
   const message = reasonOf(error);
-  return /malformed|no such column|not a database|unsupported file format|too large to be represented/.test(message)
+  return CORRUPTION.test(message)
     ? new StateCorruption(`The database is corrupt: ${message}.`)
     : new StoreFailure(message);
+}
+
+/** Whether a write to `folder` failed for lack of space. If its shared memory cannot grow, SQLite reports an I/O error. */
+export function isDiskFull(error: unknown, folder: string): boolean {
+  const message = reasonOf(error);
+  return /disk is full|No space left/i.test(message) ||
+    (message.includes("disk I/O error") && (volumeSpace(folder)?.freeBytes ?? Infinity) < 1 << 16);
 }
 
 function highBits(table: number, keyCrc: number, length: number): number {

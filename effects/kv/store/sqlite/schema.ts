@@ -29,6 +29,15 @@ export const PAGE_BYTES = 8192;
 // value, so that reading it does not touch the value's overflow pages.
 const COLUMNS = "(key BLOB PRIMARY KEY, checksum REAL NOT NULL, value BLOB NOT NULL)";
 
+const SCHEMA = [
+  // Client values go into a rowid table, where a new row is appended and only the small key index is written at
+  // random. Clustering them by key would rewrite a whole page of values per insert.
+  ...[...STORED_FAMILIES.keys(), RECORDS].map((table) =>
+    `CREATE TABLE ${tableName(table)} ${COLUMNS} ${STORED_FAMILIES[table] === "default" ? "" : "WITHOUT ROWID"}`.trim()
+  ),
+  "CREATE TABLE facts (name TEXT PRIMARY KEY, value) WITHOUT ROWID",
+];
+
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -49,7 +58,8 @@ export function connect(path: string, cacheKiB: number, setUp: (database: Databa
   try {
     // Node before 22.16 has no `timeout` option.
     database.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA page_size = ${PAGE_BYTES}`);
-    database.exec(`PRAGMA cache_size = -${cacheKiB}; ${SQLITE_FULL_FSYNC}`);
+    // The data directory may be the only writable one, so statement journals and sorts stay in memory.
+    database.exec(`PRAGMA cache_size = -${cacheKiB}; PRAGMA temp_store = MEMORY; ${SQLITE_FULL_FSYNC}`);
     setUp(database);
     return database;
   } catch (error) {
@@ -61,16 +71,21 @@ export function connect(path: string, cacheKiB: number, setUp: (database: Databa
 /** Initializes an empty database. It must not be in WAL mode yet, or `auto_vacuum` is ignored. */
 export function createTables(database: DatabaseSync): void {
   database.exec("PRAGMA auto_vacuum = INCREMENTAL; BEGIN IMMEDIATE");
-  for (const table of [...STORED_FAMILIES.keys(), RECORDS]) {
-    // Client values go into a rowid table, where a new row is appended and only the small key index is written at
-    // random. Clustering them by key would rewrite a whole page of values per insert.
-    const layout = STORED_FAMILIES[table] === "default" ? "" : "WITHOUT ROWID";
-    database.exec(`CREATE TABLE ${tableName(table)} ${COLUMNS} ${layout}`);
-  }
-  database.exec("CREATE TABLE facts (name TEXT PRIMARY KEY, value) WITHOUT ROWID");
+  for (const statement of SCHEMA) database.exec(statement);
   database.exec(`INSERT INTO facts VALUES ('version', '${VERSION}')`);
   writeFacts(database, 0, 0, STORED_FAMILIES.map(() => 0));
   database.exec("COMMIT");
+}
+
+/** The schema has no checksum, and a flipped bit can leave it valid but different, or let two tables share their rows. */
+export function checkSchema(database: DatabaseSync): void {
+  if (!readFacts(database).hasChecksums) return; // Version 1 has another schema, and is only read once.
+  const rows = database.prepare("SELECT sql, rootpage FROM sqlite_schema").all();
+  const statements = rows.map(({ sql }) => String(sql).trim());
+  const hasOwnPages = new Set(rows.map(({ rootpage }) => rootpage)).size === rows.length;
+  if (!hasOwnPages || !SCHEMA.every((statement) => statements.includes(statement))) {
+    throw new StateCorruption("The database is corrupt: its schema has changed.");
+  }
 }
 
 /** Reads and verifies the `facts` table. Throws if the format is newer than this release. */

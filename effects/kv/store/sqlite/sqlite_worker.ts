@@ -37,17 +37,15 @@ class DatabaseWorker {
       case "Stage":
         return void this.#staged.push(request.block);
       case "Commit":
-        this.#withStaged((blocks) => this.#writer.commit(blocks, request));
-        return this.#writer.status;
+        return this.#withStaged((blocks) => this.#writer.commit(blocks, request)) ? this.#writer.status : null;
       case "Count":
         return this.#withStaged((blocks) => this.#writer.countWith(blocks, request.family, request.isCleared));
       case "Checkpoint":
-        this.#writer.sync(request.complete);
+        this.#writer.sync(request.complete, this.#snapshots.size > 0);
         return this.#writer.status;
       case "Vacuum":
         // While a snapshot blocks checkpoints, vacuuming would only grow the WAL.
-        if (this.#snapshots.size === 0) this.#writer.vacuum();
-        return this.#snapshots.size === 0;
+        return this.#snapshots.size === 0 && this.#writer.vacuum();
       case "TruncateWal":
         return this.#writer.truncateWal();
       case "Pin":
@@ -89,8 +87,8 @@ class DatabaseWorker {
       }
       this.#abandonLoad();
       this.#closeDatabase();
-      quarantine(this.#folder, this.#number);
-      return this.#open(this.#number + 1);
+      const kept = quarantine(this.#folder, this.#number);
+      return { ...this.#open(this.#number + 1), notices: [`${storeError(error).message} It was renamed to ${kept}.`] };
     }
   }
 
@@ -100,7 +98,9 @@ class DatabaseWorker {
     const [records, status] = [this.#database.records(), this.#database.status];
     fsyncDirectory(this.#folder); // SQLite does not sync the directory of a new database.
     removeOthers(this.#folder, number);
-    return { path: this.#path, records, status, wasCorrupt: status.applied === 0 && hasQuarantined(this.#folder) };
+    const wasCorrupt = status.applied === 0 && hasQuarantined(this.#folder);
+    const { notice } = this.#database;
+    return { path: this.#path, records, status, wasCorrupt, notices: notice === null ? [] : [notice] };
   }
 
   /** Converts a version 1 database by copying it, because SQLite cannot enable incremental vacuum in place. */
@@ -184,7 +184,10 @@ export function serveAt(port: MessagePort): () => void {
   let failed: WorkerReply | null = null;
   port.onmessage = ({ data }: MessageEvent<WorkerRequest>) => {
     const reply = failed ?? attempt(server, data);
-    if (reply.type === "Failed") failed = reply;
+    if (reply.type === "Failed" && failed === null) {
+      failed = reply;
+      attempt(server, { type: "AbandonLoad" }); // A partial database that fills the disk would prevent a restart.
+    }
     port.postMessage(reply, reply.type === "Done" && reply.result instanceof Uint8Array ? [reply.result.buffer] : []);
   };
   return () => void attempt(server, { type: "Close" });

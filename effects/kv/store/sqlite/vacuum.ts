@@ -11,9 +11,9 @@ const DELAY_MS = 5000;
 const STEP_DELAY_MS = 10;
 const MIN_FREE_BYTES = 4 << 20;
 
-/** Whether enough of the file is unused to justify moving pages. */
-function needsVacuum({ fileBytes, freeBytes }: DatabaseStatus): boolean {
-  return freeBytes >= Math.max(MIN_FREE_BYTES, fileBytes / 4);
+/** Whether enough of the file is unused to justify moving pages. On a nearly full volume, little is enough. */
+function needsVacuum({ fileBytes, freeBytes, scratchBytes }: DatabaseStatus): boolean {
+  return freeBytes >= Math.min(Math.max(MIN_FREE_BYTES, fileBytes / 4), scratchBytes / 4);
 }
 
 export interface VacuumParts {

@@ -48,10 +48,11 @@ export type WorkerRequest =
 
 interface Results {
   Open: Opened;
-  Commit: DatabaseStatus;
+  /** Null if the disk is full. Nothing was written then. */
+  Commit: DatabaseStatus | null;
   Count: number;
   Checkpoint: DatabaseStatus;
-  /** False if a snapshot reader prevents vacuuming for now. */
+  /** False if a snapshot reader or a full disk prevents vacuuming for now. */
   Vacuum: boolean;
   /** Null after the last chunk. */
   NextChunk: Uint8Array<ArrayBuffer> | null;
@@ -73,6 +74,8 @@ export interface DatabaseStatus {
   readonly fileBytes: number;
   /** The part of `fileBytes` that vacuuming can release. */
   readonly freeBytes: number;
+  /** The disk space that one flush or the WAL may take. It shrinks as the volume fills. */
+  readonly scratchBytes: number;
 }
 
 export interface Opened {
@@ -81,6 +84,8 @@ export interface Opened {
   readonly status: DatabaseStatus;
   /** Whether the database is the still empty replacement of a corrupt one. */
   readonly wasCorrupt: boolean;
+  /** The damage that was found, and what was done about it. */
+  readonly notices: readonly string[];
 }
 
 /** `Failed` is permanent. After `Corrupt` the worker can still load a snapshot. */

@@ -25,8 +25,9 @@ interface Step {
 export class WriteQueue {
   /** Set once the queue has failed. Nothing is flushed after that. */
   failure: Error | null = null;
+  /** The size and the number of keys at which a memtable is flushed. */
+  limits: { readonly bytes: number; readonly keys: number };
   readonly #memtables: Memtables;
-  readonly #layerBytes: number;
   readonly #write: (memtable: Memtable) => Promise<void>;
   #steps: Step[] = [];
   /** Jobs that tolerate later writes and can therefore share the next flush. */
@@ -39,7 +40,7 @@ export class WriteQueue {
   /** `layerBytes` is the memtable size that triggers a call to `write`. */
   constructor(memtables: Memtables, layerBytes: number, write: (memtable: Memtable) => Promise<void>) {
     this.#memtables = memtables;
-    this.#layerBytes = layerBytes;
+    this.limits = { bytes: layerBytes, keys: Infinity };
     this.#write = write;
   }
 
@@ -91,7 +92,7 @@ export class WriteQueue {
   /** Call after each batch. Starts a flush if one is due, and returns a promise if the caller must wait for it. */
   afterBatch(): void | Promise<void> {
     if (this.#steps.length === 0) this.#freezeIfNeeded();
-    else if (this.#memtables.current.size >= 2 * this.#layerBytes) return enqueue(this.#waiting, () => {});
+    else if (this.#fullness() >= 2) return enqueue(this.#waiting, () => {});
   }
 
   /** Rejects all pending jobs and stops flushing. */
@@ -101,9 +102,13 @@ export class WriteQueue {
     for (const { reject } of [...jobs, ...this.#waiting.splice(0)]) reject(this.failure);
   }
 
+  #fullness(): number {
+    const { keyCount, size } = this.#memtables.current;
+    return Math.max(size / this.limits.bytes, keyCount / this.limits.keys);
+  }
+
   #freezeIfNeeded(): void {
-    const isFull = this.#memtables.current.size >= this.#layerBytes;
-    if (isFull || this.#deferred.length > 0) this.#freeze(this.#deferred.splice(0));
+    if (this.#fullness() >= 1 || this.#deferred.length > 0) this.#freeze(this.#deferred.splice(0));
   }
 
   #freeze(jobs: readonly Job[]): void {

@@ -1,0 +1,152 @@
+/** Whatever happens to SQLite's files, the store opens with the state at its applied index or reports corruption. */
+import { DatabaseSync } from "node:sqlite";
+import { assertEquals, assertGreater, assertMatch, assertNotEquals } from "@std/assert";
+import type { Bytes } from "../../../core/entry.ts";
+import { hashKey, Memtable } from "../../../effects/kv/store/sqlite/memtable.ts";
+import { pagesOf } from "../../../effects/kv/store/sqlite/page_reader.ts";
+import { PairReader } from "../../../effects/kv/store/sqlite/pair_reader.ts";
+import { storeError } from "../../../effects/kv/store/sqlite/row_checksum.ts";
+import { PAGE_BYTES } from "../../../effects/kv/store/sqlite/schema.ts";
+import { WalGuard } from "../../../effects/kv/store/sqlite/wal_guard.ts";
+import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
+import { concatBytes } from "../../../effects/runtime/bytes.ts";
+import { StateCorruption } from "../../../effects/runtime/node/state_machine.ts";
+import { bytes } from "../../bytes.ts";
+import { times } from "../../long.ts";
+import { testsThatNeed } from "../../permissions.ts";
+import { withFolder } from "./sqlite_support.ts";
+
+const test = testsThatNeed("read", "write");
+const SUFFIXES = ["", "-wal", "-mark"] as const;
+const KEYS = [0, 1, 2, 3];
+const FRAME = PAGE_BYTES + 24;
+
+type Files = Partial<Record<typeof SUFFIXES[number], Bytes>>;
+
+/** Entry `index` overwrites key `index % 4`. Each value has pages of its own. */
+const valueAt = (index: number, key: number) => bytes(`${Math.max(0, index - (index + 4 - key) % 4)}`.padEnd(9000));
+
+function commit(writer: WritingConnection, index: number): void {
+  const memtable = new Memtable();
+  for (const key of index === 4 ? KEYS : [index % 4]) {
+    memtable.set(0, bytes(`${key}`), hashKey(1, 0, bytes(`${key}`)), valueAt(index, key));
+  }
+  assertEquals(writer.commit(concatBytes([...memtable.copies()]), { cleared: [], index, records: [] }), true);
+}
+
+function filesOf(path: string): Required<Files> {
+  const [database, wal, mark] = SUFFIXES.map((suffix) => Deno.readFileSync(path + suffix));
+  return { "": database, "-wal": wal, "-mark": mark };
+}
+
+/** Applies entries 4 to 7, of which the WAL holds the last three, and returns the files as a kill after `end` leaves them. */
+function killed(folder: string, end: (writer: WritingConnection, path: string) => void): Required<Files> {
+  const path = `${folder}/live.db`;
+  const writer = new WritingConnection(path, 1 << 20);
+  commit(writer, 4);
+  writer.sync(true);
+  for (const index of [5, 6, 7]) commit(writer, index);
+  end(writer, path);
+  const files = filesOf(path);
+  writer.close();
+  return files;
+}
+
+/** Opens `files`, checks that the rows match the applied index, writes once more, and returns the index. */
+function recover(folder: string, files: Files): number | "corrupt" {
+  const path = `${folder}/copy.db`;
+  for (const suffix of SUFFIXES) {
+    Deno.writeFileSync(path + suffix, files[suffix] ?? new Uint8Array());
+    if (files[suffix] === undefined) Deno.removeSync(path + suffix);
+  }
+  const opened: { close(): void }[] = [];
+  try {
+    const writer = new WritingConnection(path, 1 << 20);
+    opened.push(writer);
+    const database = new DatabaseSync(path);
+    opened.push(database);
+    const { applied } = writer.status;
+    writer.records();
+    const reader = new PairReader(database, 0);
+    for (const key of KEYS) assertEquals(reader.get(bytes(`${key}`))?.[0], valueAt(applied, key)[0]);
+    assertGreater([...pagesOf(database)].length, 0);
+    commit(writer, applied + 1);
+    return applied;
+  } catch (error) {
+    if (storeError(error) instanceof StateCorruption) return "corrupt";
+    throw error;
+  } finally {
+    for (const each of opened.reverse()) each.close();
+  }
+}
+
+function flipped(file: Bytes, at: number, bit = 0): Bytes {
+  return file.map((byte, i) => i === at ? byte ^ 1 << bit : byte);
+}
+
+/** The distinct results of losing the WAL, and of corrupting or truncating it at its header and at each frame. */
+function afterWalDamage(folder: string, files: Required<Files>): readonly unknown[] {
+  const wal = files["-wal"];
+  const damaged = [undefined, flipped(wal, 17)];
+  for (let at = 32; at < 32 + 6 * FRAME; at += FRAME) damaged.push(flipped(wal, at + 100), wal.slice(0, at));
+  return [...new Set(damaged.map((file) => recover(folder, { ...files, "-wal": file })))].sort();
+}
+
+test("a damaged WAL cannot hide part of a completed checkpoint", () =>
+  withFolder((folder) => {
+    assertEquals(afterWalDamage(folder, killed(folder, (writer) => writer.sync(true))), [7]);
+  }));
+
+test("a damaged WAL loses only commits that were not durable", () =>
+  withFolder((folder) => {
+    const files = killed(folder, () => {});
+    assertEquals(afterWalDamage(folder, files), [4, 5, 6]);
+    assertEquals(recover(folder, files), 7);
+  }));
+
+test("a damaged WAL that held durable commits is corruption", () =>
+  withFolder((folder) => {
+    assertEquals(afterWalDamage(folder, killed(folder, (writer) => writer.sync(true, true))), ["corrupt"]);
+  }));
+
+test("an interrupted checkpoint is finished from an intact WAL, and is corruption otherwise", () =>
+  withFolder((folder) => {
+    const files = killed(folder, (writer, path) => {
+      const { endCheckpoint } = WalGuard.prototype;
+      const before = filesOf(path)[""];
+      WalGuard.prototype.endCheckpoint = () => {};
+      writer.sync(false);
+      WalGuard.prototype.endCheckpoint = endCheckpoint;
+      assertNotEquals(filesOf(path)[""], before);
+    });
+    assertEquals(afterWalDamage(folder, files), ["corrupt"]);
+    assertEquals(recover(folder, files), 7);
+  }));
+
+test("a missing or truncated database is corruption, and a damaged mark is harmless", () =>
+  withFolder((folder) => {
+    const files = { ...killed(folder, (writer) => writer.sync(true)), "-wal": undefined };
+    const database = files[""];
+    for (const size of [0, 1, 50, PAGE_BYTES, database.length - PAGE_BYTES, database.length - 1]) {
+      assertEquals(recover(folder, { ...files, "": database.slice(0, size) }), "corrupt", `${size} bytes`);
+    }
+    assertEquals(recover(folder, { ...files, "": undefined }), "corrupt");
+    assertEquals(recover(folder, { ...files, "-mark": flipped(files["-mark"], 21) }), 7);
+  }));
+
+test("a flipped bit in the first page is harmless or corruption", () =>
+  withFolder((folder) => {
+    const files = { ...killed(folder, (writer) => writer.sync(true)), "-wal": undefined };
+    const failures = new Set<string>();
+    for (let at = 0; at < PAGE_BYTES; at += at < 24 ? 1 : times(7, 61)) {
+      if (at > 130 && files[""][at] === 0) continue;
+      for (let bit = at % times(2, 8); bit < 8; bit += times(2, 8)) {
+        try {
+          assertMatch(`${recover(folder, { ...files, "": flipped(files[""], at, bit) })}`, /^(7|corrupt)$/);
+        } catch (error) {
+          failures.add(`byte ${at}: ${error}`);
+        }
+      }
+    }
+    assertEquals([...failures], []);
+  }));
