@@ -9,7 +9,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
-import type { NodeReport } from "../../runtime/diagnosis/node_report.ts";
+import { type NodeReport, removedIn } from "../../runtime/diagnosis/node_report.ts";
 import { describeFinding } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
@@ -19,7 +19,9 @@ import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import {
+  adviseCollected,
   type CollectedReports,
+  describeForeign,
   diagnoseCollected,
   fetchReports,
   type MissingReport,
@@ -61,7 +63,7 @@ export function doctor(
     TE.map((answers): ExitCode => {
       const findings = diagnoseCollected(answers);
       output.out(json ? asJson(findings, answers) : asText(findings, answers));
-      return findings.length === 0 ? 0 : 1;
+      return findings.length + describeForeign(answers).length === 0 ? 0 : 1;
     }),
   );
 }
@@ -86,7 +88,7 @@ function checkAddress(text: string): Either<Problem, void> {
   return pipe(parseAddress(text), E.bimap((why) => new BadInput(`Invalid address ${text}: ${why}.`), () => undefined));
 }
 
-/** Requires at least one report, and all reports from the same cluster. */
+/** Requires at least one report. */
 function checkReports(answers: CollectedReports): Either<Problem, CollectedReports> {
   const { reports, unanswered } = answers;
   const tried = unanswered.map(({ address, why }) => `${address} (${why})`).join(", ");
@@ -96,25 +98,33 @@ function checkReports(answers: CollectedReports): Either<Problem, CollectedRepor
       : "If none is running, read their logs or run explain on their recordings.";
     return E.left(new BadInput(`No node answered: ${tried}. ${advice}`));
   }
-  const other = reports.find(({ cluster }) => cluster !== reports[0].cluster);
-  return other === undefined ? E.right(answers) : E.left(
-    new BadInput(`Nodes ${reports[0].id} and ${other.id} belong to different clusters: check one cluster at a time.`),
-  );
+  return E.right(answers);
 }
 
-function asJson(findings: readonly Finding[], { reports, unanswered }: CollectedReports): string {
+function asJson(findings: readonly Finding[], answers: CollectedReports): string {
+  const { foreign = [], reports, unanswered } = answers;
   return JSON.stringify({
     findings: findings.map((finding) => ({ text: describeFinding(finding), ...finding })),
+    nextSteps: adviseCollected(findings, answers),
+    otherClusters: foreign.map(({ address, report: { cluster, clusterId, id } }) => ({
+      address,
+      id,
+      cluster,
+      clusterId,
+    })),
     nodes: reports.map(({ id, lead, since }) => ({ id, lead, since })),
     unanswered: unanswered.map(({ address, id, why }) => ({ address, id, why })),
   });
 }
 
-function asText(findings: readonly Finding[], { reports, unanswered }: CollectedReports): string {
+function asText(findings: readonly Finding[], answers: CollectedReports): string {
+  const { reports, unanswered } = answers;
   const shown = sortByImportance(findings);
   const more = findings.length - shown.length;
+  const problems = [...describeForeign(answers), ...shown.map(describeFinding)];
   const lines = [
-    ...shown.length === 0 ? ["No problem was found."] : shown.map(describeFinding),
+    ...problems.length === 0 ? ["No problem was found."] : problems,
+    ...adviseCollected(findings, answers).map((step) => `Next: ${step}`),
     "",
     ...more === 0 ? [] : [`${more} more, older or less severe: see --json.`],
     describeScope(reports),
@@ -132,8 +142,14 @@ function sortByImportance(findings: readonly Finding[]): readonly Finding[] {
 function describeScope(reports: readonly NodeReport[]): string {
   const since = new Date(Math.max(...reports.map(({ since }) => since))).toISOString().slice(0, 19).replace("T", " ");
   const ids = reports.map(({ id }) => id).join(", ");
-  const leads = reports.map(({ lead }) => lead).find((lead) => lead !== null);
-  const leader = leads === undefined ? "no leader is known" : `node ${leads} leads`;
+  const removed = removedIn(reports);
+  const current = reports.filter(({ id }) => !removed.includes(id));
+  const leads = current.map(({ lead }) => lead).find((lead) => lead !== null);
+  const leader = current.length === 0
+    ? "ask a member, since only removed nodes answered"
+    : leads === undefined
+    ? "no leader is known"
+    : `node ${leads} leads`;
   return `Looked at the reports of nodes ${ids} since ${since} UTC: stalls, slow writes, disks, connections, elections, ` +
     `restarts, clocks and failed requests. Now ${leader}.`;
 }
@@ -142,7 +158,7 @@ function describeMissing(reports: readonly NodeReport[], unanswered: readonly Mi
   const silent = unanswered.map(({ address, id, why }) =>
     `No report from ${id === null ? "the node" : `node ${id}`} at ${address}: ${why}.`
   );
-  const known = new Set([...reports.map(({ id }) => id), ...unanswered.map(({ id }) => id)]);
+  const known = new Set([...removedIn(reports), ...reports.map(({ id }) => id), ...unanswered.map(({ id }) => id)]);
   const members = new Set(reports.flatMap(({ members }) => members.map(({ id }) => id)));
   const unknown = [...members].filter((id) => !known.has(id));
   return [...silent, ...unknown.map((id) => `Node ${id} was not asked: its HTTP address is unknown.`)];

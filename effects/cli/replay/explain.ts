@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { readdir } from "node:fs/promises";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -44,7 +45,8 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
   if (files.length === 0) return explainWithoutRecording(options, output);
   return pipe(
     TE.fromEither(checkOptions(options)),
-    TE.flatMap(() => openNodes(files, output, { run })),
+    TE.flatMapTask(() => () => withoutEmptyDirectories(files, output)),
+    TE.flatMap((paths) => openNodes(paths, output, { run })),
     TE.flatMap((recordings) =>
       pipe(loadTimeline(recordings, options, output), TE.map((built) => ({ ...built, reports: reportsOf(recordings) })))
     ),
@@ -64,6 +66,15 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
       )
     ),
   );
+}
+
+/** A node that waits in discovery has recorded nothing, which must not hide what the other nodes recorded. */
+async function withoutEmptyDirectories(paths: readonly string[], output: Output): Promise<readonly string[]> {
+  const entries = await Promise.all(paths.map((path) => readdir(path).catch(() => null)));
+  const empty = paths.filter((_, i) => entries[i]?.length === 0);
+  if (empty.length === paths.length) return paths;
+  for (const path of empty) output.err(`Skipped ${path}: it is empty. A node records nothing until it has an id.`);
+  return paths.filter((path) => !empty.includes(path));
 }
 
 function explainWithoutRecording(options: ExplainOptions, output: Output): TaskEither<Problem, ExitCode> {

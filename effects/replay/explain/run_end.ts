@@ -20,12 +20,13 @@ export function laterRun(
  */
 export function describeRunEnd(
   { runs }: Pick<Timeline, "runs">,
-  { end, last, leftOut, node }: TimelineRun,
+  { end, last, leftOut, node, why }: TimelineRun,
   at = "",
 ): string {
   if (end === "gap") return `has a recording gap${at}, where its recorder left out ${many(leftOut, "step")}`;
   const next = laterRun({ runs }, { last, node });
   const again = next === undefined ? "" : `; it restarted in step ${next.first}`;
+  if (why !== undefined) return `stopped with an error${at} (${why.replace(/\.$/, "")})${again}`;
   if (end === "closed") return `shut down gracefully${at}${again}`;
   return next === undefined ? `stopped abruptly${at}: it crashed, or its recording ends` : `crashed${at}${again}`;
 }

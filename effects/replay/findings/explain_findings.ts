@@ -8,7 +8,7 @@ import type { Finding } from "../../runtime/findings/finding.ts";
 import { Narrator, type Sentence } from "../explain/sentence.ts";
 import { many } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { findingsOf } from "./findings_of.ts";
+import { findingsOf, nextStepsOf } from "./findings_of.ts";
 import { hasTicks, lastStepUpTo } from "./recorded_cluster.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
@@ -46,6 +46,8 @@ export function explainFindings(
     narrator.say(0, `Not shown: ${many(all.length - MAX_FINDINGS, "less important finding")}.`);
   }
   for (const incident of elsewhere.incidents) narrator.say(0, incident);
+  const isOngoing = all.some(({ to }) => to === null);
+  for (const step of isOngoing ? nextStepsOf(timeline, all) : []) narrator.say(0, `Next: ${step}`);
   return narrator.sentences;
 }
 

@@ -3,7 +3,6 @@
  *
  * @module
  */
-import type { NodeId } from "../../../core/entry.ts";
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, overlaps } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
@@ -11,8 +10,8 @@ import { describeMessage, describeObjection } from "../timeline/describe.ts";
 import { MARKS } from "../timeline/timeline.ts";
 import { hasTicks, type RecordedCluster } from "./recorded_cluster.ts";
 
-/** Stalls, wrong clocks, and how each run ended. Only `members` are expected to run until the end. */
-export function* processFacts(cluster: RecordedCluster, members: readonly NodeId[]): Iterable<Fact> {
+/** Stalls, wrong clocks, and how each run ended. */
+export function* processFacts(cluster: RecordedCluster): Iterable<Fact> {
   const { leaderAt, span, timeline, uptimes } = cluster;
   for (const [node, runs] of uptimes) {
     for (const [i, { from, run, stalls, to }] of runs.entries()) {
@@ -37,14 +36,15 @@ export function* processFacts(cluster: RecordedCluster, members: readonly NodeId
           run.end === "closed" ? { type: "Restarted", nodes: [node] } : { type: "Crashed", node, leader, times: 1 },
           downtime,
         );
-      } else if (to < span.to && members.includes(node) && hasTicks(timeline)) {
+      } else if (to < span.to && hasTicks(timeline)) {
         yield fact({ type: "Down", node, leader }, downtime);
       }
       if (next === undefined) continue;
 
       const { commit, stable, term } = timeline.after(run.last);
       const entries = Math.max(0, stable - next.run.state.log.last.index);
-      if (entries === 0 && next.run.state.term >= term) continue;
+      // An empty directory is reported with the membership.
+      if (next.run.state.term === 0 || (entries === 0 && next.run.state.term >= term)) continue;
       const hasCaughtUp = timeline.columns.commit[next.run.last - 1] >= commit;
       yield fact({ type: "LostData", node, entries }, { from: next.from, to: hasCaughtUp ? next.from : Infinity });
     }

@@ -33,11 +33,11 @@ async function readFirstLine(path: string): Promise<string> {
 }
 
 /** The first bytes of a file, decompressed if it is gzipped. */
-async function readHead(path: string): Promise<Bytes> {
+export async function readHead(path: string, length = HEAD_BYTES): Promise<Bytes> {
   const file = await open(path).catch(() => null);
   if (file === null) return new Uint8Array(0);
   try {
-    const head = new Uint8Array(HEAD_BYTES);
+    const head = new Uint8Array(length);
     const { bytesRead: read } = await file.read(head);
     if (!isGzip(head)) return head.subarray(0, read);
     const beginning = new Uint8Array(1 << 16);

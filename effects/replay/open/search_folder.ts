@@ -6,8 +6,9 @@
 import { readdir } from "node:fs/promises";
 import * as O from "fp-ts/lib/Option.js";
 import { groupBy } from "../../runtime/group_by.ts";
+import { readRecording } from "../recording/reader.ts";
 import { sequenceOf } from "../recording/segment_name.ts";
-import { hasLogHeader, kindOfFile } from "./file_kind.ts";
+import { hasLogHeader, kindOfFile, readHead } from "./file_kind.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 
 /** The subdirectory of a data directory that `start` records into. */
@@ -18,6 +19,8 @@ const RAFT_LOG_DIRECTORY = "raft";
 export const MAX_SEARCH_DEPTH = 4;
 /** The maximum number of directories visited. */
 const MAX_DIRECTORIES = 5_000;
+/** Enough for the first record of a segment. */
+const SEGMENT_HEAD_BYTES = 1_024;
 
 /**
  * Finds the recordings of one node or cluster. Tries the directory's own segments, then its exported files and direct
@@ -26,7 +29,7 @@ const MAX_DIRECTORIES = 5_000;
 export async function recordingsIn(path: string): Promise<readonly FoundRecording[]> {
   const folder = path.replace(/\/+$/, "") || "/";
   const { files, folders } = await listDirectory(folder);
-  if (files.some(isSegment)) return [segmentsIn(folder, files)];
+  if (files.some(isSegment)) return await segmentsIn(folder, files);
   const found: FoundRecording[] = [];
   for (const name of files) {
     if (!/\.jsonl(\.gz)?$/.test(name)) continue;
@@ -39,7 +42,7 @@ export async function recordingsIn(path: string): Promise<readonly FoundRecordin
   for (const name of folders) {
     const path = `${folder}/${name}`;
     const { files, folders } = await listDirectory(path);
-    if (files.some(isSegment)) found.push(segmentsIn(path, files));
+    if (files.some(isSegment)) found.push(...await segmentsIn(path, files));
     else if (folders.includes(RECORDING_DIRECTORY)) found.push(...await recordingsIn(`${path}/${RECORDING_DIRECTORY}`));
     else if (folders.includes(RAFT_LOG_DIRECTORY)) found.push(...await recordingsInDataDirectory(path, folders));
   }
@@ -53,7 +56,7 @@ async function recordingsInDataDirectory(data: string, folders: readonly string[
   const found: FoundRecording[] = [];
   for (const name of folders) {
     const { files } = await listDirectory(`${data}/${name}`);
-    if (files.some(isSegment)) found.push(segmentsIn(`${data}/${name}`, files));
+    if (files.some(isSegment)) found.push(...await segmentsIn(`${data}/${name}`, files));
   }
   return found;
 }
@@ -78,7 +81,7 @@ export async function clustersBelow(folder: string): Promise<readonly FoundClust
       if (++visited > MAX_DIRECTORIES) return [];
       // Skip unreadable directories: partial results are still useful.
       const { files, folders } = await listDirectory(path).catch(() => ({ files: [], folders: [] }));
-      if (files.some(isSegment)) recordings.push(segmentsIn(path, files));
+      if (files.some(isSegment)) recordings.push(...await segmentsIn(path, files));
       else next.push(...folders.filter((name) => !/^(\.|node_modules$)/.test(name)).map((name) => `${path}/${name}`));
     }
     if (recordings.length > 0) return clustersOf(folder, recordings);
@@ -89,7 +92,7 @@ export async function clustersBelow(folder: string): Promise<readonly FoundClust
 
 function clustersOf(folder: string, recordings: readonly FoundRecording[]): readonly FoundCluster[] {
   const together = [...groupBy(recordings, ({ name }) => parentDirectory(name))];
-  if (together.every(([, some]) => some.length === 1)) return [{ folder, recordings }];
+  if (together.every(([, some]) => some.every(({ name }) => name === some[0].name))) return [{ folder, recordings }];
   return together.map(([folder, recordings]) => ({ folder, recordings }));
 }
 
@@ -99,13 +102,35 @@ export function parentDirectory(path: string): string {
   return cut < 0 ? "." : path.slice(0, cut) || "/";
 }
 
-function segmentsIn(folder: string, names: readonly string[]): FoundRecording {
+/** One recording per node id: a node that is replaced under a new id may keep recording into the same directory. */
+async function segmentsIn(folder: string, names: readonly string[]): Promise<readonly FoundRecording[]> {
   const numbered = names.flatMap((name) => {
     const sequence = sequenceOf(name);
     return O.isSome(sequence) ? [{ name, sequence: sequence.value }] : [];
   });
   const files = numbered.sort((a, b) => a.sequence - b.sequence).map(({ name }) => `${folder}/${name}`);
-  return { name: folder, format: "segments", files };
+  const parts: string[][] = [[]];
+  let node: number | undefined;
+  for (const file of files) {
+    const owner = files.length > 1 ? await nodeOf(file) : undefined;
+    if (node !== undefined && owner !== undefined && owner > node) parts.push([]);
+    node = owner ?? node;
+    parts[parts.length - 1].push(file);
+  }
+  return parts.map((files) => ({ name: folder, format: "segments", files }));
+}
+
+/** The node that wrote a segment. A corrupt file is reported later, when it is read in full. */
+async function nodeOf(name: string): Promise<number | undefined> {
+  try {
+    const head = await readHead(name, SEGMENT_HEAD_BYTES);
+    for await (const [{ record }] of readRecording([{ name, chunks: () => [head] }])) {
+      return record.type === "Segment" ? record.node : undefined;
+    }
+  } catch {
+    // The file stays with the previous node.
+  }
+  return undefined;
 }
 
 async function listDirectory(

@@ -134,7 +134,11 @@ class TrackBuilder {
     const cluster = this.#cluster;
     const isSameRun = this.#segment?.run === segment.run;
     if (this.#segment === null && cluster.nodes.has(segment.node)) {
-      throw new RecordingError(place, `this is another recording of node ${segment.node}: pass one recording per node`);
+      throw new RecordingError(
+        place,
+        `this is another recording of node ${segment.node}: pass one recording per node. If both nodes ran at the ` +
+          "same time, there are two clusters: pass the recordings of one, and run doctor with a node of each",
+      );
     }
     if (O.isSome(segment.cluster)) {
       cluster.name ??= segment.cluster.value;

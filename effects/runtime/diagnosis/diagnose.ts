@@ -18,7 +18,7 @@ type CauseTypes = readonly Cause["type"][];
 /** Problems that clients notice. */
 const SYMPTOMS: CauseTypes = ["WritesWaited", "FailedRequests", "NoLeader"];
 /** Faults that take a node out of the quorum. */
-const OUTAGES: CauseTypes = ["StoodStill", "Crashed", "Restarted", "Down", "Refused", "LostData"];
+const OUTAGES: CauseTypes = ["StoodStill", "Crashed", "Restarted", "Down", "Refused", "LostData", "Empty"];
 /** The symptoms that an unavailable node causes on its peers. */
 const OUTAGE_SEEN_BY_PEERS: CauseTypes = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard"];
 
@@ -30,6 +30,7 @@ const SIDE_EFFECTS: Partial<Record<Cause["type"], CauseTypes>> = {
   Down: OUTAGE_SEEN_BY_PEERS,
   Refused: [...OUTAGE_SEEN_BY_PEERS, "Down", "Crashed"],
   LostData: [...OUTAGE_SEEN_BY_PEERS, "Restarted", "Crashed", "LockedOut"],
+  Empty: [...OUTAGE_SEEN_BY_PEERS, "Down", "Restarted", "Crashed", "LockedOut"],
   LockedOut: OUTAGE_SEEN_BY_PEERS,
   Cut: ["LostMessages", "SlowMessages", "Behind", "Unheard"],
   LostMessages: ["SlowMessages", "Behind"],

@@ -9,8 +9,9 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Finding } from "../findings/finding.ts";
-import { diagnoseReports, type NoReportReason } from "./report_evidence.ts";
-import { decodeReport, type NodeReport } from "./node_report.ts";
+import { nextSteps } from "../findings/next_steps.ts";
+import { diagnoseReports, type NoReportReason, votersIn } from "./report_evidence.ts";
+import { decodeReport, isSameCluster, type NodeReport, removedIn } from "./node_report.ts";
 import { readAtMost } from "../http/read_at_most.ts";
 import { reasonOf } from "../problem.ts";
 import type { Address } from "../storage/storage.ts";
@@ -38,7 +39,10 @@ export interface MissingReport {
 }
 
 export interface CollectedReports {
+  /** The reports of the cluster that the first answering node belongs to. */
   readonly reports: readonly NodeReport[];
+  /** The nodes that answered for another cluster. */
+  readonly foreign?: readonly { readonly address: Address; readonly report: NodeReport }[];
   readonly unanswered: readonly MissingReport[];
 }
 
@@ -51,6 +55,7 @@ const MAX_REPORT_BYTES = 4 << 20;
 export async function fetchReports(addresses: readonly Address[], parts: ReportTransport): Promise<CollectedReports> {
   const reports = new Map<NodeId, NodeReport>();
   const unanswered: MissingReport[] = [];
+  const foreign: { readonly address: Address; readonly report: NodeReport }[] = [];
   const asked = new Set<Address>();
   let next: readonly { readonly address: Address; readonly id: NodeId | null }[] = addresses.map((address) => ({
     address,
@@ -59,19 +64,23 @@ export async function fetchReports(addresses: readonly Address[], parts: ReportT
   while (next.length > 0) {
     for (const { address } of next) asked.add(address);
     const answers = await Promise.all(next.map(({ address, id }) => fetchReport(address, id, parts)));
-    for (const answer of answers) {
+    for (const [i, answer] of answers.entries()) {
       if (E.isLeft(answer)) unanswered.push(answer.left);
-      else reports.set(answer.right.id, answer.right);
+      else if ([...reports.values()].every((known) => isSameCluster(known, answer.right))) {
+        reports.set(answer.right.id, answer.right);
+      } else foreign.push({ address: next[i].address, report: answer.right });
     }
+    const removed = removedIn([...reports.values()]);
     const members = new Map(
       [...reports.values()].flatMap(({ members }) => members).flatMap(({ http, id }) =>
-        http === undefined || reports.has(id) || asked.has(http) ? [] : [[http, id] as const]
+        http === undefined || reports.has(id) || removed.includes(id) || asked.has(http) ? [] : [[http, id] as const]
       ),
     );
     next = [...members].map(([address, id]) => ({ address, id }));
   }
   return {
     reports: [...reports.values()].sort((a, b) => a.id - b.id),
+    foreign,
     unanswered: withIds(unanswered, [...reports.values()]),
   };
 }
@@ -117,4 +126,23 @@ export function diagnoseCollected({ reports, unanswered }: CollectedReports): re
     reports,
     new Map(unanswered.flatMap(({ id, silence }) => id === null || silence === null ? [] : [[id, silence]])),
   );
+}
+
+/** One sentence for each node that answered for another cluster. */
+export function describeForeign({ foreign = [], reports: [own] }: CollectedReports): readonly string[] {
+  const nameOf = ({ cluster, clusterId }: NodeReport): string => clusterId ?? cluster;
+  return foreign.map(({ address, report }) =>
+    `There are two different clusters: node ${report.id} at ${address} belongs to cluster ${nameOf(report)}, and ` +
+    `node ${own.id} to cluster ${nameOf(own)}. They share no data.`
+  );
+}
+
+/** The next steps for the findings of {@linkcode diagnoseCollected}. */
+export function adviseCollected(
+  findings: readonly Finding[],
+  { foreign = [], reports }: CollectedReports,
+): readonly string[] {
+  const voters = votersIn(reports);
+  const hasLeader = reports.some(({ id, lead }) => lead !== null && voters.includes(id));
+  return nextSteps(findings, { voters, hasLeader, hasRival: foreign.length > 0 });
 }

@@ -65,7 +65,8 @@ function mergeCauses(parts: readonly Fact[]): Cause {
     }
     case "Unheard": {
       const times = groupNearby(parts, 0).length;
-      return { ...cause, by: sorted(all(cause).flatMap(({ by }) => by)), ...times > 1 && { times } };
+      const removal = all(cause).some(({ isRemoved }) => isRemoved) && { isRemoved: true };
+      return { ...cause, ...removal, by: sorted(all(cause).flatMap(({ by }) => by)), ...times > 1 && { times } };
     }
     case "Crashed": {
       const byNode = groupBy(all(cause), ({ node }) => node);

@@ -26,6 +26,10 @@ export interface ReportedMember {
 
 export interface NodeReport {
   readonly cluster: string;
+  /** Distinguishes clusters that were bootstrapped with the same initial members. */
+  readonly clusterId?: string;
+  /** The former members, which may include the reporting node. */
+  readonly removed?: readonly NodeId[];
   readonly id: NodeId;
   /** The time of the report and the start of its history, in Unix milliseconds on the node's clock. */
   readonly at: number;
@@ -40,7 +44,7 @@ export interface NodeReport {
 /** The part of a running node that a report is built from. */
 interface ReportSource {
   readonly journal: Journal;
-  status(): Pick<NodeReport, "cluster" | "id"> & {
+  status(): Pick<NodeReport, "cluster" | "clusterId" | "id" | "removed"> & {
     readonly lead: O.Option<NodeId>;
     readonly members:
       readonly (ReportedMember & { readonly part: string; readonly clients?: Readonly<Record<string, Address>> })[];
@@ -48,9 +52,11 @@ interface ReportSource {
 }
 
 export function reportOf(node: ReportSource): NodeReport {
-  const { cluster, id, lead, members } = node.status();
+  const { cluster, clusterId, id, lead, members, removed } = node.status();
   return {
     cluster,
+    clusterId,
+    removed,
     id,
     at: node.journal.now,
     since: node.journal.since,
@@ -67,6 +73,17 @@ export function reportOf(node: ReportSource): NodeReport {
   };
 }
 
+/** Whether two nodes can belong to one cluster. A node that has not caught up may not know the id yet. */
+export function isSameCluster(a: NodeReport, b: NodeReport): boolean {
+  return a.cluster === b.cluster && (a.clusterId ?? b.clusterId) === (b.clusterId ?? a.clusterId);
+}
+
+/** The former members that `reports` name. A node that the leader lists as a member was added again. */
+export function removedIn(reports: readonly NodeReport[]): readonly NodeId[] {
+  const current = reports.find(({ id, lead, removed = [] }) => id === lead && !removed.includes(id))?.members ?? [];
+  return reports.flatMap(({ removed = [] }) => removed).filter((id) => !current.some((member) => member.id === id));
+}
+
 const Member: t.Type<ReportedMember> = t.intersection([
   t.type({ id: t.number, connected: t.boolean }),
   t.partial({ clockAheadMs: t.number, http: t.string, isLearner: t.boolean }),
@@ -76,6 +93,8 @@ const NumberOrNull = t.union([t.number, t.null]);
 
 const Report = t.type({
   cluster: t.string,
+  clusterId: t.union([t.string, t.undefined]),
+  removed: t.union([t.array(t.number), t.undefined]),
   id: t.number,
   at: t.number,
   since: t.number,
@@ -120,6 +139,8 @@ const OBSERVATIONS: { readonly [T in Observation["type"]]: t.Type<Omit<Extract<O
   ]),
   PeerStarted: t.intersection([Times, t.type({ peer: t.number, start: t.number })]),
   OldData: t.intersection([Times, t.type({ peer: t.number })]),
+  Empty: t.intersection([Times, t.type({ peer: t.number })]),
+  Removed: Times,
   SlowPeer: t.intersection([Times, t.type({ peer: t.number, roundTripMs: t.number })]),
   Behind: t.intersection([Times, t.type({ peer: t.number, entries: t.number })]),
   ClockDiffers: t.intersection([Times, t.type({ peer: t.number, aheadMs: t.number })]),

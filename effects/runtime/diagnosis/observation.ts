@@ -42,6 +42,10 @@ export type Noticed =
   | { readonly type: "PeerStarted"; readonly peer: NodeId; readonly start: number }
   /** A peer was refused because its data directory was rolled back. */
   | { readonly type: "OldData"; readonly peer: NodeId }
+  /** A node without data answers at the address of the member `peer`, or uses its id. That member may be this node. */
+  | { readonly type: "Empty"; readonly peer: NodeId }
+  /** This node knows that it was removed from the cluster. */
+  | { readonly type: "Removed" }
   /** The round trip to a peer is persistently slow. */
   | { readonly type: "SlowPeer"; readonly peer: NodeId; readonly roundTripMs: number }
   /** The leader sees a member that lacks entries committed long ago. */
@@ -69,6 +73,13 @@ export type Observation = Noticed & {
   /** For repeated delays, their total duration in milliseconds. */
   readonly activeMs?: number;
 };
+
+/** The member whose place an empty node has taken, if that is why the handshake with `peer` was refused. */
+export function emptyNodeIn(refusal: string | undefined, peer: NodeId): NodeId | null {
+  // A refusal travels as text, also from older releases.
+  const [match, id = peer] = /^Node (\d+) has lost its data|still in discovery/.exec(refusal ?? "") ?? [];
+  return match === undefined ? null : Number(id);
+}
 
 /** Observations with the same subject are merged when they repeat. */
 export function subjectOf(noticed: Noticed): string {

@@ -8,8 +8,8 @@ import type { Cause, Finding } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
 import { diagnose } from "./diagnose.ts";
 import { type Evidence, type Fact, fact } from "./evidence.ts";
-import type { NodeReport } from "./node_report.ts";
-import { localCause, type Noticed } from "./observation.ts";
+import { type NodeReport, removedIn } from "./node_report.ts";
+import { emptyNodeIn, localCause, type Noticed } from "./observation.ts";
 import { enclosingSpan, intersect, maxOf, overlaps } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
@@ -25,6 +25,7 @@ interface Context {
   readonly reports: readonly NodeReport[];
   readonly entries: readonly NodeObservation[];
   readonly leaderAt: Evidence["leaderAt"];
+  readonly removed: readonly NodeId[];
 }
 
 /** Assumed for nodes that do not report their election timeout. */
@@ -34,17 +35,42 @@ const RECONNECT_MS = 5_000;
 
 /** Diagnoses a cluster from the reports of some or all of its nodes. Returns the oldest finding first. */
 export function diagnoseReports(
-  reports: readonly NodeReport[],
+  all: readonly NodeReport[],
   silent: ReadonlyMap<NodeId, NoReportReason> = new Map(),
 ): readonly Finding[] {
-  if (reports.length === 0) return [];
+  // The members ignore a removed node, so what it observes says nothing about them.
+  const removed = removedIn(all);
+  const outsiders = all.filter(({ id }) => removed.includes(id));
+  const reports = all.filter((report) => !outsiders.includes(report));
+  return [
+    ...outsiders.map(({ at, id: node, observations }): Finding => {
+      const from = observations.findLast(({ type }) => type === "Removed")?.from ?? at;
+      return { cause: { type: "Removed", node }, from, to: null, effects: [] };
+    }),
+    ...reports.length === 0 ? [] : diagnoseMembers(reports, silent, removed),
+  ].sort((a, b) => a.from - b.from);
+}
+
+/** The voters according to the leader, or else to the first member that reports. */
+export function votersIn(reports: readonly NodeReport[]): readonly NodeId[] {
+  const removed = removedIn(reports);
+  const current = reports.filter(({ id }) => !removed.includes(id));
+  const { members = [] } = current.find(({ id, lead }) => id === lead) ?? current.at(0) ?? {};
+  return members.filter(({ id, isLearner }) => !isLearner && !removed.includes(id)).map(({ id }) => id);
+}
+
+function diagnoseMembers(
+  reports: readonly NodeReport[],
+  silent: ReadonlyMap<NodeId, NoReportReason>,
+  removed: readonly NodeId[],
+): readonly Finding[] {
   const offsetOf = clockOffsets(reports[0]);
-  const entries = reports.flatMap(({ id, observations }) =>
+  const entries = reports.flatMap(({ at, id, observations }) =>
     observations.map((one): NodeObservation => ({
       ...one,
       by: id,
       from: one.from - offsetOf(id),
-      to: (one.to ?? Infinity) - offsetOf(id),
+      to: (one.to ?? ("peer" in one && removed.includes(one.peer) ? at : Infinity)) - offsetOf(id),
     }))
   ).sort((a, b) => a.from - b.from);
   const elections = Array.from(groupBy(select(entries, "Elected"), ({ term }) => term).values(), (same) => {
@@ -55,8 +81,8 @@ export function diagnoseReports(
     elections.findLast((election) => election.at < at)?.node ?? elections[0]?.before ??
       select(entries, "NoLeader")[0]?.before ?? reports.find(({ lead }) => lead !== null)?.lead ?? null;
   const end = maxOf(reports, ({ at, id }) => at - offsetOf(id));
-  const voters = reports[0].members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
-  const context = { reports, entries, leaderAt };
+  const voters = votersIn(reports);
+  const context = { reports, entries, leaderAt, removed };
   const facts = [
     ...entries.flatMap((entry) => factsOf(entry, context)),
     ...restartFacts(context),
@@ -65,7 +91,7 @@ export function diagnoseReports(
     ...leaderlessFacts(voters, silent, context),
   ];
   const timeoutMs = maxOf(reports, ({ timing }) => timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
-  return diagnose({ facts, elections, leaderAt, voters, timeoutMs, end }).toSorted((a, b) => a.from - b.from);
+  return diagnose({ facts, elections, leaderAt, voters, timeoutMs, end });
 }
 
 function select<T extends Noticed["type"]>(
@@ -86,7 +112,7 @@ function clockOffsets({ id, members }: NodeReport): (node: NodeId) => number {
   };
 }
 
-function factsOf(entry: NodeObservation, { entries, leaderAt, reports }: Context): readonly Fact[] {
+function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }: Context): readonly Fact[] {
   const { by } = entry;
   const report = (cause: Cause | null, to = entry.to): readonly Fact[] =>
     cause === null ? [] : [fact(cause, { ...entry, to })];
@@ -120,6 +146,8 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, reports }: Context
         bothWays: true,
         slowestMs: entry.roundTripMs / 2,
       });
+    case "Empty":
+      return report({ type: "Empty", node: entry.peer });
     case "OldData": {
       // A refused node retries only occasionally, so the fault lasts for as long as it stays unreachable.
       const missed = select(entries, "Unreachable").filter((one) =>
@@ -132,15 +160,20 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, reports }: Context
       const [own, other] = [by, peer].map((node) => reports.find(({ id }) => id === node));
       // Followers only reply, so a leader cannot know which direction failed.
       const link = { senders: [peer], receivers: [by], bothWays: !connected || leaderAt(entry.from) === by };
-      if (refusal !== undefined) return report({ type: "LockedOut", ...link, reason: refusal });
+      // An empty node is no fault of the network, and has an observation of its own.
+      const empty = emptyNodeIn(refusal, peer);
+      if (empty === by) return [];
+      if (refusal !== undefined && empty === null) return report({ type: "LockedOut", ...link, reason: refusal });
       // Unless the peer's own report covers this time, a network fault cannot be distinguished from a dead process.
-      if (other === undefined || entry.to < other.since + RECONNECT_MS) {
+      if (other === undefined || empty !== null || entry.to < other.since + RECONNECT_MS) {
+        const isLast = !select(entries, "Unreachable").some((later) => later.peer === peer && later.from > entry.to);
         return report({
           type: "Unheard",
           node: peer,
           leader: leaderAt(entry.from) === peer,
           by: [by],
           isRecorded: true,
+          ...isLast && removed.includes(peer) && { isRemoved: true },
         });
       }
       const [electionMs, heartbeatMs] = [own?.timing?.electionMs ?? Infinity, other.timing?.heartbeatMs ?? 0];

@@ -22,7 +22,9 @@ export function describeFinding(finding: Finding): string {
   return [
     ...sentence(effects.filter((effect) => !isElection(effect))),
     describeFault(finding),
-    ...SYMPTOM_TYPES.includes(cause.type) && !("isExplained" in cause) ? ["Cause unknown."] : [],
+    ...SYMPTOM_TYPES.includes(cause.type) && !("isExplained" in cause || "isRemoved" in cause)
+      ? ["Cause unknown."]
+      : [],
     ...sentence(effects.filter(isElection)),
   ].join(" ");
 }
@@ -81,6 +83,10 @@ function describeCause(cause: Cause): string {
       }`;
     case "LostData":
       return `Node ${cause.node} ran on old data`;
+    case "Empty":
+      return `An empty node ran in place of node ${cause.node}`;
+    case "Removed":
+      return `Node ${cause.node} ran as a removed member`;
     case "Crashed":
       if (cause.others !== undefined) {
         return `${capital(nodesInWords([cause.node, ...cause.others].sort((a, b) => a - b)))} crashed and were down`;
@@ -167,7 +173,10 @@ function detailsOf(cause: Cause): string {
     case "FailedRequests":
       return `: ${describeFailures(cause)}`;
     case "Unheard":
+      if (cause.isRemoved) return ": it was then removed from the cluster";
       return cause.isRecorded ? "" : `: its recording is missing`;
+    case "Removed":
+      return ": it is no longer part of the cluster, so it cannot commit writes or serve linearizable reads";
     case "LostData":
       return cause.entries === 0 ? "" : `: ${cause.entries} entries that it had stored were missing`;
     case "Behind":

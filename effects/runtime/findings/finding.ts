@@ -46,10 +46,16 @@ export type Cause =
     readonly leader: boolean;
     readonly by: readonly NodeId[];
     readonly isRecorded: boolean;
+    /** Set if the silence ended with the node's removal from the cluster. */
+    readonly isRemoved?: boolean;
     readonly times?: number;
   }
   /** A node was started without some of what it had stored. */
   | { readonly type: "LostData"; readonly node: NodeId; readonly entries: number }
+  /** A node without data ran under a member's id or at its address. */
+  | { readonly type: "Empty"; readonly node: NodeId }
+  /** A node kept running after its removal from the cluster. */
+  | { readonly type: "Removed"; readonly node: NodeId }
   /** A node crashed and was restarted, at the same time as `others`. */
   | {
     readonly type: "Crashed";

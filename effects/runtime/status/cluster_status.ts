@@ -8,9 +8,9 @@ import * as t from "io-ts";
 /** Null means unknown in every field. */
 export interface MemberOverview {
   readonly id: number;
-  /** `leader`, `follower`, `learner`, or `voter` if it is unreachable. */
+  /** `leader`, `follower`, `learner`, `removed`, or `voter` if it is unreachable. */
   readonly role: string;
-  /** `up`, `stalled` or `unreachable`. */
+  /** `up`, `stalled`, `unreachable`, or `empty` if a node without data has taken its place. */
   readonly state: string;
   readonly address: string | null;
   readonly version: string | null;
@@ -27,6 +27,8 @@ export interface ClusterStatus {
   readonly health: string;
   /** Ongoing problems, the most severe first. */
   readonly problems: readonly string[];
+  /** What to do about the problems. Older releases do not send it. */
+  readonly nextSteps?: readonly string[];
   /** Limits of this overview, such as members whose HTTP port did not answer. */
   readonly notes: readonly string[];
   /** How many more voters can fail without losing the quorum. Null if it is already lost. */
@@ -44,25 +46,28 @@ export const NumberOrNull: t.Type<number | null> = t.union([t.number, t.null]);
 export const StringOrNull: t.Type<string | null> = t.union([t.string, t.null]);
 
 /** Enumerations are plain strings, so that the CLI can show the status of a newer release. */
-export const ClusterStatus: t.Type<ClusterStatus> = t.type({
-  health: t.string,
-  problems: t.readonlyArray(t.string),
-  notes: t.readonlyArray(t.string),
-  failureTolerance: NumberOrNull,
-  cluster: t.string,
-  leader: NumberOrNull,
-  term: t.number,
-  commit: t.number,
-  observer: t.number,
-  members: t.readonlyArray(t.type({
-    id: t.number,
-    role: t.string,
-    state: t.string,
-    address: StringOrNull,
-    version: StringOrNull,
-    lag: NumberOrNull,
-    lastContactMs: NumberOrNull,
-    clockOffsetMs: NumberOrNull,
-    freeDiskBytes: NumberOrNull,
-  })),
-});
+export const ClusterStatus: t.Type<ClusterStatus> = t.intersection([
+  t.partial({ nextSteps: t.readonlyArray(t.string) }),
+  t.type({
+    health: t.string,
+    problems: t.readonlyArray(t.string),
+    notes: t.readonlyArray(t.string),
+    failureTolerance: NumberOrNull,
+    cluster: t.string,
+    leader: NumberOrNull,
+    term: t.number,
+    commit: t.number,
+    observer: t.number,
+    members: t.readonlyArray(t.type({
+      id: t.number,
+      role: t.string,
+      state: t.string,
+      address: StringOrNull,
+      version: StringOrNull,
+      lag: NumberOrNull,
+      lastContactMs: NumberOrNull,
+      clockOffsetMs: NumberOrNull,
+      freeDiskBytes: NumberOrNull,
+    })),
+  }),
+]);

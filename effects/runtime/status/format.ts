@@ -21,7 +21,8 @@ export const COLUMNS: readonly (readonly [title: string, cell: (member: MemberOv
 ];
 
 export function describeTolerance({ failureTolerance: spare, members }: ClusterStatus): string {
-  const voters = members.filter(({ role }) => role !== "learner");
+  const voters = members.filter(({ role }) => role !== "learner" && role !== "removed");
+  if (voters.length === 0) return "This node is not a member of a cluster.";
   const up = `${voters.filter(({ state }) => state === "up").length} of ${voters.length} voters up.`;
   if (spare === null) return up;
   return `${up} Tolerates ${spare === 0 ? "no" : spare} more ${spare === 1 ? "failure" : "failures"}.`;
@@ -41,6 +42,7 @@ export function statusText(status: ClusterStatus): string {
   return [
     `${capital(status.health)}. ${describeTolerance(status)}`,
     ...status.problems.map((problem) => `  ! ${problem}`),
+    ...(status.nextSteps ?? []).map((step) => `  Next: ${step}`),
     "",
     ...rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column])).join("  ").trimEnd()),
     "",

@@ -10,13 +10,16 @@ import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
 import { COLUMNS, describeSource, describeTolerance } from "./format.ts";
 
 export function statusPage(status: ClusterStatus): Response {
-  const { health, members, notes, problems } = status;
-  const items = problems.map((problem) => `<li>${escapeHtml(problem)}</li>`).join("");
+  const { health, members, nextSteps = [], notes, problems } = status;
+  const list = (title: string, items: readonly string[]): string =>
+    items.length === 0
+      ? ""
+      : `<h2>${title}</h2><ul>${items.map((item) => `<li>${escapeHtml(item)}</li>`).join("")}</ul>`;
   return page(
     capital(health),
     `<section class="summary ${escapeHtml(health)}">
       <h1>${escapeHtml(capital(health))}</h1><p>${escapeHtml(describeTolerance(status))}</p>
-      ${items && `<h2>Ongoing problems</h2><ul>${items}</ul>`}
+      ${list("Ongoing problems", problems)}${list("Next steps", nextSteps)}
     </section>
     <table aria-label="Members">
       <thead><tr>${COLUMNS.map(([title]) => `<th scope="col">${title}</th>`).join("")}</tr></thead>

@@ -4,7 +4,13 @@
  * @module
  */
 import * as t from "io-ts";
-import { type CollectedReports, diagnoseCollected } from "../diagnosis/fetch_reports.ts";
+import {
+  adviseCollected,
+  type CollectedReports,
+  describeForeign,
+  diagnoseCollected,
+} from "../diagnosis/fetch_reports.ts";
+import { removedIn } from "../diagnosis/node_report.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
 import { RECORD_VERSION } from "../node/cluster/version.ts";
 import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } from "./cluster_status.ts";
@@ -41,15 +47,39 @@ const MAX_SILENCE_MS = 3_000;
 /** Builds the overview. `answers` must include the report of the node `askedId`, with its status. */
 export function summarize(askedId: number, answers: CollectedReports): ClusterStatus {
   const views = answers.reports.map((report): unknown => Object(report).status).filter(NodeView.is);
+  const removed = removedIn(answers.reports);
+  const current = views.filter(({ id }) => !removed.includes(id));
   const [asked] = views.filter(({ id }) => id === askedId);
   // A deposed leader may not know it yet, so the highest term wins.
-  const [observer = asked] = views.filter(({ role, running }) => running && role === "leader").sort((a, b) =>
-    b.term - a.term
-  );
+  const leaders = current.filter(({ role, running }) => running && role === "leader").sort((a, b) => b.term - a.term);
+  const observer = leaders.at(0) ?? (current.includes(asked) ? asked : current.at(0) ?? asked);
+  const findings = diagnoseCollected(answers);
+  const ongoing = findings.filter(({ to }) => to === null);
+  const common = {
+    nextSteps: adviseCollected(findings, answers),
+    cluster: observer.clusterId ?? observer.cluster,
+    term: observer.term,
+    commit: observer.commit,
+    observer: observer.id,
+  };
+  if (removed.includes(observer.id)) {
+    const self = { id: observer.id, address: null, part: "voter", match: null, connected: true };
+    const own = overviewOf(observer.members.find(({ id }) => id === observer.id) ?? self, observer, observer, 0);
+    return {
+      ...{ ...common, health: "unavailable", failureTolerance: null, leader: null },
+      problems: ongoing.map(describeFinding),
+      notes: ["A removed node knows nothing about the health of its former cluster."],
+      members: [{ ...own, role: "removed", lag: null }],
+    };
+  }
   const maxSilenceMs = Math.max(MAX_SILENCE_MS, ...answers.reports.map(({ timing }) => timing?.electionMs ?? 0));
-  const members = observer.members.map((member) =>
-    overviewOf(member, views.find(({ id }) => id === member.id), observer, maxSilenceMs)
-  );
+  const members = observer.members.map((member): MemberOverview => {
+    const overview = overviewOf(member, current.find(({ id }) => id === member.id), observer, maxSilenceMs);
+    const isEmpty = ongoing.some(({ cause }) => cause.type === "Empty" && cause.node === member.id);
+    return isEmpty && (overview.state !== "up" || member.id === observer.id)
+      ? { ...overview, state: "empty" }
+      : overview;
+  });
   const isUp = (id: number): boolean => members.some((member) => member.id === id && member.state === "up");
   const { voters, votersOutgoing } = observer.configuration;
   // Joint consensus needs a majority of both voter sets.
@@ -63,27 +93,24 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
     : leader === null
     ? [`Node ${observer.id} is not in contact with a leader.`]
     : [];
-  const ongoing = diagnoseCollected(answers).filter(({ to }) => to === null);
   // The diagnosis waits for evidence, so it may not mention a member that has only just failed.
   const unexplained = members.filter(({ id, state }) =>
     state !== "up" && !ongoing.some(({ cause }) => "node" in cause && cause.node === id)
   );
   const losesQuorum = ongoing.filter(({ effects }) => spare < 0 && effects.some(({ type }) => type === "NoQuorum"));
   const problems = [
+    ...describeForeign(answers),
     ...losesQuorum.length > 0 ? losesQuorum.map(describeFinding) : outage,
     ...ongoing.filter((finding) => !losesQuorum.includes(finding)).map(describeFinding),
     ...unexplained.map(({ id, state }) => `Node ${id} is ${state}.`),
   ];
   return {
+    ...common,
     health: outage.length > 0 ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
     problems,
     notes: missingReports(members, answers),
     failureTolerance: spare < 0 ? null : spare,
-    cluster: observer.clusterId ?? observer.cluster,
     leader,
-    term: observer.term,
-    commit: observer.commit,
-    observer: observer.id,
     members: relativeToMedianClock(members),
   };
 }
@@ -134,7 +161,7 @@ function missingReports(
   { reports, unanswered }: CollectedReports,
 ): readonly string[] {
   const missing = members.filter(({ id, state }) =>
-    state !== "unreachable" && !reports.some((report) => report.id === id)
+    state !== "unreachable" && state !== "empty" && !reports.some((report) => report.id === id)
   );
   return missing.map(({ id }) => {
     const failure = unanswered.find((other) => other.id === id);

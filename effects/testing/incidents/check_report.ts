@@ -22,6 +22,8 @@ const CAUSE_PATTERNS: Readonly<Record<Cause["type"], RegExp>> = {
   SlowMessages: /messages .*(were|been) slow/i,
   Unheard: /heard nothing from/i,
   LostData: /r[au]n on old data/i,
+  Empty: /empty node .* in place of/i,
+  Removed: /as a removed member/i,
   Crashed: /crashed/i,
   Restarted: /shut down gracefully/i,
   Down: /(was|been) down/i,

@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { doctorCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
@@ -77,7 +77,7 @@ Deno.test("doctor distinguishes a dead member from a stalled one", async () => {
   const down = await run(answers);
   assertMatch(
     down.said,
-    /^Node 3 has been down since 11:59:51\.0\.\n\n[^]*\nNo report from node 3 at node-3:80: connection refused\.$/,
+    /^Node 3 has been down since 11:59:51\.0\.\nNext: Start node 3\. [^\n]*\n\n[^]*\nNo report from node 3 at node-3:80: connection refused\.$/,
   );
   const { said } = await run(answers, { listens: true });
   assertMatch(said, /^Node 3 has stalled since 11:59:51\.0\.\n\n/);
@@ -112,6 +112,48 @@ Deno.test("doctor prints five findings, ongoing first, and all with --json", asy
   assertEquals([findings.length, findings[0].cause.type, nodes.length], [7, "SlowDisk", 3]);
 });
 
+Deno.test("doctor tells two clusters apart, even if they have the same name and node ids", async () => {
+  for (const other of [report(2, { cluster: "d" }), report(1, { clusterId: "y" })]) {
+    const { code, said } = await run({ "node-1": report(1, { clusterId: "x" }), "node-2": other });
+    assertEquals(code, 1);
+    assertMatch(said, /^There are two different clusters: node . at node-2:80 belongs to cluster [dy], and node 1 to/);
+    assertMatch(said, /\nNext: If both clusters were meant to be one/);
+  }
+});
+
+Deno.test("doctor does not blame the members for ignoring a removed node", async () => {
+  const ongoing = { from: NOON - 9_000, to: null };
+  const observations = [
+    { type: "Removed", ...ongoing },
+    { type: "NoLeader", before: null, ...ongoing },
+    ...[2, 3].map((peer) => ({ type: "Unreachable", peer, connected: false, ...ongoing } as const)),
+  ] as const;
+  const { code, said } = await run({ "node-1": report(1, { lead: null, removed: [1], observations }) });
+  assertEquals(code, 1);
+  assertMatch(said, /^Node 1 has run as a removed member since 11:59:51\.0[^\n]*\nNext: Stop node 1[^\n]*\n\n/);
+});
+
+Deno.test("doctor advises recover only if a majority is known to be empty or stopped", async () => {
+  const ongoing = { from: NOON - 9_000, to: null };
+  const missing = (peer: number) => ({ type: "Unreachable", peer, connected: false, ...ongoing } as const);
+  const empty = (peer: number) => ({ type: "Empty", peer, ...ongoing } as const);
+  const alone = report(1).members.map(({ id }) => ({ id, connected: id === 1 }));
+  const advice = async (more: Partial<NodeReport>) =>
+    (await run({ "node-1": report(1, { lead: null, ...more }) })).said;
+  assertMatch(
+    await advice({ members: alone, observations: [missing(2), missing(3), empty(2), empty(3)] }),
+    /empty node has run in place of node 2[^]*Next: No quorum can form[^\n]* stop node 1, run `raftfold recover /,
+  );
+  assertMatch(
+    await advice({ observations: [missing(2), missing(3)] }),
+    /Next: Start nodes 2 and 3\. Only if .*recover/,
+  );
+  for (const observations of [[missing(2), missing(3)], [missing(2), missing(3), empty(2)]]) {
+    assertNotMatch(await advice({ members: alone, observations }), /recover/);
+  }
+  assertNotMatch(await advice({ lead: 1, observations: [empty(2), empty(3)] }), /recover/);
+});
+
 Deno.test("control characters in a report are escaped", async () => {
   const observations = [{ type: "Stopped", why: "\x1b[2Jgone", from: NOON, to: NOON }] as const;
   const { said } = await run({ "node-1": report(1, { observations }) });
@@ -123,11 +165,6 @@ for (
     ["nobody answers", {}, /^error: No node answered: node-1:80 \(connection refused\)\. If none is running,/],
     ["the token is wrong", { "node-1": new Response("", { status: 401 }) }, /Pass the token with --token-file/],
     ["there is no node", { "node-1": { hello: 1 } }, /node-1:80 \(not a node report\)/],
-    [
-      "nodes are of different clusters",
-      { "node-1": report(1), "node-2": report(2, { cluster: "d" }) },
-      /different clusters/,
-    ],
   ] as const
 ) {
   Deno.test(`doctor ends with 2 and says what to do where ${what}`, async () => {

@@ -30,6 +30,8 @@ const CAUSES: { readonly [T in Cause["type"]]: readonly [Extract<Cause, { type: 
   SlowMessages: [{ type: "SlowMessages", senders: [1], receivers: [2], bothWays: true, slowestMs: 2_700 }, [1, 2]],
   Unheard: [{ type: "Unheard", node: 2, leader: true, by: [1, 3], isRecorded: false }, [1, 2, 3]],
   LostData: [{ type: "LostData", node: 3, entries: 55 }, [3]],
+  Empty: [{ type: "Empty", node: 3 }, [3]],
+  Removed: [{ type: "Removed", node: 3 }, [3]],
   Crashed: [{ type: "Crashed", node: 3, leader: false, times: 6 }, [3]],
   Restarted: [{ type: "Restarted", nodes: [1, 2, 3] }, [1, 2, 3]],
   Down: [{ type: "Down", node: 3, leader: true }, [3]],

@@ -13,9 +13,11 @@ import { fetchReports } from "../../../runtime/diagnosis/fetch_reports.ts";
 import { bearer } from "../../../runtime/http/bearer.ts";
 import { parseQuery } from "../../../runtime/http/query_string.ts";
 import { jsonReply } from "../../../runtime/http/reply.ts";
+import type { MemberStatus } from "../../../runtime/node/raft_node.ts";
 import type { ClusterStatus } from "../../../runtime/status/cluster_status.ts";
 import { statusPage } from "../../../runtime/status/page.ts";
 import { summarize } from "../../../runtime/status/summarize.ts";
+import { formatAddress, isLoopback, parseAddress } from "../../../runtime/transport/address.ts";
 import type { Call, HttpResult, Service } from "../call.ts";
 import { reportJson } from "./diagnosis.ts";
 
@@ -41,20 +43,32 @@ export async function collectOverview(
   scheme: "http" | "https",
 ): Promise<ClusterStatus> {
   const own = reportJson(service);
+  const { members } = service.node.status();
   const headers: HeadersInit = O.isSome(token) ? { authorization: bearer(token.value) } : {};
-  const { reports, unanswered } = await fetchReports([SELF], {
+  const { reports, ...missing } = await fetchReports([SELF], {
     ask(url, signal) {
       if (url.startsWith(`http://${SELF}/`)) return Promise.resolve(jsonReply(own));
       // Reports can name further addresses, but only those from the peer transport may receive the token.
-      if (!own.members.some(({ http }) => url.startsWith(`http://${http}/`))) {
-        return Promise.reject(new Error(`node ${own.id} does not know this address`));
-      }
-      return fetch(url.replace("http", scheme), { headers, signal, redirect: "error" });
+      const member = members.find(({ clients }) => url.startsWith(`http://${clients?.["http"]}/`));
+      if (member === undefined) return Promise.reject(new Error(`node ${own.id} does not know this address`));
+      const get = (address: string) =>
+        fetch(`${scheme}://${address}/diagnosis`, { headers, signal, redirect: "error" });
+      const [advertised, inner] = [member.clients?.["http"] ?? "", containerAddressOf(member)];
+      return get(advertised).catch((error) => inner === null ? Promise.reject(error) : get(inner));
     },
     // Distinguishing a paused process from a lost host is left to `doctor`.
     listens: () => Promise.resolve(false),
     timeout: (ms) => AbortSignal.timeout(ms),
   });
-  const others = reports.filter(({ cluster, id }) => cluster === own.cluster && id !== own.id);
-  return summarize(own.id, { reports: [reportJson(service), ...others], unanswered });
+  const others = reports.filter(({ id }) => id !== own.id);
+  return summarize(own.id, { ...missing, reports: [reportJson(service), ...others] });
+}
+
+/** A container advertises the loopback port that its host publishes. Other containers reach that port at its peer host. */
+function containerAddressOf({ address, clients }: MemberStatus): string | null {
+  const advertised = clients?.["http"] ?? "";
+  const [http, peer] = [advertised, O.toUndefined(address) ?? ""].map(parseAddress);
+  const isPublished = E.isRight(http) && E.isRight(peer) && isLoopback(http.right.hostname) &&
+    !isLoopback(peer.right.hostname);
+  return isPublished ? formatAddress({ ...http.right, hostname: peer.right.hostname }) : null;
 }

@@ -1,0 +1,91 @@
+/**
+ * Relates the facts in recordings to membership. A node that is not a member is not expected to keep up or to be heard.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../core/entry.ts";
+import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
+import { intersect, lengthOf, type Span } from "../../runtime/diagnosis/span.ts";
+import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
+import type { Cause } from "../../runtime/findings/finding.ts";
+import { MARKS } from "../timeline/timeline.ts";
+import type { RecordedCluster } from "./recorded_cluster.ts";
+
+/** The facts that describe a node's contact with the cluster, as opposed to its own process or disk. */
+const CONTACT: readonly Cause["type"][] = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard", "Down"];
+
+/** Trims `facts` to the times when their nodes were members, and adds the removed and the empty nodes. */
+export function withMembership(facts: readonly Fact[], cluster: RecordedCluster): readonly Fact[] {
+  const memberships = membershipsIn(cluster);
+  const trimmed = facts.flatMap((one): readonly Fact[] => {
+    const { cause } = one;
+    if (!CONTACT.includes(cause.type)) return [one];
+    const nodes = "node" in cause ? [cause.node] : nodesOf(cause);
+    const [span] = nodes.reduce<readonly Span[]>((spans, id) => intersect(spans, memberships.get(id) ?? []), [one]);
+    if (span?.from === one.from && span.to === one.to) return [one];
+    if (span === undefined || lengthOf(span) < THRESHOLDS.recoveryTimeouts * cluster.timeoutMs) return [];
+    return [fact(cause.type === "Unheard" && span.to < one.to ? { ...cause, isRemoved: true } : cause, span)];
+  });
+  return [...trimmed, ...removedNodes(cluster, memberships), ...emptyNodes(cluster, memberships)];
+}
+
+/** When each node was a member, according to whichever node had applied the most at the time. */
+function membershipsIn({ timeline }: RecordedCluster): ReadonlyMap<NodeId, readonly Span[]> {
+  const { at, marks } = timeline.columns;
+  const starts = new Set(timeline.runs.map(({ first }) => first));
+  const spans = new Map<NodeId, { from: number; to: number }[]>();
+  let applied = -1;
+  for (let i = 0; i < at.length; i++) {
+    if ((marks[i] & MARKS.configuration) === 0 && !starts.has(i + 1)) continue;
+    const node = timeline.after(i + 1);
+    const { members } = node.configuration;
+    if (node.applied < applied || members.length === 0) continue;
+    for (const [id, own] of spans) {
+      if (!members.includes(id) && own[own.length - 1].to === Infinity) own[own.length - 1].to = at[i];
+    }
+    for (const id of members) {
+      const own = spans.get(id) ?? [];
+      if (own.at(-1)?.to !== Infinity) spans.set(id, [...own, { from: applied < 0 ? -Infinity : at[i], to: Infinity }]);
+    }
+    applied = node.applied;
+  }
+  return spans;
+}
+
+/** Nodes that still ran long after their removal. Stopping one takes the operator a moment, which is no incident. */
+function* removedNodes(
+  { span, uptimes }: RecordedCluster,
+  memberships: ReadonlyMap<NodeId, readonly Span[]>,
+): Iterable<Fact> {
+  for (const [node, runs] of uptimes) {
+    const removedAt = memberships.get(node)?.at(-1)?.to ?? Infinity;
+    const { to } = runs[runs.length - 1];
+    const from = Math.max(removedAt, runs.find((run) => run.to > removedAt)?.from ?? Infinity);
+    const isRestarted = from > removedAt && from < Infinity;
+    if (isRestarted || to - from >= THRESHOLDS.lagMs) {
+      yield fact({ type: "Removed", node }, { from, to: to >= span.to ? Infinity : to });
+    }
+  }
+}
+
+/** Runs that began with an empty data directory, under an id that had been in use. */
+function* emptyNodes(
+  { span, steps, timeline, uptimes }: RecordedCluster,
+  memberships: ReadonlyMap<NodeId, readonly Span[]>,
+): Iterable<Fact> {
+  for (const [node, runs] of uptimes) {
+    const firstHeard = steps.from.indexOf(node) + 1;
+    for (const [i, { from, run }] of runs.entries()) {
+      if (run.before > 0 || run.state.term > 0 || run.state.log.last.index > 0) continue;
+      const hadData = i > 0 && timeline.after(runs[i - 1].run.last).stable > 0;
+      // Its earlier recording may be lost too. A node sends nothing before its first step.
+      const wasHeard = i === 0 && firstHeard > 0 && firstHeard < run.first &&
+        from - timeline.columns.at[firstHeard - 1] > THRESHOLDS.clockOffsetMs;
+      if (!hadData && !wasHeard) continue;
+      const end = runs[runs.length - 1].to;
+      const removedAt = memberships.get(node)?.find((member) => member.to > from)?.to ?? Infinity;
+      yield fact({ type: "Empty", node }, { from, to: Math.min(removedAt, end >= span.to ? Infinity : end) });
+    }
+  }
+}

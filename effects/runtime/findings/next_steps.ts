@@ -1,0 +1,88 @@
+/**
+ * Advises the operator on the problems that are still ongoing.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../core/entry.ts";
+import { nodesInWords } from "../words.ts";
+import { nodesOf } from "./affected_nodes.ts";
+import type { Cause, Finding } from "./finding.ts";
+
+/** What the advice depends on besides the findings. */
+export interface Situation {
+  readonly voters: readonly NodeId[];
+  /** Whether a voter knows a leader. */
+  readonly hasLeader: boolean;
+  /** Whether nodes of another cluster answered. */
+  readonly hasRival?: boolean;
+}
+
+/**
+ * Returns the next steps, the most urgent first. `recover` can lose writes, so it is named only if a majority of the
+ * voters is known to be empty or stopped. A voter that is merely silent may be part of a quorum elsewhere.
+ */
+export function nextSteps(
+  findings: readonly Finding[],
+  { hasLeader, hasRival = false, voters }: Situation,
+): readonly string[] {
+  const ongoing = findings.filter(({ to }) => to === null).map(({ cause }) => cause);
+  const having = (isMatch: (cause: Cause) => boolean, except: readonly NodeId[] = []): readonly NodeId[] =>
+    [...new Set(ongoing.filter(isMatch).flatMap((cause) => "node" in cause ? cause.node : nodesOf(cause)))]
+      .filter((id) => !except.includes(id)).sort((a, b) => a - b);
+  const empty = having(({ type }) => type === "Empty");
+  const outdated = having(({ type }) => type === "LostData", empty);
+  const lost = [...empty, ...outdated].sort((a, b) => a - b);
+  const failed = having((cause) => cause.type === "Refused" && cause.stopped, lost);
+  const down = having(({ type }) => type === "Down", [...lost, ...failed]);
+  const silent = having(({ type }) => type === "Unheard", [...lost, ...failed, ...down]);
+  const cut = having(({ type }) => type === "Cut");
+  const removed = having(({ type }) => type === "Removed");
+  const survivors = voters.filter((id) => !lost.includes(id));
+  const isMinority = (ids: readonly NodeId[]): boolean =>
+    !hasLeader && voters.length > 0 && 2 * ids.length <= voters.length;
+  const step = (ids: readonly NodeId[], text: (nodes: string) => string): readonly string[] =>
+    ids.length === 0 ? [] : [text(nodesInWords(ids))];
+  const recover = (candidates: readonly NodeId[]): string =>
+    candidates.length === 0
+      ? "restore a backup"
+      : `stop ${nodesInWords(candidates)}, run \`raftfold recover --force-new-cluster\` on ${
+        candidates.length === 1 ? "it" : "the one with the longest log"
+      }, and start it again`;
+  const running = survivors.filter((id) => !down.includes(id));
+
+  return [
+    ...hasRival
+      ? [
+        "If both clusters were meant to be one, keep the one with the right data. Stop the nodes of the other, move " +
+        "their data directories aside, and add them as new nodes.",
+      ]
+      : [],
+    ...isMinority(survivors)
+      ? step(
+        lost,
+        (nodes) =>
+          `No quorum can form without the data of ${nodes}. Attach the original volumes if they exist. If they are ` +
+          `gone for good, ${recover(survivors)}. Empty nodes that use discovery then join by themselves.`,
+      )
+      : step(
+        lost,
+        (nodes) =>
+          `If the current data of ${nodes} is gone for good, run \`RAFT MEMBER REMOVE\` with each id, and add an empty ` +
+          "node under a new id; with discovery it joins by itself. Otherwise start the node with its own volume.",
+      ),
+    ...step(failed, (nodes) => `Fix the error that stopped ${nodes}, then restart the process.`),
+    ...step(down, (nodes) =>
+      `Start ${nodes}. ` +
+      (isMinority(running) && !isMinority(survivors)
+        ? `Only if a majority of the volumes is gone for good, ${recover(running)}.`
+        : "If a node is gone for good, remove it with `RAFT MEMBER REMOVE`.")),
+    ...step(silent, (nodes) => `Check the process and the network of ${nodes}, and ask there too if you can.`),
+    ...step(cut, (nodes) => `Check the network between ${nodes}.`),
+    ...step(
+      removed,
+      (nodes) =>
+        `Stop ${nodes}, and ask a current member about the cluster. A removed node can rejoin only with an empty data ` +
+        "directory.",
+    ),
+  ];
+}
