@@ -11,8 +11,6 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Random } from "../random/random.ts";
 import { type Disk, DiskError, type DiskFile, type DiskSpace } from "./disk.ts";
-import { MemoryFile } from "./memory_file.ts";
-import { MemoryNames } from "./memory_names.ts";
 
 /** The disk operations that can be observed or made to fail. */
 export type DiskOperationType =
@@ -265,5 +263,237 @@ class OpenFile implements DiskFile {
   #usable(): MemoryFile {
     if (!this.#open) throw new DiskError("Failed", this.#path, `The file is closed (${this.#path})`);
     return this.#file;
+  }
+}
+
+// The directory entries of a {@linkcode MemoryDisk}, both visible and durable.
+
+/** An unsynced directory change. It is atomic, so a rename never loses the file. */
+interface NameChange {
+  readonly folder: string;
+  readonly removed: string | null;
+  readonly added: { readonly path: string; readonly file: MemoryFile } | null;
+}
+
+class MemoryNames {
+  /** Visible files by path. */
+  readonly files: Map<string, MemoryFile>;
+  readonly #durable: Map<string, MemoryFile>;
+  #changes: readonly NameChange[] = [];
+
+  /** `files` are the initial, durable entries. */
+  constructor(files: ReadonlyMap<string, MemoryFile> = new Map()) {
+    this.files = new Map(files);
+    this.#durable = new Map(files);
+  }
+
+  add(path: string, file: MemoryFile): void {
+    this.#change({ folder: folderOf(path), removed: null, added: { path, file } });
+  }
+
+  remove(path: string): void {
+    this.#change({ folder: folderOf(path), removed: path, added: null });
+  }
+
+  /** Both paths must be in the same directory. */
+  rename(from: string, to: string, file: MemoryFile): void {
+    this.#change({ folder: folderOf(to), removed: from, added: { path: to, file } });
+  }
+
+  /** Makes the entries of `folder` durable. */
+  settle(folder: string): void {
+    for (const change of this.#changes) if (change.folder === folder) applyToNames(this.#durable, change);
+    this.#changes = this.#changes.filter((change) => change.folder !== folder);
+  }
+
+  list(folder: string): readonly string[] {
+    return [...this.files.keys()].filter((path) => folderOf(path) === folder).map(nameOf).sort();
+  }
+
+  /** Returns the entries as a crash could leave them: with none, all, a prefix or a subset of the unsynced changes. */
+  afterCrash(random: Random): ReadonlyMap<string, MemoryFile> {
+    const left = new Map(this.#durable);
+    const outcome = Math.floor(random.next() * 4);
+    const first = Math.floor(random.next() * (this.#changes.length + 1));
+    this.#changes.forEach((change, i) => {
+      const survives = [false, true, i < first, random.next() < 0.5][outcome];
+      if (survives) applyToNames(left, change);
+    });
+    return left;
+  }
+
+  #change(change: NameChange): void {
+    applyToNames(this.files, change);
+    this.#changes = [...this.#changes, change];
+  }
+}
+
+function applyToNames(files: Map<string, MemoryFile>, { removed, added }: NameChange): void {
+  if (removed !== null) files.delete(removed);
+  if (added !== null) files.set(added.path, added.file);
+}
+
+function folderOf(path: string): string {
+  return path.slice(0, Math.max(path.lastIndexOf("/"), 0));
+}
+
+function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf("/") + 1);
+}
+
+// A file of a {@linkcode MemoryDisk}: its visible contents, its durable contents and the unsynced changes.
+
+/** The sector size in bytes. */
+const SECTOR = 512;
+
+/** A change that is not durable yet. */
+type Change =
+  | { readonly type: "write"; readonly at: number; readonly bytes: Bytes }
+  | { readonly type: "size"; readonly size: number };
+
+/** A file's data, independent of its name, like an inode. */
+class MemoryFile {
+  readonly content = new Content();
+  readonly #durable = new Content();
+  #changes: Change[] = [];
+  /** The number of changes already removed from the front of `#changes`. */
+  #settled = 0;
+
+  /** `bytes` is the initial, durable content. */
+  constructor(bytes?: Bytes) {
+    if (bytes === undefined) return;
+    this.content.write(bytes, 0);
+    this.#durable.write(bytes, 0);
+  }
+
+  write(bytes: Bytes, at: number): void {
+    this.#change({ type: "write", at, bytes: bytes.slice() });
+  }
+
+  resize(size: number): void {
+    this.#change({ type: "size", size });
+  }
+
+  /** Returns a token for `settle` or `lose` that covers all changes so far. */
+  mark(): number {
+    return this.#settled + this.#changes.length;
+  }
+
+  /** Makes the changes before `mark` durable. */
+  settle(mark: number): void {
+    for (const change of this.#forget(mark)) apply(this.#durable, change);
+  }
+
+  /** Models a failed fsync: the changes before `mark` stay visible, but no later sync makes them durable. */
+  lose(mark: number): void {
+    this.#forget(mark);
+  }
+
+  /** Flips a bit of the byte at `at`, as a failing disk does. */
+  flip(at: number, bit: number): void {
+    this.content.flip(at, bit);
+    this.#durable.flip(at, bit);
+  }
+
+  /** Returns the file as a crash could leave it, with a random subset of the unsynced changes. */
+  afterCrash(random: Random): MemoryFile {
+    const survivor = this.#durable.copy();
+    const outcome = OUTCOMES[Math.floor(random.next() * OUTCOMES.length)];
+    const last = Math.floor(random.next() * (this.#changes.length + 1));
+    this.#changes.forEach((change, i) => {
+      const survival = survivalOf(outcome, i - last, random);
+      if (survival === "whole") apply(survivor, change);
+      else if (survival === "torn") tear(survivor, change, random);
+    });
+    return new MemoryFile(survivor.view());
+  }
+
+  #change(change: Change): void {
+    apply(this.content, change);
+    this.#changes.push(change);
+  }
+
+  #forget(mark: number): readonly Change[] {
+    const count = Math.max(mark - this.#settled, 0);
+    const forgotten = this.#changes.slice(0, count);
+    this.#changes = this.#changes.slice(count);
+    this.#settled += count;
+    return forgotten;
+  }
+}
+
+/** Which unsynced changes survive a crash: none, all, a prefix followed by a torn write, or a random subset. */
+const OUTCOMES = ["none", "all", "first", "first", "some", "some"] as const;
+
+/** Decides whether one change survives. `distance` is its position relative to the end of the surviving prefix. */
+function survivalOf(outcome: typeof OUTCOMES[number], distance: number, random: Random): "whole" | "torn" | "lost" {
+  switch (outcome) {
+    case "none":
+      return "lost";
+    case "all":
+      return "whole";
+    case "first":
+      return distance < 0 ? "whole" : distance === 0 ? "torn" : "lost";
+    case "some":
+      return random.next() < 0.5 ? "torn" : random.next() < 0.5 ? "whole" : "lost";
+  }
+}
+
+function apply(content: Content, change: Change): void {
+  if (change.type === "write") content.write(change.bytes, change.at);
+  else content.resize(change.size);
+}
+
+// Sectors reach the disk in any order, and power loss can interrupt a sector. The file may also have grown without its
+// data being written.
+function tear(content: Content, change: Change, random: Random): void {
+  if (change.type === "size") return apply(content, change);
+  const { at, bytes } = change;
+  if (random.next() < 0.3) return content.write(bytes.subarray(0, Math.floor(random.next() * (bytes.length + 1))), at);
+  const share = random.next();
+  if (random.next() < 0.5) content.resize(Math.max(content.length, at + bytes.length));
+  for (let from = 0; from < bytes.length;) {
+    const to = Math.min(from + SECTOR - (at + from) % SECTOR, bytes.length);
+    if (random.next() < share) content.write(bytes.subarray(from, to), at + from);
+    from = to;
+  }
+}
+
+class Content {
+  #bytes = new Uint8Array(0);
+  #size = 0;
+
+  get length(): number {
+    return this.#size;
+  }
+
+  view(): Bytes {
+    return this.#bytes.subarray(0, this.#size);
+  }
+
+  copy(): Content {
+    const copy = new Content();
+    copy.write(this.view(), 0);
+    return copy;
+  }
+
+  write(bytes: Bytes, at: number): void {
+    if (bytes.length === 0) return;
+    if (at + bytes.length > this.#size) this.resize(at + bytes.length);
+    this.#bytes.set(bytes, at);
+  }
+
+  resize(size: number): void {
+    if (size > this.#bytes.length) {
+      const grown = new Uint8Array(Math.max(size, this.#bytes.length * 2));
+      grown.set(this.view());
+      this.#bytes = grown;
+    }
+    if (size < this.#size) this.#bytes.fill(0, size, this.#size);
+    this.#size = size;
+  }
+
+  flip(at: number, bit: number): void {
+    if (at < this.#size) this.#bytes[at] ^= 1 << bit;
   }
 }

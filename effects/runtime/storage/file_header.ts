@@ -20,7 +20,7 @@ import type { Writer } from "../wire/writer.ts";
 const VERSION = 4;
 
 /** The result of parsing a file header. */
-export type FileHeader =
+type FileHeader =
   | { readonly type: "Header"; readonly version: Version; readonly fields: Bytes; readonly next: number }
   | { readonly type: "UnknownVersion"; readonly message: string }
   | { readonly type: "NoHeader" };
@@ -47,4 +47,11 @@ export function readFileHeader(bytes: Bytes, format: FormatName): FileHeader {
   if (E.isRight(version)) return { type: "Header", version: version.right, fields: payload.subarray(VERSION), next };
   const { type, message } = version.left;
   return type === "OtherFormat" ? NO_HEADER : { type: "UnknownVersion", message };
+}
+
+const CHECKSUM_AT = 5;
+
+/** The checksum of the frame that begins at `at`. */
+export function frameChecksum(bytes: Bytes, at: number): number {
+  return new Reader(bytes, at + CHECKSUM_AT).u32();
 }

@@ -2,8 +2,8 @@
  * A node's persistent state: a segmented write-ahead log and snapshot files.
  *
  * Everything between two fsyncs is one record (`log/record.ts`), appended to a preallocated segment (`log/segment.ts`).
- * Opening replays the records (`log/replay_records.ts`), distinguishes a torn tail from corruption
- * (`log/recover_log.ts`) and makes the recovered state durable (`log/repair_folder.ts`).
+ * Opening replays the records (`log/replay_records.ts`), distinguishes a torn tail from corruption and
+ * makes the recovered state durable (`log/recover_log.ts`). A corrupt log is rebuilt by `rebuild_folder.ts`.
  *
  * @module
  */

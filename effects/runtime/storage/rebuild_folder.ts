@@ -9,14 +9,26 @@ import { Writer } from "../wire/writer.ts";
 import type { Folder } from "./folder.ts";
 import { LogMetadata } from "./log/log_metadata.ts";
 import { beginRecord, sealRecord } from "./log/record.ts";
-import { writeEntryPart } from "./log/record_parts.ts";
-import { salvageLog } from "./log/salvage_log.ts";
-import { SEGMENT_HEADER, segmentHeader, segmentName, sequenceOf } from "./log/segment.ts";
-import { planRebuild, type RebuildPlan } from "./rebuild_plan.ts";
-import { snapshotName } from "./snapshots/snapshot_names.ts";
+import { fingerprint, readParts, writeEntryPart } from "./log/record_parts.ts";
+import {
+  intactRecords,
+  readSegmentHeader,
+  SEGMENT_HEADER,
+  segmentHeader,
+  segmentName,
+  sequenceOf,
+} from "./log/segment.ts";
+import { planRebuild, type RebuildPlan, type SalvagedLog } from "./rebuild_plan.ts";
+import { snapshotName } from "./snapshots/snapshot_format.ts";
 import { type Pause, verifySnapshot } from "./snapshots/snapshot_reader.ts";
 import type { RepairOptions } from "./storage.ts";
-import { fingerprint } from "./stored_identity.ts";
+import * as O from "fp-ts/lib/Option.js";
+import { Log } from "../../../core/log.ts";
+import { contentOf } from "../disk/content_of.ts";
+import { Reader } from "../wire/reader.ts";
+import { endsInCorruptRecord, listSegments, readSegments, recoverLog } from "./log/recover_log.ts";
+import type { Replay } from "./log/replay_records.ts";
+import { readSyncMark, type SyncMark } from "./log/sync_mark.ts";
 
 const PARTIAL = "rebuilding.part";
 
@@ -81,4 +93,50 @@ async function writeSegment(
   } finally {
     file.close();
   }
+}
+
+/** Returns null if the metadata is lost too, so that the node cannot know what it acknowledged or voted for. */
+function salvageLog(folder: Folder): SalvagedLog | null {
+  const recovered = recoverLog(folder);
+  if (E.isRight(recovered) && O.isSome(recovered.right)) {
+    const { replay, log, current } = recovered.right.value;
+    return { ...prefixOf(replay), metadata: LogMetadata.of(replay, log), position: current.start + current.end };
+  }
+  const mark = readSyncMark(folder);
+  const { sequences } = listSegments(folder);
+  const position = mark === null ? null : catchUp(mark, folder, sequences);
+  if (mark === null || position === null) return null;
+  const { metadata } = mark;
+  const read = readSegments(folder, sequences);
+  if (E.isLeft(read)) return { prefix: Log.after(), commit: 0, metadata, position };
+  const { replay, segments } = read.right;
+  const last = segments.at(-1);
+  if (last !== undefined && last.start + last.end >= mark.position && endsInCorruptRecord(last)) return null;
+  if (O.isSome(replay.owner) && fingerprint(replay.owner) !== fingerprint(metadata.owner)) return null;
+  return { ...prefixOf(replay), metadata, position };
+}
+
+function prefixOf(replay: Replay): Pick<SalvagedLog, "prefix" | "commit"> {
+  const prefix = O.toNullable(replay.finish()) ?? Log.after();
+  return { prefix, commit: Math.min(O.toNullable(replay.hard)?.commit ?? 0, prefix.last.index) };
+}
+
+/**
+ * Applies the records after a stale mark to its metadata. Returns the position after the last one, or null if a synced
+ * record among them is unreadable.
+ */
+function catchUp({ metadata, position, chain }: SyncMark, folder: Folder, sequences: readonly number[]): number | null {
+  let synced = 0;
+  for (const sequence of sequences) {
+    const bytes = contentOf(folder.open(segmentName(sequence)));
+    const found = readSegmentHeader(bytes);
+    const start = found.type === "Header" ? found.header.start : null;
+    for (const record of intactRecords(bytes, 0, { start, min: 0 })) {
+      synced = Math.max(synced, record.synced);
+      if (record.previous !== chain || ![position, position + SEGMENT_HEADER].includes(record.position)) continue;
+      if (O.isNone(O.tryCatch(() => readParts(new Reader(record.parts), metadata)))) return null;
+      [position, chain] = [record.position + record.size, record.checksum];
+    }
+  }
+  return synced > position ? null : position;
 }

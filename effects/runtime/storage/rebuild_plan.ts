@@ -7,8 +7,18 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type EntryId, ORIGIN } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
-import { type LogState, stillLost } from "./log/log_metadata.ts";
-import type { SalvagedLog } from "./log/salvage_log.ts";
+import { type LogMetadata, type LogState, stillLost } from "./log/log_metadata.ts";
+
+export interface SalvagedLog {
+  /** The log as of the last record before the corruption. Later records may have overwritten uncommitted entries. */
+  readonly prefix: Log;
+  /** The commit index as of that record. */
+  readonly commit: number;
+  /** The metadata as of the log's true end. */
+  readonly metadata: LogMetadata;
+  /** The log position of that end. */
+  readonly position: number;
+}
 
 export interface RebuildPlan {
   readonly log: Log;

@@ -10,8 +10,7 @@ import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memor
 import { writeEntryPart } from "../../../effects/runtime/storage/log/record_parts.ts";
 import { beginRecord, sealRecord } from "../../../effects/runtime/storage/log/record.ts";
 import { Replay } from "../../../effects/runtime/storage/log/replay_records.ts";
-import { SEGMENT_HEADER } from "../../../effects/runtime/storage/log/segment.ts";
-import { readSegment, readSegmentStart } from "../../../effects/runtime/storage/log/segment_reader.ts";
+import { readSegment, readSegmentStart, SEGMENT_HEADER } from "../../../effects/runtime/storage/log/segment.ts";
 import { beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../../effects/runtime/wire/frame.ts";
 import { FORMAT_HEADER } from "../../../effects/runtime/wire/version.ts";
 import { Writer } from "../../../effects/runtime/wire/writer.ts";

@@ -8,8 +8,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";
 import type { Persist } from "../../../../core/outbox.ts";
 import { Writer } from "../../wire/writer.ts";
-import { fingerprint } from "../stored_identity.ts";
 import {
+  fingerprint,
   writeCompactedPart,
   writeEntryPart,
   writeHardStatePart,

@@ -16,7 +16,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { announcedLength, beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../wire/frame.ts";
 import { Reader } from "../../wire/reader.ts";
 import type { Writer } from "../../wire/writer.ts";
-import { frameChecksum } from "../frame_checksum.ts";
+import { frameChecksum } from "../file_header.ts";
 
 /** Records are aligned to this many bytes, so that recovery can search for them after a corrupt region. */
 export const ALIGNMENT = 8;

@@ -13,9 +13,10 @@ import { readEntry, readEntryId, writeEntry, writeEntryId } from "../../wire/ent
 import { readHardState, writeHardState } from "../../wire/hard_state.ts";
 import { readOption, writeOption } from "../../wire/option.ts";
 import type { Reader } from "../../wire/reader.ts";
-import type { Writer } from "../../wire/writer.ts";
-import { readIdentity, writeIdentity } from "../stored_identity.ts";
+import { encode, type Writer } from "../../wire/writer.ts";
 import type { Identity, Incarnation } from "../storage.ts";
+import { crc32 } from "node:zlib";
+import * as O from "fp-ts/lib/Option.js";
 
 const END = 0;
 const ENTRY = 1;
@@ -140,4 +141,26 @@ function readPart(reader: Reader, type: number, visitor: PartVisitor): void {
 
 function readZeros(reader: Reader): void {
   while (reader.rest > 0) if (reader.u8() !== 0) throw reader.failure("unexpected data after the last part");
+}
+
+function writeIdentity(writer: Writer, { cluster, id, incarnation, members }: Identity): void {
+  writer.string(cluster);
+  writer.varint(id);
+  writer.string(incarnation);
+  writer.varint(members.size);
+  for (const [member, address] of members) {
+    writer.varint(member);
+    writer.string(address);
+  }
+}
+
+function readIdentity(reader: Reader): Identity {
+  const [cluster, id, incarnation] = [reader.string(), reader.varint(), reader.string()];
+  const members = Array.from({ length: reader.count() }, () => [reader.varint(), reader.string()] as const);
+  return { cluster, id, incarnation, members: new Map(members) };
+}
+
+/** A CRC-32 of the identity, used to detect segments copied from another node. 0 if there is no identity. */
+export function fingerprint(identity: Option<Identity>): number {
+  return O.isNone(identity) ? 0 : crc32(encode(identity.value, writeIdentity));
 }

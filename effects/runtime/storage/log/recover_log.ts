@@ -13,14 +13,25 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Log } from "../../../../core/log.ts";
 import type { Folder } from "../folder.ts";
 import { damaged } from "../health.ts";
-import { type ReadLog, readSegments, type RecoveredSegment, type StraySegment } from "./read_segments.ts";
-import type { Replay } from "./replay_records.ts";
-import { segmentName, sequenceOf } from "./segment.ts";
-import { endOfData, intactRecords } from "./segment_reader.ts";
-import { hasSegmentFooter } from "./segment_footer.ts";
+import { Replay } from "./replay_records.ts";
+import {
+  endOfData,
+  hasSegmentFooter,
+  intactRecords,
+  readSegment,
+  readSegmentStart,
+  type SegmentHead,
+  segmentName,
+  sequenceOf,
+  writeSegmentFooter,
+} from "./segment.ts";
 import type { StorageError } from "../storage.ts";
 import { isCompleteButCorrupt } from "./record.ts";
 import { readSyncMark } from "./sync_mark.ts";
+import { contentOf } from "../../disk/content_of.ts";
+import type { Bytes } from "../../../../core/entry.ts";
+import { fingerprint } from "./record_parts.ts";
+import type { DiskFile } from "../../disk/disk.ts";
 
 const CORRUPT = "synced data is corrupt";
 
@@ -131,4 +142,165 @@ function headless(folder: Folder, { sequence, bytes }: StraySegment): StorageErr
 
 function missing(folder: Folder, sequence: number): StorageError {
   return damaged(folder.show(segmentName(sequence)), 0, "the file is missing and held uncompacted entries");
+}
+
+/** A segment that is part of the recovered log. */
+interface RecoveredSegment {
+  readonly sequence: number;
+  /** The log position of the segment's first byte. */
+  readonly start: number;
+  readonly bytes: Bytes;
+  /** The file offset just past the last record. */
+  readonly end: number;
+  /** The checksum of its last record. */
+  readonly chain: number;
+  /** Whether the last record marks a clean shutdown. */
+  readonly sealed: boolean;
+  /** The last log index at the end of the segment. It can be deleted once that index is compacted. */
+  readonly last: number;
+}
+
+/** A file that does not continue the log. */
+interface StraySegment {
+  readonly sequence: number;
+  readonly bytes: Bytes;
+  /** The header and first record, or null if either is invalid. */
+  readonly head: SegmentHead | null;
+}
+
+interface ReadLog {
+  readonly replay: Replay;
+  readonly segments: readonly RecoveredSegment[];
+  /** Segment files after the end of the log. */
+  readonly beyond: readonly StraySegment[];
+  /** The highest log position that any record reports as durable. */
+  readonly synced: number;
+}
+
+/** Reads the segments with the given consecutive sequence numbers. */
+export function readSegments(folder: Folder, sequences: readonly number[]): Either<StorageError, ReadLog> {
+  const replay = new Replay();
+  let segments: readonly RecoveredSegment[] = [];
+  const beyond: StraySegment[] = [];
+  let synced = 0;
+  for (const sequence of sequences) {
+    const bytes = contentOf(folder.open(segmentName(sequence)));
+    const found = readSegmentStart(bytes, sequence);
+    if (found.type === "UnknownVersion") return E.left(unknown(folder, sequence, found.message));
+    if (found.type === "CutOff") return E.left(truncated(folder, sequence, bytes.length));
+    const head = found.type === "Begun" ? found.head : null;
+    if (head === null || beyond.length > 0 || !continues(head, segments.at(-1))) {
+      beyond.push({ sequence, bytes, head });
+      continue;
+    }
+    const { replacedBy } = replay;
+    const read = readInto(replay, folder, { sequence, bytes, head });
+    if (E.isLeft(read)) return read;
+    if (replay.replacedBy !== replacedBy && replay.replacedBy !== null) {
+      segments = neededUpTo(segments, replay.replacedBy.index);
+    }
+    segments = [...segments, read.right];
+    synced = Math.max(synced, read.right.synced);
+  }
+  return E.right({ replay, segments, beyond, synced });
+}
+
+function continues({ header }: SegmentHead, before: RecoveredSegment | undefined): boolean {
+  return before === undefined || (header.start === before.start + before.end && header.chain === before.chain);
+}
+
+// An installed snapshot makes all entries in earlier segments obsolete.
+function neededUpTo(segments: readonly RecoveredSegment[], index: number): readonly RecoveredSegment[] {
+  return segments.map((segment) => ({ ...segment, last: Math.min(segment.last, index) }));
+}
+
+function readInto(
+  replay: Replay,
+  folder: Folder,
+  { sequence, bytes, head }: StraySegment & { readonly head: SegmentHead },
+): Either<StorageError, RecoveredSegment & { readonly synced: number }> {
+  const { start, owner } = head.header;
+  const path = folder.show(segmentName(sequence));
+  const { contradiction, ...read } = readSegment(bytes, head, replay);
+  if (contradiction !== null) {
+    if (contradiction.newer) return E.left(unknown(folder, sequence, contradiction.message));
+    return E.left(damaged(path, read.end, `a record contradicts those before it: ${contradiction.message}`));
+  }
+  if (owner !== 0 && owner !== fingerprint(replay.owner)) {
+    return E.left(damaged(path, 0, "the file belongs to another node or cluster"));
+  }
+  return E.right({ sequence, start, bytes, last: replay.log.last.index, ...read });
+}
+
+function truncated(folder: Folder, sequence: number, size: number): StorageError {
+  return damaged(folder.show(segmentName(sequence)), size, "the file is truncated");
+}
+
+function unknown(folder: Folder, sequence: number, message: string): StorageError {
+  const path = folder.show(segmentName(sequence));
+  return { type: "UnknownVersion", path, message: `Cannot open ${path}: ${message}` };
+}
+
+// Makes the recovered log durable before the node relies on it.
+//
+// After a kill or a failed fsync, the last records may exist only in the page cache, possibly marked clean. Everything
+// not known to be synced is therefore written again.
+
+const SLICE_BYTES = 1 << 20;
+
+/** Repairs `folder`, removes `obsolete` files, and returns the open file of the current segment. */
+export async function repairFolder(
+  folder: Folder,
+  log: RecoveredLog,
+  obsolete: readonly string[],
+): Promise<DiskFile> {
+  const { segments, current, synced } = log;
+  for (const segment of segments) {
+    if (segment === current || segment.start + segment.end <= synced) continue;
+    const file = folder.open(segmentName(segment.sequence));
+    try {
+      await rewrite(file, segment, synced);
+    } finally {
+      file.close();
+    }
+  }
+  const file = folder.open(segmentName(current.sequence));
+  try {
+    clear(file, current.end, endOfData(current.bytes, current.end));
+    await rewrite(file, current, synced);
+    await finishPrevious(folder, log);
+    for (const name of [...log.obsolete, ...obsolete]) folder.remove(name);
+    folder.sync();
+    for (const name of log.beyond) {
+      folder.remove(name);
+      folder.sync();
+    }
+  } catch (error) {
+    file.close();
+    throw error;
+  }
+  return file;
+}
+
+async function rewrite(file: DiskFile, { bytes, start, end }: RecoveredSegment, synced: number): Promise<void> {
+  const from = Math.max(synced - start, 0);
+  file.write(bytes.subarray(from, end), from);
+  await file.sync();
+}
+
+// A crash may have left the previous segment without its footer.
+async function finishPrevious(folder: Folder, { segments, current }: RecoveredLog): Promise<void> {
+  const before = segments.at(-2);
+  if (before === undefined || hasSegmentFooter(before.bytes, before)) return;
+  const file = folder.open(segmentName(before.sequence));
+  try {
+    writeSegmentFooter(file, before, current.start + current.end);
+    await file.sync();
+  } finally {
+    file.close();
+  }
+}
+
+function clear(file: DiskFile, from: number, to: number): void {
+  for (let at = from; at < to; at += SLICE_BYTES) file.write(new Uint8Array(Math.min(SLICE_BYTES, to - at)), at);
 }

@@ -4,15 +4,21 @@
  * @module
  */
 import type { DiskFile } from "../../disk/disk.ts";
-import type { Writer } from "../../wire/writer.ts";
-import { type ClosedSegment, ClosedSegments } from "./closed_segments.ts";
+import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
-import { frameChecksum } from "../frame_checksum.ts";
+import { frameChecksum } from "../file_header.ts";
 import type { Health } from "../health.ts";
-import { NextSegment } from "./next_segment.ts";
 import { beginRecord, sealRecord } from "./record.ts";
-import { SEGMENT_HEADER, segmentHeader } from "./segment.ts";
-import { type SegmentEnd, writeSegmentFooter } from "./segment_footer.ts";
+import {
+  SEGMENT_HEADER,
+  type SegmentEnd,
+  segmentHeader,
+  segmentName,
+  sequenceOf,
+  writeSegmentFooter,
+} from "./segment.ts";
+import { ORIGIN } from "../../../../core/entry.ts";
+import { writeBasePart } from "./record_parts.ts";
 
 /** The segment that records are added to. */
 export interface CurrentSegment {
@@ -39,11 +45,11 @@ export interface LogAtRotation {
 }
 
 /** The size of the first segment. Segments grow geometrically, so that a small log uses little disk space. */
-export const FIRST_SEGMENT = 1 << 16;
+const FIRST_SEGMENT = 1 << 16;
 
 const GROWTH = 4;
 
-export function segmentSize(sequence: number, maxBytes: number): number {
+function segmentSize(sequence: number, maxBytes: number): number {
   return sequence > 16 ? maxBytes : Math.min(maxBytes, FIRST_SEGMENT * GROWTH ** (sequence - 1));
 }
 
@@ -233,5 +239,134 @@ export class Segments {
     const sequence = this.#sequence + 1;
     this.#next ??= new NextSegment(this.#folder, this.#health, sequence, segmentSize(sequence, this.#maxBytes));
     this.#next.advance((this.#end - half) / (half / 2));
+  }
+}
+
+/** Durably creates the first segment, after removing the leftovers of an interrupted attempt. */
+export async function createLog(folder: Folder, maxBytes: number): Promise<CurrentSegment> {
+  for (const name of folder.list()) if (sequenceOf(name) > 0) folder.remove(name);
+  const sequence = 1;
+  const size = segmentSize(sequence, maxBytes);
+  const file = folder.create(segmentName(sequence));
+  try {
+    file.write(new Uint8Array(size), 0);
+    await file.sync();
+    const writer = new Writer();
+    beginRecord(writer);
+    writeBasePart(writer, { compacted: ORIGIN, covered: ORIGIN, last: ORIGIN });
+    const record = sealRecord(writer, { previous: 0, position: SEGMENT_HEADER, synced: 0 });
+    file.write(segmentHeader({ sequence, chain: 0, owner: 0, start: 0, size }), 0);
+    file.write(record, SEGMENT_HEADER);
+    await file.sync();
+    folder.sync();
+    const end = SEGMENT_HEADER + record.length;
+    return { sequence, file, start: 0, end, chain: frameChecksum(record, 0), sealed: false };
+  } catch (error) {
+    file.close();
+    throw error;
+  }
+}
+
+/** A segment that is no longer appended to. */
+export interface ClosedSegment {
+  readonly sequence: number;
+  /** The last log index when the segment was closed. It can be deleted once that index is compacted. */
+  readonly last: number;
+}
+
+/** The closed segments, oldest first. */
+class ClosedSegments {
+  readonly #folder: Folder;
+  #segments: readonly ClosedSegment[];
+  constructor(folder: Folder, segments: readonly ClosedSegment[]) {
+    this.#folder = folder;
+    this.#segments = segments;
+  }
+
+  get count(): number {
+    return this.#segments.length;
+  }
+
+  add({ sequence, last }: ClosedSegment): void {
+    this.#segments = [...this.#segments, { sequence, last }];
+  }
+
+  /** Call when a snapshot at `index` replaces the log, which makes all earlier segments obsolete. */
+  replaced(index: number): void {
+    this.#segments = this.#segments.map(({ sequence, last }) => ({ sequence, last: Math.min(last, index) }));
+  }
+
+  /**
+   * Deletes the oldest segment if durable compaction up to `index` covers it. Deletion is slow, so each call deletes at
+   * most one.
+   */
+  removeOne(index: number): void {
+    const [first] = this.#segments;
+    if (first === undefined || first.last > index) return;
+    this.#folder.remove(segmentName(first.sequence));
+    this.#segments = this.#segments.slice(1);
+  }
+}
+
+// Preallocates the next segment by filling it with zeros. Overwriting zeros changes no file metadata, which halves
+// fsync latency. The filling is spread over the log's appends, so that no write has to wait for it.
+
+/** The maximum bytes per write, to avoid blocking the event loop. */
+const ZERO_FILL_BYTES = 1 << 20;
+
+/** The minimum bytes per write, because each write costs an fsync. */
+const MIN_SLICE = 1 << 17;
+
+const ZEROS = new Uint8Array(ZERO_FILL_BYTES);
+
+class NextSegment {
+  readonly #health: Health;
+  readonly file: DiskFile;
+  #filled = 0;
+  #synced = 0;
+  #syncing: Promise<void> | null = null;
+
+  constructor(folder: Folder, health: Health, readonly sequence: number, readonly size: number) {
+    this.#health = health;
+    this.file = folder.create(segmentName(sequence));
+    try {
+      folder.sync();
+    } catch (error) {
+      this.file.close();
+      throw error;
+    }
+  }
+
+  /** Whether the file is fully preallocated and synced. */
+  get isReady(): boolean {
+    return this.#synced === this.size;
+  }
+
+  /** Preallocates up to the fraction `share` of the file, by at most one slice per call. */
+  advance(share: number): void {
+    const due = Math.min(Math.ceil(share * this.size), this.size) - this.#filled;
+    if (due >= MIN_SLICE || (due > 0 && share >= 1)) {
+      const slice = Math.min(due, ZERO_FILL_BYTES);
+      this.file.write(ZEROS.subarray(0, slice), this.#filled);
+      this.#filled += slice;
+    }
+    if (this.#syncing === null && this.#synced < this.#filled) this.#syncing = this.#sync();
+  }
+
+  /** Resolves when no sync is in flight. */
+  async settle(): Promise<void> {
+    if (this.#syncing !== null) await this.#syncing;
+  }
+
+  // Runs in the background. The next storage operation reports a failure.
+  async #sync(): Promise<void> {
+    const filled = this.#filled;
+    try {
+      await this.file.sync();
+      this.#synced = filled;
+    } catch (error) {
+      this.#health.fail(error);
+    }
+    this.#syncing = null;
   }
 }

@@ -12,9 +12,9 @@ import type { Log } from "../../../../core/log.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import type { Folder } from "../folder.ts";
 import { damaged } from "../health.ts";
-import { completeName, type SnapshotName, snapshotName } from "./snapshot_names.ts";
+import { completeName, type SnapshotName, snapshotName } from "./snapshot_format.ts";
 import { readEnds } from "./snapshot_reader.ts";
-import type { CompleteSnapshot } from "./snapshot_store.ts";
+import type { CompleteSnapshot } from "./stored_snapshots.ts";
 import type { StorageError } from "../storage.ts";
 
 export interface LoadedSnapshots {

@@ -15,14 +15,13 @@
 import { crc32 } from "node:zlib";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
+import { type Bytes, type EntryId, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../wire/frame.ts";
 import { decode, Reader } from "../../wire/reader.ts";
 import { readSnapshot, writeSnapshot } from "../../wire/snapshot.ts";
 import type { Writer } from "../../wire/writer.ts";
-import { readFileHeader, writeFileHeader } from "../file_header.ts";
-import { frameChecksum } from "../frame_checksum.ts";
+import { frameChecksum, readFileHeader, writeFileHeader } from "../file_header.ts";
 
 export const MAX_CHUNK_BYTES = 1 << 20;
 
@@ -36,7 +35,7 @@ const CHUNK = 1;
 const END = 2;
 
 /** Running totals over a file's chunks. */
-export interface Total {
+interface Total {
   readonly chunks: number;
   readonly bytes: number;
   /** A CRC-32 over the chunks' checksums, which detects missing or reordered chunks. */
@@ -46,7 +45,7 @@ export interface Total {
 export const NO_CHUNKS: Total = { chunks: 0, bytes: 0, digest: 0 };
 
 /** The result of parsing a snapshot header. */
-export type SnapshotHeader =
+type SnapshotHeader =
   | { readonly type: "Header"; readonly snapshot: Snapshot; readonly next: number }
   | { readonly type: "UnknownVersion"; readonly message: string }
   | { readonly type: "NoHeader" };
@@ -129,4 +128,40 @@ function plus({ chunks, bytes, digest }: Total, chunk: Bytes, checksum: number):
 
 function bytesOf(checksum: number): Bytes {
   return Uint8Array.of(checksum, checksum >>> 8, checksum >>> 16, checksum >>> 24);
+}
+
+// Snapshot file names, which encode each file's origin and state.
+
+/** A parsed snapshot file name. */
+export type SnapshotName =
+  /** A complete snapshot. A received one is used for recovery only if the log records its installation. */
+  | { readonly type: "Made" | "Received"; readonly at: EntryId }
+  /** A local snapshot that is still being written. */
+  | { readonly type: "Making" }
+  /** A peer's snapshot that is still being received. */
+  | { readonly type: "Incoming" };
+
+export function completeName(type: "Made" | "Received", { index, term }: EntryId): string {
+  return `${type === "Made" ? "snapshot" : "received"}-${index}-${term}.snap`;
+}
+
+/** The temporary name of a local snapshot. `count` keeps concurrent ones apart. */
+export function partialSnapshotName(count: number): string {
+  return `making-${count}.part`;
+}
+
+/** The temporary name of an incoming snapshot. It is deterministic so that a transfer can resume. */
+export function incomingName(from: NodeId, { index, term }: EntryId, size: number): string {
+  return `incoming-${from}-${index}-${term}-${size}.part`;
+}
+
+/** Parses a file name. Returns null if the file is not a snapshot. */
+export function snapshotName(name: string): SnapshotName | null {
+  const complete = /^(snapshot|received)-(\d+)-(\d+)\.snap$/.exec(name);
+  if (complete !== null) {
+    const at = { index: Number(complete[2]), term: Number(complete[3]) };
+    return { type: complete[1] === "snapshot" ? "Made" : "Received", at };
+  }
+  if (/^making-\d+\.part$/.test(name)) return { type: "Making" };
+  return /^incoming-\d+-\d+-\d+-\d+\.part$/.test(name) ? { type: "Incoming" } : null;
 }

@@ -8,19 +8,29 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { type Bytes, type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";
+import { type Bytes, type EntryId, NO_BYTES, type NodeId, ORIGIN } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import type { DiskFile } from "../../disk/disk.ts";
 import type { Folder } from "../folder.ts";
 import { type Health, isCorruption } from "../health.ts";
-import { completeName, incomingName, partialSnapshotName, snapshotName } from "./snapshot_names.ts";
-import { type Pause, readChunks } from "./snapshot_reader.ts";
-import { FileSnapshotReceiver } from "./snapshot_receiver.ts";
-import type { ActiveSnapshot, CompleteSnapshot, SnapshotContext, SnapshotStore } from "./snapshot_store.ts";
-import { FileSnapshotWriter } from "./snapshot_writer.ts";
-import type { SnapshotFile, SnapshotReceiver, SnapshotWriter } from "../storage.ts";
+import {
+  completeName,
+  incomingName,
+  MAX_CHUNK_BYTES,
+  NO_CHUNKS,
+  partialSnapshotName,
+  snapshotName,
+  writeChunk,
+  writeSnapshotEnd,
+  writeSnapshotHeader,
+} from "./snapshot_format.ts";
+import { type Pause, readChunks, readEnds, type SnapshotEnds } from "./snapshot_reader.ts";
+import { type SnapshotFile, type SnapshotReceiver, type SnapshotWriter, StorageFailure } from "../storage.ts";
+import { Writer } from "../../wire/writer.ts";
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 
-export class StoredSnapshots implements SnapshotStore {
+export class StoredSnapshots {
   #newest: EntryId;
   readonly folder: Folder;
   readonly health: Health;
@@ -98,6 +108,7 @@ export class StoredSnapshots implements SnapshotStore {
     }
   }
 
+  /** Delays closing the storage until `operation` settles. */
   async track<A>(operation: Promise<A>): Promise<A> {
     this.#tracked.add(operation);
     try {
@@ -119,11 +130,11 @@ export class StoredSnapshots implements SnapshotStore {
 }
 
 class OpenSnapshot implements SnapshotFile {
-  readonly #store: SnapshotStore;
+  readonly #store: StoredSnapshots;
   readonly #ends: CompleteSnapshot;
   readonly #file: DiskFile;
 
-  constructor(store: SnapshotStore, ends: CompleteSnapshot, file: DiskFile) {
+  constructor(store: StoredSnapshots, ends: CompleteSnapshot, file: DiskFile) {
     this.#store = store;
     this.#ends = ends;
     this.#file = file;
@@ -158,4 +169,277 @@ class OpenSnapshot implements SnapshotFile {
 
 function key({ index, term }: EntryId): string {
   return `${index}-${term}`;
+}
+
+/** A snapshot that is being made or received. */
+interface ActiveSnapshot {
+  readonly name: string;
+  /** Stops using the file, because another transfer is taking it over. */
+  relinquish(): void;
+  close(): void;
+}
+
+export interface CompleteSnapshot extends SnapshotEnds {
+  readonly name: string;
+}
+
+/** The directory and services that all snapshots of a storage share. */
+interface SnapshotContext {
+  readonly folder: Folder;
+  readonly health: Health;
+  readonly pause: Pause;
+}
+
+/** Writes to the temporary file `name`, which `finish` renames into place. */
+class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
+  readonly #store: StoredSnapshots;
+  readonly #snapshot: Snapshot;
+  readonly #writer = new Writer();
+  readonly #file: BackgroundSync;
+  readonly #begin: number;
+  #total = NO_CHUNKS;
+  #isClosed = false;
+
+  constructor(store: StoredSnapshots, readonly name: string, snapshot: Snapshot) {
+    this.#store = store;
+    this.#snapshot = snapshot;
+
+    const { folder, health } = store;
+    this.#file = health.attempt(() => new BackgroundSync(folder.create(name), health));
+    store.active.add(this);
+    writeSnapshotHeader(this.#writer, snapshot);
+    this.#begin = this.#writer.length;
+    this.#flush();
+  }
+
+  write(chunk: Bytes): void {
+    this.#checkOpen();
+    if (chunk.length > MAX_CHUNK_BYTES) {
+      throw new RangeError(`A snapshot chunk must be at most 1 MiB, got ${chunk.length} bytes.`);
+    }
+    this.#total = writeChunk(this.#writer, chunk, this.#total);
+    this.#flush();
+  }
+
+  finish(): Promise<number> {
+    return this.#store.track(this.#end());
+  }
+
+  abandon(): void {
+    if (this.#isClosed) return;
+    this.close();
+    const { folder, health } = this.#store;
+    health.attempt(() => folder.remove(this.name));
+  }
+
+  /** Nothing to do: a local snapshot's file is never shared. */
+  relinquish(): void {}
+
+  close(): void {
+    this.#isClosed = true;
+    this.#file.close();
+    this.#store.active.delete(this);
+  }
+
+  async #end(): Promise<number> {
+    this.#checkOpen();
+    this.#isClosed = true;
+    const { name } = this;
+    const file = this.#file;
+    const snapshot = { ...this.#snapshot, data: NO_BYTES };
+    writeSnapshotEnd(this.#writer, this.#total);
+    this.#flush();
+    await file.sync();
+    this.close();
+    this.#store.complete("Made", { name, snapshot, begin: this.#begin, size: file.size });
+    return file.size;
+  }
+
+  #checkOpen(): void {
+    this.#store.health.check();
+    if (this.#isClosed) throw new TypeError("Cannot write to a snapshot that is finished or abandoned.");
+  }
+
+  #flush(): void {
+    this.#file.write(this.#writer.view());
+    this.#writer.reset();
+  }
+}
+
+// Receives a peer's snapshot file. Partial data survives disconnects and restarts, and the whole file is verified at
+// the end.
+
+/** The snapshot that the sender announced. */
+export interface Expected {
+  /** The temporary file name. */
+  readonly name: string;
+  readonly at: EntryId;
+  /** The file size in bytes. */
+  readonly size: number;
+  /** See `OpenStorage.receiveSnapshot`. */
+  readonly asLocal: boolean;
+}
+
+const TAKEN_OVER = E.left("The snapshot transfer was paused, or another connection has taken over.");
+
+class FileSnapshotReceiver implements SnapshotReceiver, ActiveSnapshot {
+  readonly #store: StoredSnapshots;
+  readonly #expected: Expected;
+  readonly offset: number;
+  readonly #file: BackgroundSync;
+  #surplus = 0;
+  #state: "receiving" | "finishing" | "over" = "receiving";
+
+  constructor(store: StoredSnapshots, expected: Expected) {
+    this.#store = store;
+    this.#expected = expected;
+
+    const { folder, health } = store;
+    this.#file = health.attempt(() => new BackgroundSync(folder.create(expected.name), health));
+    this.offset = this.#file.size;
+    store.active.add(this);
+  }
+
+  get name(): string {
+    return this.#expected.name;
+  }
+
+  /** Ignores data that arrives after another connection has taken over. */
+  write(bytes: Bytes): void {
+    this.#store.health.check();
+    if (this.#state !== "receiving") return;
+    const room = this.#expected.size - this.#file.size;
+    this.#surplus += Math.max(bytes.length - room, 0);
+    this.#file.write(bytes.subarray(0, room));
+  }
+
+  finish(): Promise<Either<string, Snapshot>> {
+    return this.#store.track(this.#end());
+  }
+
+  pause(): void {
+    this.relinquish();
+  }
+
+  /** Stops receiving. A verification in progress runs to completion and closes the file itself. */
+  relinquish(): void {
+    if (this.#state === "receiving") this.close();
+    this.#state = "over";
+  }
+
+  close(): void {
+    this.#state = "over";
+    this.#file.close();
+    this.#store.active.delete(this);
+  }
+
+  async #end(): Promise<Either<string, Snapshot>> {
+    const store = this.#store;
+    const { name } = this.#expected;
+    store.health.check();
+    if (this.#state !== "receiving") return TAKEN_OVER;
+    this.#state = "finishing";
+    const checked = await this.#check();
+    const isOver = this.#isOver();
+    this.close();
+    if (isOver) return TAKEN_OVER;
+    if (E.isLeft(checked)) {
+      store.health.attempt(() => store.folder.remove(name));
+      return checked;
+    }
+    store.complete(this.#expected.asLocal ? "Made" : "Received", { name, ...checked.right });
+    return E.right(checked.right.snapshot);
+  }
+
+  #isOver(): boolean {
+    return this.#state === "over";
+  }
+
+  async #check(): Promise<Either<string, SnapshotEnds>> {
+    const store = this.#store;
+    const file = this.#file;
+    const surplus = this.#surplus;
+    const { name, size } = this.#expected;
+    if (file.size !== size || surplus > 0) {
+      return E.left(`The snapshot should have ${size} bytes, but ${file.size + surplus} have arrived.`);
+    }
+    await file.sync();
+    const reading = store.health.attempt(() => store.folder.open(name));
+    try {
+      const path = store.folder.show(name);
+      const ends = readEnds(reading, path);
+      if (E.isLeft(ends)) return E.left(ends.left.message);
+      if (!this.#isExpected(ends.right.snapshot)) {
+        return E.left("The snapshot's index and term differ from the announced ones.");
+      }
+      for await (const _ of readChunks(reading, ends.right, { path, pause: store.pause }));
+      return ends;
+    } catch (error) {
+      if (error instanceof StorageFailure && error.reason.type === "Damaged") return E.left(error.message);
+      throw store.health.fail(error);
+    } finally {
+      reading.close();
+    }
+  }
+
+  #isExpected({ index, term }: Snapshot): boolean {
+    const { at } = this.#expected;
+    return index === at.index && term === at.term;
+  }
+}
+
+// Fsyncs a large file incrementally while it is written. One large fsync at the end would stall the log's fsyncs.
+
+const MAX_UNSYNCED_BYTES = 1 << 22;
+
+/** An append-only file that is synced in the background. */
+class BackgroundSync {
+  readonly #file: DiskFile;
+  readonly #health: Health;
+  #end: number;
+  #unsynced = 0;
+  #syncing: Promise<void> | null = null;
+  #open = true;
+
+  constructor(file: DiskFile, health: Health) {
+    this.#file = file;
+    this.#health = health;
+    this.#end = file.size();
+  }
+
+  get size(): number {
+    return this.#end;
+  }
+
+  write(bytes: Bytes): void {
+    this.#health.attempt(() => this.#file.write(bytes, this.#end));
+    this.#end += bytes.length;
+    this.#unsynced += bytes.length;
+    if (this.#unsynced < MAX_UNSYNCED_BYTES || this.#syncing !== null) return;
+    this.#unsynced = 0;
+    this.#syncing = this.#syncOnce();
+  }
+
+  /** Resolves when everything is durable. */
+  async sync(): Promise<void> {
+    if (this.#syncing !== null) await this.#syncing;
+    await this.#health.settled(this.#file.sync());
+  }
+
+  /** Closes the file without syncing it. */
+  close(): void {
+    if (!this.#open) return;
+    this.#open = false;
+    this.#file.close();
+  }
+
+  // Runs in the background. The next storage operation reports a failure.
+  async #syncOnce(): Promise<void> {
+    try {
+      await this.#file.sync();
+    } catch (error) {
+      if (this.#open) this.#health.fail(error);
+    }
+    this.#syncing = null;
+  }
 }

@@ -137,9 +137,9 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "received-snapshot-not-synced",
     area: "shell",
-    file: "effects/runtime/storage/snapshots/snapshot_receiver.ts",
-    find: "    await file.sync();\n",
-    replace: "",
+    file: "effects/runtime/storage/snapshots/stored_snapshots.ts",
+    find: "    await file.sync();\n    const reading",
+    replace: "    const reading",
     description: "A received snapshot replaces the log before it is durable: a crash can lose both.",
     detector: SNAPSHOTS_FOR_OTHERS,
     expected: ["A crash damages nothing", "Nodes start"],
@@ -147,9 +147,9 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "made-snapshot-not-synced",
     area: "shell",
-    file: "effects/runtime/storage/snapshots/snapshot_writer.ts",
-    find: "    await file.sync();\n",
-    replace: "",
+    file: "effects/runtime/storage/snapshots/stored_snapshots.ts",
+    find: "    await file.sync();\n    this.close();",
+    replace: "    this.close();",
     description: "The log is compacted up to a local snapshot that is not durable yet.",
     detector: SNAPSHOTS,
     expected: ["A crash damages nothing", "Nodes start"],
@@ -182,7 +182,7 @@ export const DURABILITY: readonly Mutant[] = [
     find: "  if (checksum(bytes, begin, next) !== u32(bytes, at + CRC_AT)) return BAD_CHECKSUM;\n",
     replace: "",
     also: [{
-      file: "effects/runtime/storage/log/segment_reader.ts",
+      file: "effects/runtime/storage/log/segment.ts",
       find:
         "  return record !== null && record.position === header.start + at && record.previous === chain ? record : null;",
       replace: "  void [header, chain];\n  return record;",
