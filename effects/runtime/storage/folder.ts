@@ -4,7 +4,7 @@
  * @module
  */
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Disk, DiskFile } from "../disk/disk.ts";
+import type { Disk, DiskFile, DiskSpace } from "../disk/disk.ts";
 
 export class Folder {
   readonly #disk: Disk;
@@ -51,6 +51,10 @@ export class Folder {
 
   lock(name: string): Option<() => void> {
     return this.#disk.lock(this.#at(name));
+  }
+
+  space(): DiskSpace | null {
+    return this.#disk.space?.(this.#path) ?? null;
   }
 
   /** Returns a file's path for use in messages. */

@@ -35,16 +35,23 @@ export class Health {
     }
   }
 
-  /** Awaits `operation`. Also rejects if another operation failed in the meantime. */
-  async settled<A>(operation: Promise<A>): Promise<A> {
+  /** Like `attempt`, for a file that can be discarded: a full disk fails only this operation. */
+  attemptSpare<A>(operation: () => A): A {
+    this.check();
     try {
-      const value = await operation;
-      this.check();
-      return value;
+      return operation();
     } catch (error) {
-      throw this.fail(error);
+      throw this.failUnlessFull(error);
     }
   }
+
+  failUnlessFull(error: unknown): StorageFailure {
+    return isDiskFull(error) ? new StorageFailure(storageError(error)) : this.fail(error);
+  }
+}
+
+export function isDiskFull(error: unknown): boolean {
+  return storageError(error).type === "DiskFull";
 }
 
 /** Converts a thrown value to a `StorageError`. */

@@ -17,13 +17,14 @@ import { damaged, Health, storageError } from "./health.ts";
 import { hasSnapshots, type LoadedSnapshots, loadSnapshots } from "./snapshots/load_snapshots.ts";
 import { LogMetadata, type LogState } from "./log/log_metadata.ts";
 import { SyncMarkWriter } from "./log/sync_mark.ts";
-import { rebuildFolder } from "./rebuild_folder.ts";
+import { finishRebuild, loadFormerLog, rebuildFolder } from "./rebuild_folder.ts";
 import { LogWriter } from "./log/log_writer.ts";
 import { type RecoveredLog, recoverLog, repairFolder } from "./log/recover_log.ts";
 import { segmentName } from "./log/segment.ts";
 import { type Pause, verifySnapshot } from "./snapshots/snapshot_reader.ts";
 import { StoredSnapshots } from "./snapshots/stored_snapshots.ts";
 import {
+  type FormerLog,
   type Found,
   type Identity,
   type Incarnation,
@@ -38,6 +39,7 @@ import {
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
+import type { DiskSpace } from "../disk/disk.ts";
 
 interface StorageSettings {
   /** The maximum size of a log segment. */
@@ -88,6 +90,7 @@ async function openOrRebuild(
   unlock: () => void,
 ): Promise<Either<StorageError, OpenStorage>> {
   const notices = settings.repair?.isStateLost ? ["The state machine's data was corrupt and will be rebuilt."] : [];
+  finishRebuild(folder);
   const opened = await openLocked(folder, settings, unlock, notices)();
   if (E.isRight(opened) || opened.left.type !== "Damaged" || settings.repair === undefined) return opened;
   const { message } = opened.left;
@@ -138,13 +141,14 @@ function openExisting(
     TE.fromEither(loadSnapshots(folder, log, state.position.covered)),
     TE.tap((snapshots) => () => verifyStartingState(folder, settings, log, snapshots)),
     TE.flatMap((snapshots) => async () => {
+      const former = loadFormerLog(folder, state);
       const file = await repairFolder(folder, recovered, snapshots.obsolete);
       const current = { ...recovered.current, file };
       const notices = [...recovered.notices, ...snapshots.notices];
       const closed = segments.filter(({ sequence }) => sequence !== current.sequence);
       const wasClosed = recovered.current.sealed;
       return E.right(
-        assemble(folder, settings, { state, log, closed, current, snapshots, notices, unlock, wasClosed }),
+        assemble(folder, settings, { state, log, closed, current, snapshots, notices, former, unlock, wasClosed }),
       );
     }),
   );
@@ -175,6 +179,7 @@ interface Opened {
   readonly notices: readonly string[];
   readonly unlock: () => void;
   readonly wasClosed?: boolean;
+  readonly former?: FormerLog;
 }
 
 function assemble(folder: Folder, { segmentBytes, recordBytes, pause }: StorageSettings, opened: Opened): OpenStorage {
@@ -183,10 +188,10 @@ function assemble(folder: Folder, { segmentBytes, recordBytes, pause }: StorageS
   const segments = new Segments(folder, health, segmentBytes, { closed, current });
   const log = new LogWriter(segments, recordBytes, LogMetadata.of(state, opened.log), new SyncMarkWriter(folder));
   const snapshots = new StoredSnapshots({ folder, health, pause }, complete, O.isSome(newest) ? newest.value : ORIGIN);
-  return new OpenFileStorage(foundIn(opened), { health, log, snapshots, unlock });
+  return new OpenFileStorage(foundIn(opened), { folder, health, log, snapshots, unlock });
 }
 
-function foundIn({ state, log, snapshots, notices, wasClosed }: Opened): Found {
+function foundIn({ state, log, snapshots, notices, former, wasClosed }: Opened): Found {
   return {
     identity: state.owner,
     hardState: state.hard,
@@ -194,12 +199,14 @@ function foundIn({ state, log, snapshots, notices, wasClosed }: Opened): Found {
     snapshot: snapshots.newest,
     peers: new Map(state.peers),
     lost: state.lost ?? undefined,
+    former,
     notices,
     wasClosed,
   };
 }
 
 interface StorageParts {
+  readonly folder: Folder;
   readonly health: Health;
   readonly log: LogWriter;
   readonly snapshots: StoredSnapshots;
@@ -266,11 +273,11 @@ class OpenFileStorage implements OpenStorage {
   }
 
   createSnapshot(snapshot: Snapshot): SnapshotWriter {
-    return this.#attempt(() => this.#parts.snapshots.create(snapshot));
+    return this.#attemptSpare(() => this.#parts.snapshots.create(snapshot));
   }
 
   receiveSnapshot(from: NodeId, at: EntryId, size: number, asLocal = false): SnapshotReceiver {
-    return this.#attempt(() => this.#parts.snapshots.receive(from, at, size, asLocal));
+    return this.#attemptSpare(() => this.#parts.snapshots.receive(from, at, size, asLocal));
   }
 
   openSnapshot(at: EntryId): Option<SnapshotFile> {
@@ -281,6 +288,21 @@ class OpenFileStorage implements OpenStorage {
     this.#attempt(() => this.#parts.snapshots.keep(kept));
   }
 
+  createBackup(snapshot: Snapshot): SnapshotWriter {
+    return this.#attemptSpare(() => this.#parts.snapshots.create(snapshot, "Replaced"));
+  }
+
+  async dropSnapshots(upTo: number): Promise<void> {
+    const { log, snapshots } = this.#parts;
+    const names = this.#attempt(() => log.uncover(upTo) ? snapshots.forget(upTo) : []);
+    await this.sync();
+    this.#attempt(() => snapshots.removeForgotten(names));
+  }
+
+  space(): DiskSpace | null {
+    return this.#parts.folder.space();
+  }
+
   /** Errors from the final sync are ignored, because unsynced writes were never acknowledged. */
   async close(): Promise<void> {
     if (this.#closed) return;
@@ -288,7 +310,7 @@ class OpenFileStorage implements OpenStorage {
     const { health, log, snapshots, unlock } = this.#parts;
     await this.#settled();
     await snapshots.close();
-    if (health.isHealthy) await health.settled(log.finish()).catch(() => {});
+    if (health.isHealthy) await log.finish().catch(() => {});
     health.fail(misuse("Cannot use the storage: it is closed."));
     await log.close();
     unlock();
@@ -300,8 +322,17 @@ class OpenFileStorage implements OpenStorage {
   }
 
   #attempt<A>(operation: () => A): A {
-    if (this.#closed) throw misuse("Cannot use the storage: it is closed.");
+    this.#checkOpen();
     return this.#parts.health.attempt(operation);
+  }
+
+  #attemptSpare<A>(operation: () => A): A {
+    this.#checkOpen();
+    return this.#parts.health.attemptSpare(operation);
+  }
+
+  #checkOpen(): void {
+    if (this.#closed) throw misuse("Cannot use the storage: it is closed.");
   }
 }
 

@@ -1,14 +1,15 @@
 /**
- * Replaces a corrupt log with a new one built from the intact data. The old files are renamed, not deleted.
+ * Replaces a corrupt log with a new one built from the intact data. The old files are renamed, not deleted. Their intact
+ * entries after a gap are used once peers have filled it.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
-import { ORIGIN } from "../../../core/entry.ts";
+import { type Bytes, type Entry, ORIGIN } from "../../../core/entry.ts";
 import { Writer } from "../wire/writer.ts";
 import type { Folder } from "./folder.ts";
-import { LogMetadata } from "./log/log_metadata.ts";
-import { beginRecord, sealRecord } from "./log/record.ts";
+import { LogMetadata, type LogState } from "./log/log_metadata.ts";
+import { beginRecord, recordAt, sealRecord } from "./log/record.ts";
 import { fingerprint, readParts, writeEntryPart } from "./log/record_parts.ts";
 import {
   intactRecords,
@@ -18,10 +19,17 @@ import {
   segmentName,
   sequenceOf,
 } from "./log/segment.ts";
-import { planRebuild, type RebuildPlan, type SalvagedLog } from "./rebuild_plan.ts";
+import {
+  type LogTerms,
+  planRebuild,
+  type RebuildPlan,
+  type SalvagedLog,
+  termIn,
+  termsToRestore,
+} from "./rebuild_plan.ts";
 import { snapshotName } from "./snapshots/snapshot_format.ts";
 import { type Pause, verifySnapshot } from "./snapshots/snapshot_reader.ts";
-import type { RepairOptions } from "./storage.ts";
+import type { FormerLog, RepairOptions } from "./storage.ts";
 import * as O from "fp-ts/lib/Option.js";
 import { Log } from "../../../core/log.ts";
 import { contentOf } from "../disk/content_of.ts";
@@ -29,8 +37,14 @@ import { Reader } from "../wire/reader.ts";
 import { endsInCorruptRecord, listSegments, readSegments, recoverLog } from "./log/recover_log.ts";
 import type { Replay } from "./log/replay_records.ts";
 import { readSyncMark, type SyncMark } from "./log/sync_mark.ts";
+import { concatBytes } from "../bytes.ts";
+import { readEntryId, writeEntryId } from "../wire/entry.ts";
 
 const PARTIAL = "rebuilding.part";
+const CORRUPT = ".corrupt";
+
+/** Holds the terms of the former log from the start of a rebuild until no entry is missing any more. */
+const FORMER_TERMS = "former-terms";
 
 /** Returns a notice for the operator, or the reason why the directory was left unchanged. */
 export async function rebuildFolder(
@@ -55,44 +69,108 @@ export async function rebuildFolder(
     else if (at.index > snapshot.index) snapshot = at;
   }
   const hasPeers = repair.hasPeers({ identity: owner, peers });
-  const plan = planRebuild(salvaged, { snapshot, applied: repair.applied, hasPeers });
+  const terms = termsToRestore(salvaged.metadata, readFormerTerms(folder));
+  const entries = intactEntries(folder, owner, terms);
+  const plan = planRebuild(salvaged, terms, { snapshot, applied: repair.applied, entries, hasPeers });
   if (E.isLeft(plan)) return plan;
 
   // Recovery ignores segments before a gap in the numbering, so this one rename switches to the new log atomically.
   const sequence = Math.max(0, ...segments.map(sequenceOf)) + 2;
-  await writeSegment(folder, plan.right, sequence, salvaged.position);
-  folder.rename(PARTIAL, segmentName(sequence));
-  folder.sync();
-  for (const name of corrupt) folder.rename(name, `${name}.corrupt`);
+  await writeAtomically(folder, FORMER_TERMS, encodeTerms(terms));
+  await writeAtomically(folder, segmentName(sequence), encodeSegment(plan.right, sequence, salvaged.position));
+  for (const name of corrupt) folder.rename(name, name + CORRUPT);
   folder.sync();
   const { log, state: { lost } } = plan.right;
   const outcome = lost === null
     ? "No data was lost"
-    : `Entries after index ${log.last.index} will be fetched from the leader`;
+    : `Entries from index ${log.last.index + 1} will be fetched from peers`;
   return E.right(`The log was rebuilt, and the old files were renamed to *.corrupt. ${outcome}.`);
 }
 
-async function writeSegment(
-  folder: Folder,
-  { log, state }: RebuildPlan,
-  sequence: number,
-  start: number,
-): Promise<void> {
+/** Call before opening a log. A crash may have interrupted a rebuild, whose old segments must not count as obsolete. */
+export function finishRebuild(folder: Folder): void {
+  if (!folder.list().includes(FORMER_TERMS)) return;
+  for (const name of listSegments(folder).earlier) folder.rename(name, name + CORRUPT);
+}
+
+/** Call after opening a log. Returns what is known about its lost entries, and cleans up if there are none. */
+export function loadFormerLog(folder: Folder, { lost, owner }: LogState): FormerLog | undefined {
+  if (lost === null && folder.list().includes(FORMER_TERMS)) folder.remove(FORMER_TERMS);
+  const terms = readFormerTerms(folder);
+  if (terms === null) return undefined;
+  return { termAt: (index) => termIn(terms, index), entries: intactEntries(folder, owner, terms) };
+}
+
+/** Collects the entries of the log with these `terms` from all intact records, including those of earlier rebuilds. */
+function intactEntries(folder: Folder, owner: LogState["owner"], terms: LogTerms): Map<number, Entry> {
+  const entries = new Map<number, Entry>();
+  for (const name of folder.list()) {
+    if (sequenceOf(name.replace(CORRUPT, "")) === 0) continue;
+    const bytes = contentOf(folder.open(name));
+    const found = readSegmentHeader(bytes);
+    const header = found.type === "Header" ? found.header : null;
+    const start = header?.start ?? (recordAt(bytes, SEGMENT_HEADER)?.position ?? NaN) - SEGMENT_HEADER;
+    const collector = new EntryCollector();
+    for (const { parts } of intactRecords(bytes, 0, { start, min: 0 })) {
+      O.tryCatch(() => readParts(new Reader(parts), collector));
+    }
+    // Another cluster has different entries with the same indexes and terms.
+    if ((header?.owner || fingerprint(collector.owner)) !== fingerprint(owner)) continue;
+    for (const entry of collector.entries) {
+      if (entry.term === termIn(terms, entry.index)) entries.set(entry.index, entry);
+    }
+  }
+  return entries;
+}
+
+class EntryCollector extends LogMetadata {
+  readonly entries: Entry[] = [];
+
+  override entry(entry: Entry): void {
+    this.entries.push(entry);
+  }
+}
+
+/** The record is written twice, because the disk has already corrupted one file. */
+function encodeTerms({ starts, last }: LogTerms): Bytes {
+  const writer = new Writer();
+  beginRecord(writer);
+  writer.varint(starts.length);
+  for (const id of [...starts, last]) writeEntryId(writer, id);
+  const record = sealRecord(writer, { previous: 0, position: 0, synced: 0 });
+  return concatBytes([record, record]);
+}
+
+function readFormerTerms(folder: Folder): LogTerms | null {
+  if (!folder.list().includes(FORMER_TERMS)) return null;
+  const bytes = contentOf(folder.open(FORMER_TERMS));
+  const record = recordAt(bytes, 0) ?? recordAt(bytes, bytes.length >> 1);
+  if (record === null) return null;
+  const reader = new Reader(record.parts);
+  return { starts: Array.from({ length: reader.count() }, () => readEntryId(reader)), last: readEntryId(reader) };
+}
+
+function encodeSegment({ log, state }: RebuildPlan, sequence: number, start: number): Bytes {
   const writer = new Writer();
   beginRecord(writer);
   LogMetadata.of({ ...state, position: { ...state.position, last: log.snapshot } }, log).write(writer);
   log.slice(log.first, log.last.index).forEach((entry, i, all) => writeEntryPart(writer, entry, all[i - 1] ?? ORIGIN));
   const record = sealRecord(writer, { previous: 0, position: start + SEGMENT_HEADER, synced: start });
   const size = SEGMENT_HEADER + record.length;
+  return concatBytes([segmentHeader({ sequence, chain: 0, owner: fingerprint(state.owner), start, size }), record]);
+}
+
+async function writeAtomically(folder: Folder, name: string, bytes: Bytes): Promise<void> {
   const file = folder.create(PARTIAL);
   try {
     file.truncate(0);
-    file.write(segmentHeader({ sequence, chain: 0, owner: fingerprint(state.owner), start, size }), 0);
-    file.write(record, SEGMENT_HEADER);
+    file.write(bytes, 0);
     await file.sync();
   } finally {
     file.close();
   }
+  folder.rename(PARTIAL, name);
+  folder.sync();
 }
 
 /** Returns null if the metadata is lost too, so that the node cannot know what it acknowledged or voted for. */

@@ -1,14 +1,18 @@
 /**
  * Decides what a corrupt data directory is rebuilt from. This is pure policy, which `rebuild_folder.ts` executes.
  *
+ * The repair works entry by entry. The log's metadata gives the term that each index had, and an index and a term
+ * identify an entry (§5.3). So an intact entry with that term is the lost one, whichever record or peer it comes from.
+ *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { type EntryId, ORIGIN } from "../../../core/entry.ts";
+import { type Entry, type EntryId, ORIGIN } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import { type LogMetadata, type LogState, stillLost } from "./log/log_metadata.ts";
 
+/** What a corrupt log still proves. */
 export interface SalvagedLog {
   /** The log as of the last record before the corruption. Later records may have overwritten uncommitted entries. */
   readonly prefix: Log;
@@ -20,34 +24,59 @@ export interface SalvagedLog {
   readonly position: number;
 }
 
+/** The terms of a log's entries, as far back as they are known. */
+export interface LogTerms {
+  /** The first known entry of each term. */
+  readonly starts: readonly EntryId[];
+  readonly last: EntryId;
+}
+
+export function termIn({ starts, last }: LogTerms, index: number): number | undefined {
+  return index > last.index ? undefined : starts.findLast((start) => start.index <= index)?.term;
+}
+
+/** The terms to restore. If the log is corrupt again before an `earlier` repair has ended, they include that one's. */
+export function termsToRestore(
+  { lost, position: { last }, termStarts }: LogMetadata,
+  earlier: LogTerms | null,
+): LogTerms {
+  if (lost === null || earlier === null || termIn(earlier, last.index) !== last.term) {
+    return { starts: termStarts, last };
+  }
+  return { starts: [...termStarts, ...earlier.starts.filter(({ index }) => index > last.index)], last: earlier.last };
+}
+
 export interface RebuildPlan {
   readonly log: Log;
   readonly state: LogState;
 }
 
-/** The copies of the data that exist outside the log. */
+/** The copies of the data that exist besides the log's intact prefix. */
 export interface OtherCopies {
   /** The latest intact snapshot, or `ORIGIN`. */
   readonly snapshot: EntryId;
   /** The applied index of a durable state machine, or 0. */
   readonly applied: number;
+  /** The log's entries that intact records hold, by index. */
+  readonly entries: ReadonlyMap<number, Entry>;
   readonly hasPeers: boolean;
 }
 
 /** Returns the new log, or the reason why no safe one exists. */
 export function planRebuild(
   { prefix, commit, metadata }: SalvagedLog,
-  { snapshot, applied, hasPeers }: OtherCopies,
+  terms: LogTerms,
+  { snapshot, applied, entries, hasPeers }: OtherCopies,
 ): E.Either<string, RebuildPlan> {
   const { last } = metadata.position;
   const index = Math.max(applied, snapshot.index);
   if (index > last.index) return E.left("the state is ahead of the log, so the log may be an old copy");
   const isCommitted = index <= commit && prefix.knows(index);
-  const term = index === snapshot.index ? snapshot.term : isCommitted ? prefix.termAt(index) : metadata.termAt(index);
+  const term = index === snapshot.index ? snapshot.term : isCommitted ? prefix.termAt(index) : termIn(terms, index);
   if (term === undefined) return E.left(`the term of entry ${index} is unknown`);
 
   const keepsPrefix = prefix.matches(index, term);
-  const log = keepsPrefix ? prefix : Log.after({ index, term });
+  const log = extended(keepsPrefix ? withoutOverwritten(prefix, terms) : Log.after({ index, term }), terms, entries);
   const lost = stillLost(metadata.lost ?? { index: last.index, term: last.term }, log.last);
   if (lost !== null && !hasPeers) return E.left("no other node has a copy of the lost entries");
 
@@ -58,4 +87,22 @@ export function planRebuild(
   const covered = snapshot.index >= log.snapshot.index ? snapshot : ORIGIN;
   const position = { compacted: log.snapshot, covered, last: log.last };
   return E.right({ log, state: { owner: metadata.owner, peers: metadata.peers, hard, lost, position } });
+}
+
+/** Truncates the entries that a record after the corruption has replaced. */
+function withoutOverwritten(prefix: Log, terms: LogTerms): Log {
+  const entries = prefix.slice(prefix.first, prefix.last.index);
+  const end = entries.findIndex(({ index, term }) =>
+    index > terms.last.index || (termIn(terms, index) ?? term) !== term
+  );
+  return end < 0 ? prefix : Log.of(prefix.snapshot, entries.slice(0, end));
+}
+
+function extended(log: Log, terms: LogTerms, entries: ReadonlyMap<number, Entry>): Log {
+  if (termIn(terms, log.last.index) !== log.last.term) return log;
+  const run: Entry[] = [];
+  for (let next = entries.get(log.last.index + 1); next !== undefined; next = entries.get(next.index + 1)) {
+    run.push(next);
+  }
+  return run.length === 0 ? log : log.append(run);
 }

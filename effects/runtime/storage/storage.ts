@@ -5,10 +5,11 @@
  */
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Bytes, EntryId, NodeId } from "../../../core/entry.ts";
+import type { Bytes, Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
+import type { DiskSpace } from "../disk/disk.ts";
 import { Problem } from "../problem.ts";
 
 /** The random id of a data directory, as 16 hexadecimal digits. It changes when a node's directory is recreated. */
@@ -48,8 +49,18 @@ export interface Found {
    * have acknowledged them, so it must vote as if it still had them.
    */
   readonly lost?: EntryId;
+  /** What is known about the lost entries. Without it, only a leader can replace them. */
+  readonly former?: FormerLog;
   /** Warnings for the operator about recovery, such as a truncated torn write or a removed leftover file. */
   readonly notices: readonly string[];
+}
+
+/** The log as it was before entries were lost to corruption. */
+export interface FormerLog {
+  /** Returns the term of the entry at `index`, if it is known. */
+  termAt(index: number): number | undefined;
+  /** The entries that are still intact, by index. */
+  readonly entries: ReadonlyMap<number, Entry>;
 }
 
 /** Why a storage cannot be opened. */
@@ -80,7 +91,8 @@ export interface Storage {
 
 /**
  * An open storage. A failed operation throws or rejects with a {@linkcode StorageFailure}. After an I/O error every
- * later operation fails too and the node must stop, because retrying a failed write or fsync is unsafe.
+ * later operation fails too and the node must stop, because retrying a failed write or fsync is unsafe. The exception
+ * is a snapshot that does not fit on the disk: its file is deleted, and the storage remains usable.
  */
 export interface OpenStorage {
   /** The state recovered on open. */
@@ -109,6 +121,12 @@ export interface OpenStorage {
   openSnapshot(at: EntryId): Option<SnapshotFile>;
   /** Deletes all snapshots except `kept` and the latest one, as well as abandoned transfers. */
   keepSnapshots(kept: readonly EntryId[]): void;
+  /** Deletes the snapshots up to index `upTo`, even the latest. Call only if the state machine is durable up to there. */
+  dropSnapshots?(upTo: number): Promise<void>;
+  /** Starts writing a copy of state that a repair is about to replace. It is kept for the operator and never restored. */
+  createBackup?(snapshot: Snapshot): SnapshotWriter;
+  /** Measures the storage's volume, or returns null if its size is unknown. */
+  space?(): DiskSpace | null;
   /** Waits for operations in flight and closes the storage. Only synced writes are guaranteed to be durable. */
   close(): Promise<void>;
 }
@@ -143,6 +161,11 @@ export interface SnapshotFile {
   readonly size: number;
   /** Reads raw, unverified file bytes from offset `at` into `into` and returns their number. */
   read(into: Bytes, at: number): number;
+  /**
+   * Present if the disk had no room for the file, which is then produced on demand. Such a file can be read only once
+   * and in order. Await this before each `read` at offset `at`.
+   */
+  prefetch?(at: number): Promise<void>;
   /** Yields the verified chunks. Throws {@linkcode StorageFailure} if the file is corrupt. */
   chunks(): AsyncIterable<Bytes>;
   /** Closes the file. */

@@ -5,13 +5,13 @@
  */
 import { assert, assertEquals, assertGreaterOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { StorageFailure } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../either.ts";
 import { freshDisk } from "./crash.ts";
-import { open, refusal, segmentsOn } from "./opening.ts";
-import { entriesOf, persistOf } from "./persists.ts";
+import { make, open, refusal, segmentsOn } from "./opening.ts";
+import { entriesOf, persistOf, snapshotOf } from "./persists.ts";
 import { check, type Guarantees, storageOn, Workload } from "./workload.ts";
 import { times } from "../../long.ts";
 
@@ -85,9 +85,62 @@ Deno.test("open() reports a full disk when it creates the log, and succeeds once
   await storage.close();
 });
 
+Deno.test("a snapshot that does not fit is deleted, and the storage keeps working", async () => {
+  const disk = memoryDisk({ capacity: 5000 });
+  const storage = await open(disk, SMALL);
+  storage.write([persistOf({ entries: entriesOf(1, 2, 1) })]);
+  await storage.sync();
+  const [before, snapshot] = [disk.used(), snapshotOf(2, 1, 1)];
+  const room = storage.space!()!.freeBytes;
+  // The second size leaves no room for the end of the file.
+  for (const size of [room, room - 60]) {
+    await assertFull(async () => {
+      const writer = storage.createSnapshot(snapshot);
+      writer.write(new Uint8Array(size));
+      await writer.finish();
+    });
+    assertEquals(disk.used(), before);
+  }
+  await assertFull(() => Promise.resolve(storage.receiveSnapshot(2, snapshot, 9000).write(new Uint8Array(9000))));
+  assertEquals(disk.used(), before);
+  storage.write([persistOf({ entries: entriesOf(3, 3, 1) })]);
+  await make(storage, snapshot, "state");
+  await storage.close();
+});
+
+Deno.test("the log uses up its current segment when the next one does not fit", async () => {
+  const disk = memoryDisk();
+  const storage = await open(disk, SMALL);
+  await storage.sync();
+  disk.resize(disk.used() + 100);
+  for (let index = 1; index <= 18; index++) {
+    storage.write([persistOf({ entries: entriesOf(index, index, 1, "x".repeat(50)) })]);
+    await storage.sync();
+  }
+  assertEquals([segmentsOn(disk).length, storage.space!()?.freeBytes], [2, 0]);
+  await storage.close();
+});
+
+Deno.test("dropping the latest snapshot frees its space, and a crash meanwhile leaves a usable log", async () => {
+  const random = seededRandom(3);
+  const crashes: MemoryDisk[] = [];
+  const disk: MemoryDisk = memoryDisk({ onOperation: () => void crashes.push(disk.crash(random), disk.crash(random)) });
+  const storage = await open(disk, SMALL);
+  storage.write([persistOf({ entries: entriesOf(1, 3, 1) })]);
+  await storage.sync();
+  await make(storage, snapshotOf(2, 1, 1), "state");
+  storage.compact({ index: 2, term: 1 });
+  await storage.sync();
+  crashes.length = 0;
+  await storage.dropSnapshots!(2);
+  assertEquals(disk.list("data").filter((name) => name.endsWith(".snap")), []);
+  for (const crashed of [...crashes]) assertEquals((await open(crashed, SMALL)).found.log.length, 1);
+});
+
 async function assertFull(operation: () => Promise<void>): Promise<void> {
   try {
     await operation();
+    throw new Error("The disk is not full.");
   } catch (error) {
     assert(error instanceof StorageFailure, String(error));
     assertEquals(error.reason.type, "DiskFull");

@@ -14,11 +14,11 @@ const SMALL = { segmentBytes: 1024 };
 const LAST = { index: 20, term: 10 };
 
 /** Writes ten records of two entries each, one per term, and kills the process. Returns the sync mark after each. */
-async function killed(snapshotAt?: number): Promise<{ disk: MemoryDisk; marks: Uint8Array[] }> {
+async function killed(snapshotAt?: number, cluster = "c"): Promise<{ disk: MemoryDisk; marks: Uint8Array[] }> {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   const marks: Uint8Array[] = [];
-  await storage.identify({ cluster: "c", id: 1, incarnation: "i", members: new Map() });
+  await storage.identify({ cluster, id: 1, incarnation: "i", members: new Map() });
   for (let term = 1; term <= LAST.term; term++) {
     const entries = entriesOf(2 * term - 1, 2 * term, term, `${"x".repeat(40)}entry`);
     storage.write([persistOf({ entries, hardState: { term, vote: O.some(2), commit: 2 * term - 2 } })]);
@@ -33,8 +33,8 @@ async function killed(snapshotAt?: number): Promise<{ disk: MemoryDisk; marks: U
   return { disk: disk.crash(seededRandom(1)), marks };
 }
 
-function flip(disk: MemoryDisk, text: string): void {
-  for (const name of disk.list(FOLDER)) {
+function flip(disk: MemoryDisk, text: string, extension = ""): void {
+  for (const name of disk.list(FOLDER).filter((name) => name.endsWith(extension))) {
     const at = String.fromCharCode(...contentOf(disk, name)).indexOf(text);
     if (at >= 0) disk.flip(`${FOLDER}/${name}`, at);
   }
@@ -56,6 +56,12 @@ function assertNothingForgotten({ lost, log, hardState, peers }: Found): void {
   assertEquals([lost ?? log.last, peers.get(2)], [LAST, "as of 10"]);
   const { term, vote } = O.toNullable(hardState)!;
   assertEquals([term, vote], lost === undefined ? [10, O.some(2)] : [11, O.none]);
+}
+
+/** Asserts which entries are neither in the log nor among the intact ones of the former log. */
+function assertMissing({ former, log }: Found, expected: readonly number[]): void {
+  const indexes = Array.from({ length: LAST.index }, (_, i) => i + 1);
+  assertEquals(indexes.filter((index) => index > log.last.index && !former?.entries.has(index)), expected);
 }
 
 describe("rebuilding a corrupt data directory", () => {
@@ -91,21 +97,67 @@ describe("rebuilding a corrupt data directory", () => {
     assertEquals(right(await repair(disk)).lost, undefined);
   });
 
-  it("continues from a durable state machine that is past the corruption", async () => {
+  it("keeps the entries after a corrupt record that the state machine has already applied", async () => {
     const { disk } = await killed();
     flip(disk, "entry5");
-    const { log, lost } = right(await repair(disk, { applied: 15 }));
-    assertEquals([log.snapshot, lost], [{ index: 15, term: 8 }, LAST]);
+    const found = right(await repair(disk, { applied: 15, hasPeers: () => false }));
+    assertEquals([found.log.snapshot, found.log.length, found.lost], [{ index: 15, term: 8 }, 5, undefined]);
+    assertNothingForgotten(found);
   });
 
-  it("without peers, changes nothing unless no entry would be lost", async () => {
+  it("without peers, changes nothing if an entry would be lost", async () => {
     const { disk } = await killed();
     flip(disk, "entry5");
     const files = () => disk.list(FOLDER).map((name) => [name, contentOf(disk, name)]);
     const before = files();
     assertStringIncludes(left(await repair(disk, { hasPeers: () => false })), "no other node has a copy");
     assertEquals(files(), before);
-    assertEquals(right(await repair(disk, { hasPeers: () => false, applied: 20 })).log.last, LAST);
+  });
+
+  it("offers the terms of the lost entries and the intact entries after them, until the log is complete", async () => {
+    const { disk } = await killed();
+    flip(disk, "entry5");
+    right(await repair(disk));
+    disk.flip(`${FOLDER}/former-terms`, 12);
+    const storage = await open(disk, SMALL);
+    assertMissing(storage.found, [5, 6]);
+    assertEquals([5, 6, 20, 21].map(storage.found.former!.termAt), [3, 3, 10, undefined]);
+    storage.write([persistOf({ entries: entriesOf(5, 5, 11) })]);
+    await storage.close();
+    assertEquals([right(await repair(disk)).former, disk.list(FOLDER).includes("former-terms")], [undefined, false]);
+  });
+
+  it("forgets nothing when the log is corrupted again before it has caught up", async () => {
+    const { disk } = await killed();
+    flip(disk, "entry15");
+    right(await repair(disk));
+    flip(disk, "entry3"); // In the old file and in the new one.
+    const found = right(await repair(disk));
+    assertEquals(found.lost, LAST);
+    assertMissing(found, [3, 4, 15, 16]);
+  });
+
+  it("does not bring back entries that were overwritten after the corruption", async () => {
+    const disk = memoryDisk();
+    const storage = await open(disk, SMALL);
+    await storage.identify({ cluster: "c", id: 1, incarnation: "i", members: new Map() });
+    for (
+      const entries of [entriesOf(1, 1, 1), entriesOf(2, 4, 3, "stale"), entriesOf(2, 2, 2, "bad"), entriesOf(3, 3, 2)]
+    ) {
+      storage.write([persistOf({ entries, hardState: { term: 4, vote: O.none, commit: 1 } })]);
+      await storage.sync();
+    }
+    await storage.close();
+    flip(disk, "bad");
+    const { former, log, lost } = right(await repair(disk));
+    assertEquals([log.last.index, lost, [...former!.entries.keys()]], [1, { index: 3, term: 2 }, [1, 3]]);
+  });
+
+  it("takes no entries from the segment of another node", async () => {
+    const [{ disk }, other] = [await killed(), await killed(undefined, "other")];
+    put(disk, "log-0000000099.seg.corrupt", contentOf(other.disk, segmentsOn(other.disk)[0]));
+    flip(disk, "entry3", ".seg");
+    assertMissing(right(await repair(disk)), [3, 4]);
   });
 
   it("sets a corrupt snapshot aside, along with the log that depends on it", async () => {
@@ -137,6 +189,10 @@ describe("rebuilding a corrupt data directory", () => {
       onOperation: () => void crashes.push(...Array.from({ length: 6 }, () => disk.crash(random))),
     });
     right(await repair(disk));
-    for (const crashed of crashes) assertNothingForgotten(right(await repair(crashed)));
+    for (const crashed of crashes) {
+      const found = right(await repair(crashed));
+      assertNothingForgotten(found);
+      assertMissing(found, [15, 16]);
+    }
   });
 });

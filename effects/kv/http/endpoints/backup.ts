@@ -41,8 +41,9 @@ function fileReply(file: SnapshotFile): Response {
 function streamOf(file: SnapshotFile): ReadableStream<Uint8Array<ArrayBuffer>> {
   let at = 0;
   return new ReadableStream({
-    pull(controller) {
+    async pull(controller) {
       try {
+        await file.prefetch?.(at);
         const chunk = new Uint8Array(Math.min(CHUNK_BYTES, file.size - at));
         const length = chunk.length === 0 ? 0 : file.read(chunk, at);
         if (length === 0 && at < file.size) throw new Error("Cannot send the backup: the snapshot file is truncated.");

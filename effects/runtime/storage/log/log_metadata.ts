@@ -20,7 +20,7 @@ import {
   writePeerPart,
 } from "./record_parts.ts";
 
-const MAX_TERMS = 16;
+const MAX_TERMS = 64;
 
 /** Returns `lost` unless a log that ends at `last` is at least as up to date (§5.4.1). */
 export function stillLost(lost: EntryId | null, last: EntryId): EntryId | null {
@@ -55,13 +55,6 @@ export class LogMetadata implements PartVisitor, LogState {
     for (const [peer, incarnation] of peers) metadata.peers.set(peer, incarnation);
     metadata.base(position);
     return Object.assign(metadata, { owner, hard, lost });
-  }
-
-  /** Returns the term of the entry at `index`, if it is known. */
-  termAt(index: number): number | undefined {
-    return index > this.position.last.index
-      ? undefined
-      : this.termStarts.findLast((start) => start.index <= index)?.term;
   }
 
   entry(entry: EntryId): void {

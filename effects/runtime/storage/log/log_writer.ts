@@ -93,6 +93,15 @@ export class LogWriter implements LogAtRotation {
     writeCompactedPart(this.#writer, to, covered);
   }
 
+  /** Records that recovery needs no snapshot up to `index` any more. Returns false if it needs a later one. */
+  uncover(index: number): boolean {
+    const { compacted, covered } = this.#metadata.position;
+    if (covered.index > index) return false;
+    this.#metadata.compacted(compacted, ORIGIN);
+    writeCompactedPart(this.#writer, compacted, ORIGIN);
+    return true;
+  }
+
   /** Writes the buffered record. The following `sync` covers everything up to this call. */
   beginSync(): void {
     this.#flush();

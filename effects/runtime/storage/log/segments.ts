@@ -7,7 +7,7 @@ import type { DiskFile } from "../../disk/disk.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
 import { frameChecksum } from "../file_header.ts";
-import type { Health } from "../health.ts";
+import { type Health, isDiskFull } from "../health.ts";
 import { beginRecord, sealRecord } from "./record.ts";
 import {
   SEGMENT_HEADER,
@@ -237,8 +237,12 @@ export class Segments {
     const half = this.#limit / 2;
     if (this.#end < half) return;
     const sequence = this.#sequence + 1;
-    this.#next ??= new NextSegment(this.#folder, this.#health, sequence, segmentSize(sequence, this.#maxBytes));
-    this.#next.advance((this.#end - half) / (half / 2));
+    try {
+      this.#next ??= new NextSegment(this.#folder, this.#health, sequence, segmentSize(sequence, this.#maxBytes));
+      this.#next.advance((this.#end - half) / (half / 2));
+    } catch (error) {
+      if (!isDiskFull(error)) throw error; // The current segment still has room, and the next append tries again.
+    }
   }
 }
 

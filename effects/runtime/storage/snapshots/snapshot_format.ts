@@ -141,7 +141,8 @@ export type SnapshotName =
   /** A peer's snapshot that is still being received. */
   | { readonly type: "Incoming" };
 
-export function completeName(type: "Made" | "Received", { index, term }: EntryId): string {
+export function completeName(type: "Made" | "Received" | "Replaced", { index, term }: EntryId): string {
+  if (type === "Replaced") return `replaced-${index}-${term}.backup`;
   return `${type === "Made" ? "snapshot" : "received"}-${index}-${term}.snap`;
 }
 

@@ -61,8 +61,8 @@ export class StoredSnapshots {
     return true;
   }
 
-  create(snapshot: Snapshot): SnapshotWriter {
-    return new FileSnapshotWriter(this, partialSnapshotName(this.#made++), snapshot);
+  create(snapshot: Snapshot, type: "Made" | "Replaced" = "Made"): SnapshotWriter {
+    return new FileSnapshotWriter(this, partialSnapshotName(this.#made++), snapshot, type);
   }
 
   /** Starts or resumes a transfer. An earlier transfer of the same file is assumed dead and is stopped. */
@@ -73,7 +73,7 @@ export class StoredSnapshots {
   }
 
   /** A local snapshot takes precedence over a received one at the same index, because it needs no installation. */
-  complete(type: "Made" | "Received", file: CompleteSnapshot): void {
+  complete(type: "Made" | "Received" | "Replaced", file: CompleteSnapshot): void {
     const { index, term } = file.snapshot;
     const name = completeName(type, { index, term });
     const here = this.#all.get(key(file.snapshot));
@@ -82,6 +82,7 @@ export class StoredSnapshots {
       this.folder.rename(file.name, name);
       this.folder.sync();
     });
+    if (type === "Replaced") return;
     this.#all.set(key(file.snapshot), { ...file, name });
     if (here !== undefined && here.name !== name) this.#remove(here.name);
     if (type === "Made" && index > this.#newest.index) this.#newest = { index, term };
@@ -106,6 +107,29 @@ export class StoredSnapshots {
     for (const name of this.health.attempt(() => this.folder.list())) {
       if (snapshotName(name)?.type === "Incoming" && !active.has(name)) this.#remove(name);
     }
+  }
+
+  /** Stops using the snapshots up to `index`, and returns the names of their files. */
+  forget(index: number): readonly string[] {
+    const forgotten = [...this.#all].filter(([, { snapshot }]) => snapshot.index <= index);
+    for (const [key] of forgotten) this.#all.delete(key);
+    if (this.#newest.index <= index) this.#newest = ORIGIN;
+    return forgotten.map(([, { name }]) => name);
+  }
+
+  /** Deletes the files that `forget` returned, unless a new snapshot has taken the same name. */
+  removeForgotten(names: readonly string[]): void {
+    const inUse = [...this.#all.values()].map(({ name }) => name);
+    for (const name of this.folder.list()) if (names.includes(name) && !inUse.includes(name)) this.#remove(name);
+  }
+
+  /** Handles an error from writing `file`, and returns the failure to throw. A full disk costs only that file. */
+  discard(file: ActiveSnapshot, error: unknown): StorageFailure {
+    const failure = this.health.failUnlessFull(error);
+    if (!this.health.isHealthy) return failure;
+    file.close();
+    this.#remove(file.name);
+    return failure;
   }
 
   /** Delays closing the storage until `operation` settles. */
@@ -200,12 +224,11 @@ class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
   #total = NO_CHUNKS;
   #isClosed = false;
 
-  constructor(store: StoredSnapshots, readonly name: string, snapshot: Snapshot) {
+  constructor(store: StoredSnapshots, readonly name: string, snapshot: Snapshot, readonly type: "Made" | "Replaced") {
     this.#store = store;
     this.#snapshot = snapshot;
 
-    const { folder, health } = store;
-    this.#file = health.attempt(() => new BackgroundSync(folder.create(name), health));
+    this.#file = new BackgroundSync(store.folder.create(name), store.health, (error) => store.discard(this, error));
     store.active.add(this);
     writeSnapshotHeader(this.#writer, snapshot);
     this.#begin = this.#writer.length;
@@ -251,7 +274,7 @@ class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
     this.#flush();
     await file.sync();
     this.close();
-    this.#store.complete("Made", { name, snapshot, begin: this.#begin, size: file.size });
+    this.#store.complete(this.type, { name, snapshot, begin: this.#begin, size: file.size });
     return file.size;
   }
 
@@ -294,8 +317,11 @@ class FileSnapshotReceiver implements SnapshotReceiver, ActiveSnapshot {
     this.#store = store;
     this.#expected = expected;
 
-    const { folder, health } = store;
-    this.#file = health.attempt(() => new BackgroundSync(folder.create(expected.name), health));
+    this.#file = new BackgroundSync(
+      store.folder.create(expected.name),
+      store.health,
+      (error) => store.discard(this, error),
+    );
     this.offset = this.#file.size;
     store.active.add(this);
   }
@@ -400,8 +426,13 @@ class BackgroundSync {
   #unsynced = 0;
   #syncing: Promise<void> | null = null;
   #open = true;
+  readonly #failed: (error: unknown) => StorageFailure;
+  /** A failed fsync loses data even if a later one succeeds. */
+  #syncError: unknown = null;
 
-  constructor(file: DiskFile, health: Health) {
+  /** `failed` receives the error of a write or sync, and returns the failure to throw. */
+  constructor(file: DiskFile, health: Health, failed: (error: unknown) => StorageFailure) {
+    this.#failed = failed;
     this.#file = file;
     this.#health = health;
     this.#end = file.size();
@@ -412,7 +443,12 @@ class BackgroundSync {
   }
 
   write(bytes: Bytes): void {
-    this.#health.attempt(() => this.#file.write(bytes, this.#end));
+    this.#health.check();
+    try {
+      this.#file.write(bytes, this.#end);
+    } catch (error) {
+      throw this.#failed(error);
+    }
     this.#end += bytes.length;
     this.#unsynced += bytes.length;
     if (this.#unsynced < MAX_UNSYNCED_BYTES || this.#syncing !== null) return;
@@ -423,7 +459,9 @@ class BackgroundSync {
   /** Resolves when everything is durable. */
   async sync(): Promise<void> {
     if (this.#syncing !== null) await this.#syncing;
-    await this.#health.settled(this.#file.sync());
+    await this.#syncOnce();
+    if (this.#syncError !== null) throw this.#failed(this.#syncError);
+    this.#health.check();
   }
 
   /** Closes the file without syncing it. */
@@ -438,7 +476,8 @@ class BackgroundSync {
     try {
       await this.#file.sync();
     } catch (error) {
-      if (this.#open) this.#health.fail(error);
+      this.#syncError ??= error;
+      if (this.#open) this.#health.failUnlessFull(error);
     }
     this.#syncing = null;
   }

@@ -91,7 +91,8 @@ async function stream(
   const { from, link, file } = transfer;
   const buffer = new Uint8Array(DEFAULT_LIMITS.chunkBytes);
   for (let at = receiver.offset; at < file.size;) {
-    const length = file.read(buffer.subarray(0, Math.min(buffer.length, file.size - at)), at);
+    if (file.prefetch !== undefined && !await file.prefetch(at).then(() => true, () => false)) return false;
+    const length = attempt(() => file.read(buffer.subarray(0, Math.min(buffer.length, file.size - at)), at)) ?? 0;
     const { snapshotBytesPerMs, snapshotBreaks } = network.conditions.of(from.id, link.id);
     await wait(length / snapshotBytesPerMs, network.clock, signal);
     const breaks = snapshotBreaks > 0 && network.random.next() < snapshotBreaks;

@@ -19,7 +19,7 @@ import type { TransportContext } from "./transport_context.ts";
 /** A snapshot file and its Raft message. */
 export interface SnapshotToSend {
   readonly message: InstallSnapshot;
-  readonly file: Pick<SnapshotFile, "size" | "read">;
+  readonly file: Pick<SnapshotFile, "size" | "read" | "prefetch">;
 }
 
 /** Sends a snapshot; resolves with whether all of it arrived. Gives up when `signal` aborts. */
@@ -144,6 +144,7 @@ class Attempt implements ConnectionService {
     const { file } = this.#transfer;
     const buffer = new Uint8Array(this.#context.limits.chunkBytes);
     for (let at = this.#offset; at < file.size && this.#outcome === null;) {
+      if (file.prefetch !== undefined) await file.prefetch(at);
       const length = file.read(buffer.subarray(0, Math.min(buffer.length, file.size - at)), at);
       if (length === 0) throw new Error("the snapshot file was truncated");
       out.packet({ type: "Chunk", bytes: buffer.subarray(0, length) });
