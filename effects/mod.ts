@@ -5,21 +5,27 @@
  */
 
 // Nodes and their configuration.
-export { StartFailure, startNode, type WhyNotStarted } from "./runtime/node/start_node.ts";
-export type { NodeSettings } from "./runtime/node/settings.ts";
-export { digestOf } from "./runtime/node/integrity/digest.ts";
-export type { CommandMerging } from "./runtime/node/clients/merging.ts";
-export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/cluster/discover.ts";
+export { StartFailure, type WhyNotStarted } from "./runtime/node/failures.ts";
+export { startNode } from "./runtime/node/start_node.ts";
+export {
+  COMPACTION_LIMITS,
+  type CompactionLimits,
+  type Meters,
+  type NodeSettings,
+  type Recorder,
+} from "./runtime/node/settings.ts";
+export { digestOf } from "./runtime/node/digest.ts";
+export type { CommandMerging } from "./runtime/node/state_machine.ts";
+export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/discovery.ts";
 export * from "./runtime/quickstart/mod.ts";
 export * from "./runtime/node/state_machine.ts";
-export type { ClientAddresses } from "./runtime/node/members/client_addresses.ts";
+export type { ClientAddresses } from "./runtime/node/raft_node.ts";
 export { jsonCodec } from "./runtime/node/json_codec.ts";
 export * from "./runtime/node/raft_node.ts";
-export * from "./runtime/node/watch/watch_event.ts";
+export * from "./runtime/node/raft_node.ts";
 export { fileStorage, type FileStorageOptions } from "./runtime/storage/file_storage.ts";
 export * from "./runtime/transport/mod.ts";
 export * from "./runtime/logging/mod.ts";
-export { COMPACTION_LIMITS, type CompactionLimits } from "./runtime/node/machine/compaction.ts";
 export { SESSION_LIMITS, type SessionLimits } from "./runtime/session/sessions.ts";
 
 // Clients.
@@ -52,8 +58,6 @@ export type { FailedRequests, Noticed, Observation } from "./runtime/diagnosis/o
 export { type Cancel, type Clock, systemClock } from "./runtime/clock/clock.ts";
 export { type Disk, DiskError, type DiskFile, type DiskSpace } from "./runtime/disk/disk.ts";
 export * from "./runtime/storage/storage.ts";
-export type { Meters } from "./runtime/node/meters.ts";
-export type { Recorder } from "./runtime/node/recorder.ts";
 export type { NodeTracer, ProposalTrace } from "./runtime/telemetry/trace.ts";
 
 // Errors.

@@ -12,7 +12,7 @@ import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { createDataDir } from "../../runtime/input/data_dir.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
-import type { Recorder } from "../../runtime/node/recorder.ts";
+import type { Recorder } from "../../runtime/node/settings.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { ServeOptions } from "./serve_options.ts";
 

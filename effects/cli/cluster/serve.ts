@@ -13,7 +13,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { jsonLogger } from "../../runtime/logging/json_logger.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { textLogger } from "../../runtime/logging/text_logger.ts";
-import { describeStop } from "../../runtime/node/describe_stop.ts";
+import { describeStop } from "../../runtime/node/failures.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";

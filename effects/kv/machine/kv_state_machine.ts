@@ -5,9 +5,8 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 import { systemClock } from "../../runtime/clock/clock.ts";
-import { digestOf } from "../../runtime/node/integrity/digest.ts";
-import type { Batch, QueriedAt, Restored, StateMachine } from "../../runtime/node/state_machine.ts";
-import type { WatchHooks } from "../../runtime/node/watch/watch_event.ts";
+import { digestOf } from "../../runtime/node/digest.ts";
+import type { Batch, QueriedAt, Restored, StateMachine, WatchHooks } from "../../runtime/node/state_machine.ts";
 import { Engine } from "../engine/engine.ts";
 import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/steps.ts";
 import type { KvStore } from "../store/store.ts";

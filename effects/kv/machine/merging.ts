@@ -4,7 +4,7 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import type { CommandMerging } from "../../runtime/node/clients/merging.ts";
+import type { CommandMerging } from "../../runtime/node/state_machine.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";
 import { fromLatin1 } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";

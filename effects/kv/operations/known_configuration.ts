@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Durability } from "../../runtime/node/state_machine.ts";
-import { SystemState } from "../../runtime/node/machine/system_state.ts";
+import { SystemState } from "../../runtime/node/system_state.ts";
 import type { Found } from "../../runtime/storage/storage.ts";
 import type { KnownConfiguration } from "./recover.ts";
 

@@ -19,10 +19,8 @@ import type { Problem } from "../../runtime/problem.ts";
 import { type Random, randomName, systemRandom } from "../../runtime/random/random.ts";
 import type { OpenStorage } from "../../runtime/storage/storage.ts";
 import { type Clock, dateOf, systemClock } from "../../runtime/clock/clock.ts";
-import { loadMetadata, saveMetadata } from "../../runtime/node/cluster/metadata.ts";
-import { firstTermOfEpoch } from "../../runtime/node/cluster/record.ts";
-import { RECORD_VERSION } from "../../runtime/node/cluster/version.ts";
-import { memberChange } from "../../runtime/node/members/member_change.ts";
+import { loadMetadata, saveMetadata } from "../../runtime/node/metadata.ts";
+import { firstTermOfEpoch, memberChange, RECORD_VERSION } from "../../runtime/node/cluster_record.ts";
 
 /** The configuration as of a log index. */
 export interface KnownConfiguration {

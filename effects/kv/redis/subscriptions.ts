@@ -6,8 +6,7 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
-import type { RaftNode } from "../../runtime/node/raft_node.ts";
-import type { AppliedCommand } from "../../runtime/node/watch/watch_event.ts";
+import type { AppliedCommand, RaftNode } from "../../runtime/node/raft_node.ts";
 import { matchesGlob } from "../engine/glob.ts";
 import { bulk, type RespReply, text } from "../engine/reply.ts";
 import { asLatin1 } from "../engine/words.ts";

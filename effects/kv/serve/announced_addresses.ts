@@ -6,7 +6,7 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { ClientAddresses } from "../../runtime/node/members/client_addresses.ts";
+import type { ClientAddresses } from "../../runtime/node/raft_node.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, isLoopback, isWildcard } from "../../runtime/transport/address.ts";
 import { splitAddress } from "../redis/address.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Meters } from "../../runtime/node/meters.ts";
+import type { Meters } from "../../runtime/node/settings.ts";
 import { Histogram } from "../../runtime/telemetry/histogram.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
 export class NodeHistograms implements Meters {

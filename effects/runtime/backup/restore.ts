@@ -14,18 +14,15 @@ import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { BadInput } from "../input/bad_input.ts";
-import { identify } from "../node/identity.ts";
-import { readRecords, writeSnapshot } from "../node/machine/snapshot_stream.ts";
-import { SystemState } from "../node/machine/system_state.ts";
+import { identify, loadMetadata, saveMetadata } from "../node/metadata.ts";
+import { readRecords, SystemState, writeSnapshot } from "../node/system_state.ts";
 import { attempt, type Problem } from "../problem.ts";
 import type { Random } from "../random/random.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
 import { WireError } from "../wire/wire_error.ts";
 import type { Backup } from "./backup_file.ts";
 import { dateOf, systemClock } from "../clock/clock.ts";
-import { loadMetadata, saveMetadata } from "../node/cluster/metadata.ts";
-import { EMPTY_RECORD, firstTermOfEpoch } from "../node/cluster/record.ts";
-import { RECORD_VERSION } from "../node/cluster/version.ts";
+import { EMPTY_RECORD, firstTermOfEpoch, RECORD_VERSION } from "../node/cluster_record.ts";
 
 /** Options for {@linkcode restoreBackup}. */
 export interface RestoreOptions {

@@ -6,8 +6,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import { formatEventId } from "../http/event_id.ts";
 import type { Logger } from "../logging/logger.ts";
-import { abortable } from "../node/watch/abortable.ts";
-import type { WatchEvent, WatchOptions } from "../node/watch/watch_event.ts";
+import { abortable } from "../node/watch.ts";
+import type { WatchEvent, WatchOptions } from "../node/raft_node.ts";
 import { openEventStream } from "./attempt.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import type { ClientRejected } from "./client_error.ts";

@@ -26,14 +26,16 @@ export type { ClientWatchEvent } from "./client_watch.ts";
 export type { Cancel, Clock } from "../clock/clock.ts";
 export type { LogFields, Logger, LogLevel } from "../logging/logger.ts";
 export { jsonCodec } from "../node/json_codec.ts";
-export type { ReadOptions, RequestOptions, WhyRejected } from "../node/raft_node.ts";
-export type { Codec } from "../node/state_machine.ts";
 export type {
   AppliedCommand,
   MissedCommands,
+  ReadOptions,
+  RequestOptions,
   TimePassed,
   WatchedSnapshot,
   WatchEvent,
   WatchOptions,
-} from "../node/watch/watch_event.ts";
+  WhyRejected,
+} from "../node/raft_node.ts";
+export type { Codec } from "../node/state_machine.ts";
 export type { Random } from "../random/random.ts";

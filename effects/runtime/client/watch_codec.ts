@@ -27,7 +27,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../bytes.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { Codec } from "../node/state_machine.ts";
-import type { WatchEvent } from "../node/watch/watch_event.ts";
+import type { WatchEvent } from "../node/raft_node.ts";
 import { reasonOf } from "../problem.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import { type EventId, parseEventId } from "../http/event_id.ts";

@@ -11,8 +11,8 @@ import { step } from "../../../core/step.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { Engine } from "./engine.ts";
 import type { StopReason } from "./raft_node.ts";
-import type { Recorder } from "./recorder.ts";
-import { stopReason } from "./stop_reason.ts";
+import type { Recorder } from "./settings.ts";
+import { stopReason } from "./failures.ts";
 
 /** Runs the effects that the reducer returns. */
 export interface EffectHandler {

@@ -14,7 +14,7 @@ import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../problem.ts";
 import type { OpenStorage } from "../storage/storage.ts";
 import type { Engine } from "./engine.ts";
-import type { Meters } from "./meters.ts";
+import type { Meters } from "./settings.ts";
 
 export interface PersistenceParts {
   readonly engine: Engine;

@@ -9,7 +9,7 @@ import type { Effect, RefusedReason, Rejected, RoleChanged } from "../../../core
 import type { NodeParts } from "./assemble.ts";
 import type { CloseConnection, EffectHandler } from "./event_loop.ts";
 import type { StopReason } from "./raft_node.ts";
-import { withoutOwnVotes } from "./integrity/policy.ts";
+import { withoutOwnVotes } from "./integrity.ts";
 
 export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandler {
   readonly #parts: NodeParts<Command, Reply, Query, Answer>;

@@ -18,11 +18,11 @@ import { encodeEnvelope } from "../session/envelope.ts";
 import type { Address, SnapshotFile } from "../storage/storage.ts";
 import type { OpenTransport, TransportHandler } from "../transport/transport.ts";
 import { assemble, type NodeParts, type StartedNode } from "./assemble.ts";
-import { ClientSession } from "./clients/client_session.ts";
-import { deadlineOf } from "./clients/waiter.ts";
+import { ClientSession } from "./client_session.ts";
+import { deadlineOf } from "./engine.ts";
 import { askLeader, findLeader } from "./leader/find_leader.ts";
 import { resetTime } from "./leader/reset_time.ts";
-import { QueryTimeout } from "./machine/query_gate.ts";
+import { QueryTimeout } from "./apply.ts";
 import { changeMembers } from "./members/change_members.ts";
 import type {
   MemberChanges,
@@ -36,14 +36,15 @@ import type {
   Session,
   Status,
   StopReason,
+  WatchEvent,
+  WatchOptions,
 } from "./raft_node.ts";
 import { EffectRunner } from "./run_effects.ts";
 import { statusOf } from "./status.ts";
 import { stopNode } from "./stop_node.ts";
-import { stopReason } from "./stop_reason.ts";
+import { stopReason } from "./failures.ts";
 import { Ticker } from "./ticker.ts";
-import { watch } from "./watch/watch.ts";
-import type { WatchEvent, WatchOptions } from "./watch/watch_event.ts";
+import { watch } from "./watch.ts";
 import { tickComponents } from "./wiring/tick.ts";
 
 /** How long a closing leader keeps serving after it has transferred leadership. */

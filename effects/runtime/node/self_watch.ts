@@ -12,8 +12,7 @@ import type { Clock } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { THRESHOLDS } from "../diagnosis/thresholds.ts";
 import type { OpenTransport } from "../transport/transport.ts";
-import type { Engine } from "./engine.ts";
-import { leaderOf } from "./leader/leader_of.ts";
+import { type Engine, leaderOf } from "./engine.ts";
 
 export interface SelfWatchParts {
   readonly engine: Pick<Engine, "node">;

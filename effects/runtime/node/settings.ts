@@ -3,9 +3,13 @@
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
+import type { Message } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
 import { type Options, options, type OptionsError } from "../../../core/options.ts";
+import type { Outbox } from "../../../core/outbox.ts";
 import { type Clock, systemClock } from "../clock/clock.ts";
 import { errorLogger } from "../logging/error_logger.ts";
 import type { Logger } from "../logging/logger.ts";
@@ -14,12 +18,9 @@ import type { SessionLimits } from "../session/sessions.ts";
 import type { Address, Storage } from "../storage/storage.ts";
 import type { NodeTracer } from "../telemetry/trace.ts";
 import type { Transport } from "../transport/transport.ts";
-import { COMPACTION_LIMITS, type CompactionLimits } from "./machine/compaction.ts";
-import type { ClientAddresses } from "./members/client_addresses.ts";
-import type { Meters } from "./meters.ts";
-import type { Recorder } from "./recorder.ts";
+import { containerMemory, memoryShares, MIN_MEMORY_BYTES } from "./memory_budget.ts";
+import type { ClientAddresses } from "./raft_node.ts";
 import type { StateMachine } from "./state_machine.ts";
-import { containerMemory, memoryShares } from "./memory_budget.ts";
 
 /** The options of `startNode`. */
 export interface NodeSettings<Command, Reply, Query, Answer> {
@@ -223,4 +224,160 @@ export function reducerOptions(
     stepDownOnRemoval: true,
     nominateSuccessor: true,
   });
+}
+
+/** Thresholds for log compaction. */
+export interface CompactionLimits {
+  /** Compact when the log holds this many applied entries. Default: 100,000. */
+  readonly entries: number;
+  /** Compact when the log holds this many bytes of applied entries. Default: 256 MiB, or a share of `memoryBytes`. */
+  readonly bytes: number;
+  /** The number of entries to retain for lagging followers, at most half of `entries`. Default: 10,000. */
+  readonly keep: number;
+}
+
+/** The default compaction thresholds. */
+export const COMPACTION_LIMITS: CompactionLimits = { entries: 100_000, bytes: 256 * 1024 * 1024, keep: 10_000 };
+
+/** Receives latencies in milliseconds, for example to fill histograms. */
+export interface Meters {
+  /** Called after each fsync of the log. */
+  sync(ms: number): void;
+  /** Called after each batch that the state machine applies. */
+  apply(ms: number): void;
+}
+
+/** Receives every reducer step. It must not throw or block: if it falls behind, it drops steps and marks the gap. */
+export interface Recorder {
+  /** Records the initial state and outbox. */
+  begin(node: Node, outbox: Outbox): void;
+  /** Records a message with the resulting state and outbox. */
+  folded(message: Message, after: Node, outbox: Outbox): void;
+  /** Flushes and closes the recording. `why` is the failure that stopped the node, absent after a graceful shutdown. */
+  close(why?: string): Promise<void>;
+}
+
+// ---- Required settings ----
+// Checks that the required settings are present, for callers without type checking.
+
+const MACHINE_METHODS = [
+  "apply",
+  "codec.command.encode",
+  "codec.command.decode",
+  "codec.reply.encode",
+  "codec.reply.decode",
+];
+
+/** Describes the first required setting that is missing, or returns null. */
+export function missingSetting(settings: unknown): string | null {
+  const at = (path: string): unknown => path.split(".").reduce((value, key) => Object(value)[key], settings);
+  const lacks = (path: string): boolean => typeof at(path) !== "function";
+  if (typeof settings !== "object" || settings === null) {
+    return "startNode requires an object with `id`, `cluster`, `storage`, `transport` and `stateMachine`.";
+  }
+  if (lacks("storage.open")) return '`storage` must be a storage, such as fileStorage("data/1").';
+  if (lacks("transport.open")) {
+    return '`transport` must be a transport, such as tcpTransport({ listen: "127.0.0.1:7001" }).';
+  }
+  if (typeof at("stateMachine") !== "object" || at("stateMachine") === null) {
+    return "`stateMachine` must be an object with `codec`, `apply`, `query`, `snapshot` and `restore`.";
+  }
+  const method = MACHINE_METHODS.map((path) => `stateMachine.${path}`).find(lacks);
+  if (method === undefined) return null;
+  const hint = method.includes("codec") ? " Use `codec: { command: jsonCodec(…), reply: jsonCodec(…) }`." : "";
+  return `\`${method}\` must be a function, got ${typeof at(method)}.${hint}`;
+}
+
+// ---- Validation ----
+// Validates the options of `startNode`.
+
+/** The largest command that fits into a peer message, leaving room for headers. */
+const MAX_COMMAND_BYTES = 60 * 1024 * 1024;
+
+/** Returns a message about the first invalid setting, if any. */
+export function checkSettings<Command, Reply, Query, Answer>(
+  settings: CompleteSettings<Command, Reply, Query, Answer>,
+): Either<string, void> {
+  const wrong = findNodeError(settings) ?? findTimingError(settings) ?? findLimitError(settings);
+  return wrong === null ? E.right(undefined) : E.left(`Cannot start: ${wrong}`);
+}
+
+type Checked = CompleteSettings<never, never, never, never>;
+
+function findNodeError(
+  { cluster, id, integrityCheckMs, leaderPriority, memoryBytes }: Pick<
+    Checked,
+    "cluster" | "id" | "integrityCheckMs" | "leaderPriority" | "memoryBytes"
+  >,
+): string | null {
+  if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${formatValue(id)}.`;
+  if (!Number.isSafeInteger(leaderPriority) || leaderPriority < 0) {
+    return `\`leaderPriority\` must be a non-negative integer, got ${formatValue(leaderPriority)}.`;
+  }
+  if (!Number.isSafeInteger(integrityCheckMs) || integrityCheckMs < 0) {
+    return `\`integrityCheckMs\` must be a non-negative integer, got ${formatValue(integrityCheckMs)}.`;
+  }
+  if (!(memoryBytes >= MIN_MEMORY_BYTES)) {
+    return `\`memoryBytes\` must be at least ${MIN_MEMORY_BYTES} (256 MiB), got ${formatValue(memoryBytes)}.`;
+  }
+  for (const [member, address] of cluster) {
+    if (!isNodeId(member)) {
+      return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ${
+        formatValue(member)
+      }.`;
+    }
+    if (typeof address !== "string" || address === "") {
+      return `\`cluster\` must give an address for node ${member}, got ${formatValue(address)}.`;
+    }
+  }
+  return null;
+}
+
+function findTimingError(
+  { electionMs, electionTick, heartbeatMs, requestTimeoutMs }: Pick<
+    Checked,
+    "electionMs" | "electionTick" | "heartbeatMs" | "requestTimeoutMs"
+  >,
+): string | null {
+  for (const [name, ms] of Object.entries({ electionMs, heartbeatMs, requestTimeoutMs })) {
+    if (typeof ms !== "number" || !(ms > 0)) {
+      return `\`${name}\` must be a positive number of milliseconds, got ${formatValue(ms)}.`;
+    }
+  }
+  if (electionTick >= 2 && electionTick < Infinity) return null;
+  return `\`heartbeatMs\` must be at most half of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
+}
+
+function findLimitError({ compaction, mostCommandBytes, mostWaiting, sessions, skipEntries }: Pick<
+  Checked,
+  "compaction" | "mostCommandBytes" | "mostWaiting" | "sessions" | "skipEntries"
+>): string | null {
+  const { bytes, entries, keep } = compaction;
+  const limits: readonly (readonly [string, unknown])[] = [
+    ...Object.entries({ mostCommandBytes, mostWaiting }),
+    ...Object.entries({ bytes, entries, keep }).map(([name, limit]) => [`compaction.${name}`, limit] as const),
+    ...Object.entries(sessions ?? {}).map(([name, limit]) => [`sessions.${name}`, limit] as const),
+  ];
+  for (const [name, limit] of limits) {
+    if (limit === undefined) continue;
+    if (typeof limit !== "number" || !(limit >= 0)) {
+      return `\`${name}\` must be a non-negative number, got ${formatValue(limit)}.`;
+    }
+  }
+  const skipped: unknown = skipEntries ?? [];
+  const wrong = Array.isArray(skipped) ? skipped.find((index) => !Number.isSafeInteger(index)) : skipped;
+  if (wrong !== undefined) {
+    return `\`skipEntries\` must be an array of log indexes, as in [17], got ${formatValue(wrong)}.`;
+  }
+  if (mostCommandBytes <= MAX_COMMAND_BYTES) return null;
+  return `\`mostCommandBytes\` must be at most ${MAX_COMMAND_BYTES} to fit into a peer message, got ${mostCommandBytes}.`;
+}
+
+function formatValue(value: unknown): string {
+  return typeof value === "string" ? JSON.stringify(value) : String(value);
+}
+
+/** Whether `id` is a positive safe integer. */
+export function isNodeId(id: unknown): boolean {
+  return typeof id === "number" && Number.isSafeInteger(id) && id > 0;
 }

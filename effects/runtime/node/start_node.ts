@@ -14,54 +14,34 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Options } from "../../../core/options.ts";
 import { start, type StartError } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
-import { orThrow, Problem } from "../problem.ts";
+import { orThrow, reasonOf } from "../problem.ts";
+import { type Random, randomName } from "../random/random.ts";
 import {
   type Found,
   type Identity,
   type OpenStorage,
+  type RepairOptions,
   type Storage,
-  type StorageError,
   StorageFailure,
 } from "../storage/storage.ts";
 import type { LocalNode } from "../transport/transport.ts";
 import type { StartedNode } from "./assemble.ts";
-import { checkSettings } from "./check_settings.ts";
-import { REPLACE_NODE_ADVICE } from "./describe_stop.ts";
+import { identify, loadMetadata, type NodeMetadata, saveMetadata, withRecord, withStart } from "./metadata.ts";
+import { SUPPORTED_VERSION } from "./cluster_record.ts";
 import { EventLoop } from "./event_loop.ts";
-import { identify } from "./identity.ts";
-import { recoverMachine, repairOptions } from "./machine/recover_machine.ts";
-import { SystemState } from "./machine/system_state.ts";
+import { REPLACE_NODE_ADVICE, StartFailure } from "./failures.ts";
 import type { RaftNode } from "./raft_node.ts";
 import { RunningNode } from "./running_node.ts";
-import { type CompleteSettings, completeSettings, type NodeSettings, reducerOptions } from "./settings.ts";
-import { type Random, randomName } from "../random/random.ts";
-import { loadMetadata, type NodeMetadata, saveMetadata, withRecord, withStart } from "./cluster/metadata.ts";
-import { SUPPORTED_VERSION } from "./cluster/version.ts";
-import { missingSetting } from "./required_settings.ts";
-import type { Durability } from "./state_machine.ts";
-
-/** The cause of a {@linkcode StartFailure}. */
-export type WhyNotStarted =
-  | { readonly type: "Settings"; readonly message: string }
-  | { readonly type: "Storage"; readonly error: StorageError; readonly message: string }
-  | { readonly type: "Identity"; readonly message: string }
-  | { readonly type: "Contradiction"; readonly error: StartError; readonly message: string }
-  | { readonly type: "StateMachine"; readonly message: string }
-  | { readonly type: "Transport"; readonly message: string };
-
-/** A node failed to start. Everything that it opened has been closed. */
-export class StartFailure extends Problem {
-  /** The error name. */
-  override name = "StartFailure";
-  /** The cause, for programmatic handling. */
-  readonly reason: WhyNotStarted;
-
-  /** Creates the error with the message of `reason`. */
-  constructor(reason: WhyNotStarted) {
-    super(reason.message);
-    this.reason = reason;
-  }
-}
+import {
+  checkSettings,
+  type CompleteSettings,
+  completeSettings,
+  missingSetting,
+  type NodeSettings,
+  reducerOptions,
+} from "./settings.ts";
+import type { Durability, StateMachine } from "./state_machine.ts";
+import { restoreMachine, SystemState } from "./system_state.ts";
 
 /**
  * Starts a node that replicates your state machine. Rejects with a {@linkcode StartFailure} if it cannot start.
@@ -268,4 +248,52 @@ function run<Command, Reply, Query, Answer>(
       },
     ),
   );
+}
+
+// ---- Recovering the state machine ----
+// Restores the state machine at startup.
+
+/**
+ * Restores `machine` and `system` and returns the applied index, or an error message. A durable state machine resumes
+ * from its own state, any other from the latest snapshot.
+ */
+export async function recoverMachine<Command, Reply, Query, Answer>(
+  machine: StateMachine<Command, Reply, Query, Answer>,
+  system: SystemState,
+  storage: OpenStorage,
+): Promise<Either<string, number>> {
+  const { log, snapshot } = storage.found;
+  const { durability } = machine;
+  if (durability !== undefined && durability.index > 0 && durability.index >= log.snapshot.index) {
+    system.restore(durability.records);
+    return E.right(durability.index);
+  }
+  const file = O.isSome(snapshot) ? storage.openSnapshot(snapshot.value) : O.none;
+  if (O.isNone(file)) {
+    if (log.snapshot.index === 0) return E.right(0);
+    return E.left(
+      `Cannot start: the log is compacted up to index ${log.snapshot.index}, but the state machine lacks those entries. ` +
+        `Start the node with its original store. If that is lost, ${REPLACE_NODE_ADVICE}`,
+    );
+  }
+  try {
+    await restoreMachine(file.value, machine, system);
+    return E.right(file.value.snapshot.index);
+  } catch (error) {
+    return E.left(reasonOf(error));
+  } finally {
+    file.value.close();
+  }
+}
+
+/** Describes the copies of the data from which a corrupt log or snapshot can be rebuilt. */
+export function repairOptions(durability: Durability | undefined): RepairOptions {
+  return {
+    applied: durability?.index ?? 0,
+    isStateLost: durability?.wasCorrupt ?? false,
+    hasPeers: (found) =>
+      [...loadMetadata({ ...found, hardState: O.none }).peers.keys()].some((id) =>
+        id !== O.toNullable(found.identity)?.id
+      ),
+  };
 }

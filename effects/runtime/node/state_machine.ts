@@ -7,8 +7,6 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { Problem } from "../problem.ts";
 import type { SystemRecord } from "../session/system_record.ts";
-import type { CommandMerging } from "./clients/merging.ts";
-import type { WatchHooks } from "./watch/watch_event.ts";
 
 export type { SystemRecord };
 
@@ -165,4 +163,31 @@ export interface Durability {
   durable(): number;
   /** Makes all applied batches durable without blocking the event loop, and resolves with the durable index. */
   sync(): Promise<number>;
+}
+
+/**
+ * Lets a node merge adjacent proposals into one log entry, which is cheaper to replicate and apply. Commands with an
+ * idempotency key or a session are never merged. Watchers see the merged command.
+ */
+export interface CommandMerging<Command, Reply> {
+  /**
+   * The command's approximate size in bytes, or null if it must not be merged. A mergeable command is encoded when it is
+   * submitted, so callers must not mutate it after `propose`.
+   */
+  sizeOf(command: Command): number | null;
+  /** Returns one command with the same effect as applying two or more `commands` in order. */
+  merge(commands: readonly Command[]): Command;
+  /** Returns one reply for each of `commands`, given the reply to the merged command. */
+  split(reply: Reply, commands: readonly Command[]): readonly Reply[];
+}
+
+/** Optional methods of a state machine that add to its watch events. */
+export interface WatchHooks<Reply> {
+  /**
+   * Called after each batch that starts with a timestamp. Returns a deterministic description of what that timestamp
+   * expired, which watchers receive as `expired`, or undefined if nothing expired.
+   */
+  expiredToWatchers?(): Reply | undefined;
+  /** The approximate size in bytes of a value kept for watchers. The oldest are dropped beyond 32 MiB. Default: 0. */
+  watchedBytes?(reply: Reply): number;
 }

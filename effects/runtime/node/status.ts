@@ -7,8 +7,8 @@ import * as O from "fp-ts/lib/Option.js";
 import { isLearner, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { leaderOf } from "./leader/leader_of.ts";
-import type { SystemState } from "./machine/system_state.ts";
+import { leaderOf } from "./engine.ts";
+import type { SystemState } from "./system_state.ts";
 import type { MemberStatus, Status } from "./raft_node.ts";
 import type { NodeParts } from "./wiring/parts.ts";
 

@@ -4,8 +4,8 @@
  * @module
  */
 import type { NodeParts } from "./assemble.ts";
-import { describeStop } from "./describe_stop.ts";
-import { saveMetadata } from "./cluster/metadata.ts";
+import { describeStop } from "./failures.ts";
+import { saveMetadata } from "./metadata.ts";
 import type { StopReason } from "./raft_node.ts";
 
 /** Resolves when every component has stopped. */

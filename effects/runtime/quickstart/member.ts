@@ -4,10 +4,10 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import { describeStop } from "../node/describe_stop.ts";
+import { describeStop, StartFailure } from "../node/failures.ts";
 import type { RaftNode } from "../node/raft_node.ts";
 import type { NodeSettings } from "../node/settings.ts";
-import { StartFailure, startNode } from "../node/start_node.ts";
+import { startNode } from "../node/start_node.ts";
 import type { StateMachine } from "../node/state_machine.ts";
 import { Problem } from "../problem.ts";
 import { fileStorage } from "../storage/file_storage.ts";

@@ -12,7 +12,7 @@ import {
 } from "../diagnosis/fetch_reports.ts";
 import { removedIn } from "../diagnosis/node_report.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
-import { RECORD_VERSION } from "../node/cluster/version.ts";
+import { RECORD_VERSION } from "../node/cluster_record.ts";
 import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } from "./cluster_status.ts";
 
 const MemberView = t.intersection([

@@ -7,7 +7,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Check, ClusterView, HostView } from "../../replay/check.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { RaftNode } from "../../runtime/node/raft_node.ts";
-import type { Recorder } from "../../runtime/node/recorder.ts";
+import type { Recorder } from "../../runtime/node/settings.ts";
 import type { StateMachine } from "../../runtime/node/state_machine.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import type { App } from "./app.ts";

@@ -26,9 +26,10 @@ import type {
   RequestOptions,
   Status,
   StopReason,
+  WatchEvent,
+  WatchOptions,
   WhyRejected,
 } from "../../../effects/runtime/node/raft_node.ts";
-import type { WatchEvent, WatchOptions } from "../../../effects/runtime/node/watch/watch_event.ts";
 import type { SnapshotFile } from "../../../effects/runtime/storage/storage.ts";
 
 /** The status of node 1, which leads a cluster of two voters and a learner. */

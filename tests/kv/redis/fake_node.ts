@@ -22,9 +22,10 @@ import type {
   ReadError,
   ReadOptions,
   Status,
+  WatchEvent,
+  WatchOptions,
   WhyRejected,
 } from "../../../effects/runtime/node/raft_node.ts";
-import type { WatchEvent, WatchOptions } from "../../../effects/runtime/node/watch/watch_event.ts";
 
 export function rejection(reason: WhyRejected, leader: ProposalRejected["leader"] = O.none): ProposalRejected {
   return { type: "Rejected", reason, leader };

@@ -18,7 +18,7 @@ import {
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { Disk, DiskFile } from "../../../effects/runtime/disk/disk.ts";
-import type { Recorder } from "../../../effects/runtime/node/recorder.ts";
+import type { Recorder } from "../../../effects/runtime/node/settings.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";

@@ -1,6 +1,6 @@
 /** Members exchange their client addresses. */
 import { assert, assertEquals } from "@std/assert";
-import type { ClientAddresses } from "../../../effects/runtime/node/members/client_addresses.ts";
+import type { ClientAddresses } from "../../../effects/runtime/node/raft_node.ts";
 import { left, right, some } from "../../either.ts";
 import { Cluster } from "./cluster.ts";
 import { among } from "./older_peers.ts";

@@ -5,7 +5,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { ClientSession } from "../../../effects/runtime/node/clients/client_session.ts";
+import { ClientSession } from "../../../effects/runtime/node/client_session.ts";
 import type { ProposalRejected, ProposeError, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
 import { SESSION_LIMITS } from "../../../effects/runtime/session/sessions.ts";
 import { left, right } from "../../either.ts";

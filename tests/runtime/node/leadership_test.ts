@@ -2,7 +2,7 @@ import { assertEquals, assertGreater, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { planTransfer, type Successor } from "../../../effects/runtime/node/policy/succession.ts";
+import { planTransfer, type Successor } from "../../../effects/runtime/node/leadership.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../either.ts";
 import type { Cluster, CounterNode } from "./cluster.ts";

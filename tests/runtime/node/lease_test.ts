@@ -3,8 +3,7 @@ import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { ORIGIN } from "../../../core/entry.ts";
 import type { Heartbeat, PeerMessage } from "../../../core/message.ts";
-import { Lease } from "../../../effects/runtime/node/leader/lease.ts";
-import { VoteGuard } from "../../../effects/runtime/node/leader/vote_guard.ts";
+import { Lease, VoteGuard } from "../../../effects/runtime/node/lease.ts";
 import { leader } from "../../testing/invariants/history.ts";
 
 function heartbeat(to: number, position: number): Heartbeat {

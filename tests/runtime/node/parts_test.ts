@@ -3,9 +3,9 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, proposal } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { ProposalQueue } from "../../../effects/runtime/node/clients/proposal_queue.ts";
-import { Proposals } from "../../../effects/runtime/node/clients/proposals.ts";
-import { Waiter } from "../../../effects/runtime/node/clients/waiter.ts";
+import { ProposalQueue } from "../../../effects/runtime/node/write_queue.ts";
+import { Proposals } from "../../../effects/runtime/node/writes.ts";
+import { Waiter } from "../../../effects/runtime/node/requests.ts";
 import { Events } from "../../../effects/runtime/node/events.ts";
 import {
   decodeRequest,
@@ -13,8 +13,8 @@ import {
   encodeRequest,
   encodeResponse,
   type LeaderResponse,
-} from "../../../effects/runtime/node/leader/leader_requests.ts";
-import { SeenRequests } from "../../../effects/runtime/node/leader/seen_requests.ts";
+  SeenRequests,
+} from "../../../effects/runtime/node/peer_rpc.ts";
 import type { NodeEvent, ProposalRejected, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
 import { left } from "../../either.ts";
 import { leader } from "../../testing/invariants/history.ts";

@@ -1,7 +1,7 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { NO_BYTES } from "../../../core/entry.ts";
-import { decodeResponse, encodeRequest } from "../../../effects/runtime/node/leader/leader_requests.ts";
+import { decodeResponse, encodeRequest } from "../../../effects/runtime/node/peer_rpc.ts";
 import type { TransportHandler } from "../../../effects/runtime/transport/transport.ts";
 import { right } from "../../either.ts";
 import { ledByNode1 } from "./faults.ts";

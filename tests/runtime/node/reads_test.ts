@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { confirmsLeader } from "../../../effects/runtime/node/policy/read_quorum.ts";
+import { confirmsLeader } from "../../../effects/runtime/node/reads.ts";
 import { right } from "../../either.ts";
 import { leader } from "../../testing/invariants/history.ts";
 import { withCluster } from "./cluster.ts";

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { proposal } from "../../../core/entry.ts";
-import { decodeResponse, encodeRequest } from "../../../effects/runtime/node/leader/leader_requests.ts";
+import { decodeResponse, encodeRequest } from "../../../effects/runtime/node/peer_rpc.ts";
 import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
 import { jsonCodec } from "../../../effects/runtime/node/json_codec.ts";
 import { systemRandom } from "../../../effects/runtime/random/random.ts";

@@ -1,7 +1,7 @@
 /** Errors about settings use the public option names. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { StartFailure } from "../../../effects/runtime/node/start_node.ts";
+import { StartFailure } from "../../../effects/runtime/node/failures.ts";
 import { Cluster, type Wishes, withCluster } from "./cluster.ts";
 
 const REFUSED: readonly (readonly [Wishes, string])[] = [

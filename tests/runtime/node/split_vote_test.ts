@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { bootstrap, type Message, type Node, options, step } from "../../../core/mod.ts";
-import { SplitVote } from "../../../effects/runtime/node/split_vote.ts";
+import { SplitVote } from "../../../effects/runtime/node/leadership.ts";
 import { right } from "../../either.ts";
 
 /** A candidate in term 2 that followed leader 3 in term 1. */

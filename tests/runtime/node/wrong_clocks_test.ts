@@ -1,6 +1,6 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { majorityDate } from "../../../effects/runtime/node/policy/time.ts";
+import { majorityDate } from "../../../effects/runtime/node/time.ts";
 import type { Batch } from "../../../effects/runtime/node/state_machine.ts";
 import { LogTime } from "../../../effects/runtime/session/log_time.ts";
 import { right } from "../../either.ts";

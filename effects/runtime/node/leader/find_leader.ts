@@ -9,9 +9,9 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { wait } from "../../clock/wait.ts";
 import type { NodeParts } from "../assemble.ts";
-import { deadlineOf } from "../clients/waiter.ts";
+import { deadlineOf } from "../engine.ts";
 import type { ProposeError, RequestOptions } from "../raft_node.ts";
-import type { LeaderRequest, LeaderResponse } from "./leader_requests.ts";
+import type { LeaderRequest, LeaderResponse } from "../peer_rpc.ts";
 
 /** Waits until a leader is known, which may be this node. Fails with `NoLeader` at the deadline. */
 export function findLeader<Command, Reply, Query, Answer>(

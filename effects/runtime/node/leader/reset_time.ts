@@ -9,7 +9,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { wait } from "../../clock/wait.ts";
-import { deadlineOf } from "../clients/waiter.ts";
+import { deadlineOf } from "../engine.ts";
 import type { ProposeError, RequestOptions } from "../raft_node.ts";
 import type { NodeParts } from "../wiring/parts.ts";
 import { askLeader, findLeader } from "./find_leader.ts";

@@ -8,12 +8,12 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Node } from "../../../../core/node.ts";
 import { type Clock, dateOf } from "../../clock/clock.ts";
-import { emptyIfUndecodable } from "../clients/decodable.ts";
-import { promiseMsOf } from "../policy/lease.ts";
+import { emptyIfUndecodable } from "../write_queue.ts";
+import { promiseMsOf } from "../lease.ts";
 import type { ProposeError, WhyRejected } from "../raft_node.ts";
 import type { NodeParts } from "../wiring/parts.ts";
-import type { LeaderRequest, LeaderResponse } from "./leader_requests.ts";
-import type { ReadIndexResult } from "./read_rounds.ts";
+import type { LeaderRequest, LeaderResponse } from "../peer_rpc.ts";
+import type { ReadIndexResult } from "../reads.ts";
 
 /** Resolves with the response. Rejects if the outcome is unknown, so that the peer receives none. */
 export async function serveLeaderRequest<Command, Reply, Query, Answer>(

@@ -9,11 +9,11 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import { RECORD_VERSION } from "../cluster/version.ts";
+import { RECORD_VERSION } from "../cluster_record.ts";
 import { askLeader, findLeader } from "../leader/find_leader.ts";
 import type { MemberChanges, ProposeError, RaftNode, RequestOptions } from "../raft_node.ts";
 import type { NodeParts } from "../wiring/parts.ts";
-import { configurationAfter, explainRejection, validateChanges } from "./member_change.ts";
+import { configurationAfter, explainRejection, validateChanges } from "../membership.ts";
 
 /** Implements `RaftNode.changeMembers`. */
 export function changeMembers<Command, Reply, Query, Answer>(

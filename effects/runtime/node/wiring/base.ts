@@ -7,12 +7,12 @@ import { Journal } from "../../diagnosis/journal.ts";
 import { logObservation } from "../../diagnosis/log_observation.ts";
 import { THRESHOLDS } from "../../diagnosis/thresholds.ts";
 import { randomName } from "../../random/random.ts";
-import { ClientReplies } from "../clients/client_replies.ts";
+import { ClientReplies } from "../requests.ts";
 import { Events } from "../events.ts";
-import { LeaderClient } from "../leader/leader_client.ts";
+import { LeaderClient } from "../peer_rpc.ts";
 import { PeerNetwork } from "../peer_network.ts";
 import { Persistence } from "../persistence.ts";
-import { PauseDetector } from "../pause_detector.ts";
+import { PauseDetector } from "../ticker.ts";
 import type { BaseParts, NodeParts, StartedNode } from "./parts.ts";
 
 export function baseParts<Command, Reply, Query, Answer>(

@@ -5,14 +5,9 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import { limitRepeats } from "../../logging/repeats.ts";
-import { Health } from "../leader/health.ts";
-import { LeaderWork } from "../leader/leader_work.ts";
-import { Lease } from "../leader/lease.ts";
-import { Succession } from "../leader/succession.ts";
-import { Transfers } from "../leader/transfers.ts";
-import { VoteGuard } from "../leader/vote_guard.ts";
-import { promiseMsOf } from "../policy/lease.ts";
-import { SplitVote } from "../split_vote.ts";
+import { Health, SplitVote, Succession, Transfers } from "../leadership.ts";
+import { LeaderWork } from "../leader_work.ts";
+import { Lease, promiseMsOf, VoteGuard } from "../lease.ts";
 import type { BaseParts, LeadershipParts, MachineParts, NodeParts, TimeParts } from "./parts.ts";
 
 export function leadershipParts<Command, Reply, Query, Answer>(

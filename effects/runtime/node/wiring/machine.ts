@@ -3,13 +3,12 @@
  *
  * @module
  */
-import { RECORD_VERSION, SUPPORTED_VERSION } from "../cluster/version.ts";
-import { Integrity } from "../integrity/integrity.ts";
-import { Applier, type ApplyObserver } from "../machine/applier.ts";
-import { Compaction } from "../machine/compaction.ts";
-import { MachineSnapshots } from "../machine/machine_snapshots.ts";
+import { RECORD_VERSION, SUPPORTED_VERSION } from "../cluster_record.ts";
+import { Integrity } from "../integrity.ts";
+import { Applier, type ApplyObserver } from "../apply.ts";
+import { Compaction, MachineSnapshots } from "../snapshots.ts";
 import type { NodeEvent } from "../raft_node.ts";
-import { ChangeHistory } from "../watch/change_history.ts";
+import { ChangeHistory } from "../change_history.ts";
 import type { BaseParts, MachineParts, NodeParts } from "./parts.ts";
 
 export function machineParts<Command, Reply, Query, Answer>(

@@ -6,12 +6,11 @@
 import * as E from "fp-ts/lib/Either.js";
 import { limitRepeats } from "../../logging/repeats.ts";
 import { serveLeaderRequest } from "../leader/serve_leader_request.ts";
-import { AddressChanges } from "../members/address_changes.ts";
-import { ClientDirectory, CLIENTS_SINCE_MINOR } from "../members/client_directory.ts";
-import { Membership } from "../members/membership.ts";
-import { ClusterGuard } from "../cluster/cluster_guard.ts";
-import { Joins } from "../cluster/joins.ts";
-import { PeerHandler } from "../peer_handler.ts";
+import { AddressChanges, Membership } from "../membership.ts";
+import { ClientDirectory, CLIENTS_SINCE_MINOR } from "../client_directory.ts";
+import { ClusterGuard } from "../admission.ts";
+import { Joins } from "../discovery.ts";
+import { PeerHandler } from "../inbound.ts";
 import type { NodeEvent } from "../raft_node.ts";
 import { SelfWatch } from "../self_watch.ts";
 import type { MemberParts, NodeParts } from "./parts.ts";

@@ -5,13 +5,11 @@
  */
 import { limitRepeats } from "../../logging/repeats.ts";
 import { retentionOf } from "../../session/sessions.ts";
-import { RECORD_VERSION } from "../cluster/version.ts";
-import { ClusterClock } from "../leader/cluster_clock.ts";
-import { ExpiryBarrier } from "../leader/expiry_barrier.ts";
-import { PeerProbes } from "../leader/peer_probes.ts";
-import { Stamping } from "../leader/stamping.ts";
-import { promiseMsOf } from "../policy/lease.ts";
-import { stopReason } from "../stop_reason.ts";
+import { RECORD_VERSION } from "../cluster_record.ts";
+import { ClusterClock, ExpiryBarrier, Stamping } from "../time.ts";
+import { PeerProbes } from "../peer_probes.ts";
+import { promiseMsOf } from "../lease.ts";
+import { stopReason } from "../failures.ts";
 import type { BaseParts, MachineParts, NodeParts, TimeParts } from "./parts.ts";
 
 export function timeParts<Command, Reply, Query, Answer>(

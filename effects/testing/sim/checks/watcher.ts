@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { WatchEvent } from "../../../runtime/node/watch/watch_event.ts";
+import type { WatchEvent } from "../../../runtime/node/raft_node.ts";
 import type { SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";
 import { untagCommand } from "./tagged_command.ts";

@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
-import type { Recorder } from "../../../runtime/node/recorder.ts";
+import type { Recorder } from "../../../runtime/node/settings.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";

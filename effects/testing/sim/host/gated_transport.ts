@@ -6,7 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import { rollbackMessage } from "../../../runtime/node/cluster/admission.ts";
+import { rollbackMessage } from "../../../runtime/node/admission.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../../../runtime/transport/transport.ts";
 import type { Gate } from "./gate.ts";
 

@@ -8,7 +8,7 @@ import type { Log } from "../../../../core/log.ts";
 import type { Node } from "../../../../core/node.ts";
 import { type MemoryDisk, memoryDisk, type MemoryDiskOptions } from "../../../runtime/disk/memory_disk.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
-import { StartFailure } from "../../../runtime/node/start_node.ts";
+import { StartFailure } from "../../../runtime/node/failures.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import { wait } from "../../../runtime/clock/wait.ts";

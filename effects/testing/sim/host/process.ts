@@ -9,7 +9,7 @@ import type { Outbox } from "../../../../core/outbox.ts";
 import type { HostView } from "../../../replay/check.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
-import type { Recorder } from "../../../runtime/node/recorder.ts";
+import type { Recorder } from "../../../runtime/node/settings.ts";
 import { startNode } from "../../../runtime/node/start_node.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import { fileStorage } from "../../../runtime/storage/file_storage.ts";

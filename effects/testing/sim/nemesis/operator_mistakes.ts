@@ -4,7 +4,7 @@
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
-import { loadMetadata } from "../../../runtime/node/cluster/metadata.ts";
+import { loadMetadata } from "../../../runtime/node/metadata.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
 import { commitOf, inspectDisk } from "../host/inspect.ts";

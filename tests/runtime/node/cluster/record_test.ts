@@ -1,12 +1,16 @@
 import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import { readLegacyMetadata } from "../../../../effects/runtime/node/cluster/legacy.ts";
-import { decodePeer } from "../../../../effects/runtime/node/cluster/profile.ts";
-import { firstTermOfEpoch } from "../../../../effects/runtime/node/cluster/record.ts";
-import { LOG_TIME_VERSION, RECORD_VERSION } from "../../../../effects/runtime/node/cluster/version.ts";
-import { memberChange, recordUpdateIn } from "../../../../effects/runtime/node/members/member_change.ts";
-import { StartFailure } from "../../../../effects/runtime/node/start_node.ts";
+import {
+  firstTermOfEpoch,
+  LOG_TIME_VERSION,
+  memberChange,
+  readLegacyMetadata,
+  RECORD_VERSION,
+  recordUpdateIn,
+} from "../../../../effects/runtime/node/cluster_record.ts";
+import { decodePeer } from "../../../../effects/runtime/node/metadata.ts";
+import { StartFailure } from "../../../../effects/runtime/node/failures.ts";
 import { left, right } from "../../../either.ts";
 import { among } from "../older_peers.ts";
 import { Fleet } from "./fleet.ts";

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { loadMetadata, saveMetadata, withPeer } from "../../../../effects/runtime/node/cluster/metadata.ts";
+import { loadMetadata, saveMetadata, withPeer } from "../../../../effects/runtime/node/metadata.ts";
 import { right } from "../../../either.ts";
 import { Fleet } from "./fleet.ts";
 

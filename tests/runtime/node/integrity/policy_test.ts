@@ -1,8 +1,13 @@
 import { assertEquals, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { replyDigest } from "../../../../effects/runtime/node/integrity/digest.ts";
-import { checkPeriodMs, findDivergence } from "../../../../effects/runtime/node/integrity/policy.ts";
-import { decodeDigests, decodeRequest, encodeDigests } from "../../../../effects/runtime/node/integrity/protocol.ts";
+import { replyDigest } from "../../../../effects/runtime/node/digest.ts";
+import {
+  checkPeriodMs,
+  decodeDigests,
+  decodeRequest,
+  encodeDigests,
+  findDivergence,
+} from "../../../../effects/runtime/node/integrity.ts";
 
 /** Each string is a node, each character its digest at that index, and a space is no digest. Nodes 1 to 3 vote. */
 function compare(...nodes: readonly string[]) {

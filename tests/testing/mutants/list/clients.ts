@@ -10,7 +10,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "lease-without-a-quorum",
     area: "shell",
-    file: "effects/runtime/node/leader/lease.ts",
+    file: "effects/runtime/node/lease.ts",
     find: "    const position = message.read.value;\n",
     replace:
       "    const position = message.read.value;\n    this.#grants.set(message.to, { sentAt: this.#now(), promiseMs: this.#parts.promiseMs(message.to) });\n",
@@ -22,7 +22,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "reads-before-it-has-applied",
     area: "shell",
-    file: "effects/runtime/node/clients/reads.ts",
+    file: "effects/runtime/node/reads.ts",
     find: "this.#serveUpTo(this.#parts.applied());",
     replace: "this.#serveUpTo(Infinity);",
     description: "A read is answered before the state machine has applied the log up to the read index.",
@@ -32,7 +32,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "reads-what-an-earlier-round-saw",
     area: "shell",
-    file: "effects/runtime/node/clients/reads.ts",
+    file: "effects/runtime/node/reads.ts",
     find: "for (const waiter of batch.waiters) waiter.discardPrepared();\n",
     replace: "",
     description: "A deposed leader returns the query result that it computed in advance, although the new leader " +
@@ -43,11 +43,11 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "reply-to-another-proposal",
     area: "shell",
-    file: "effects/runtime/node/clients/appended_proposals.ts",
+    file: "effects/runtime/node/writes.ts",
     find: "      if (appended.term === id.term) appended.pending.waiter.resolve(outcome);",
     replace: "      if (appended.term > 0) appended.pending.waiter.resolve(outcome);",
     also: [{
-      file: "effects/runtime/node/clients/appended_proposals.ts",
+      file: "effects/runtime/node/writes.ts",
       find: "      if (index < first.index) continue;",
       replace: "      if (index < Infinity) continue;",
     }],
@@ -59,7 +59,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "replies-in-another-order",
     area: "shell",
-    file: "effects/runtime/node/clients/proposals.ts",
+    file: "effects/runtime/node/writes.ts",
     find: "      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + i, term);",
     replace:
       "      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + batch.length - 1 - i, term);",
@@ -70,7 +70,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "batch-in-another-order",
     area: "shell",
-    file: "effects/runtime/node/machine/apply_batch.ts",
+    file: "effects/runtime/node/apply_batch.ts",
     find: "        const position = this.#commands.push(decoded.right) - 1;",
     replace: "        const position = this.#commands.unshift(decoded.right) - 1;",
     description: "The commands of a batch are applied out of log order, so replicas diverge.",
@@ -80,7 +80,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "request-carried-out-twice",
     area: "shell",
-    file: "effects/runtime/node/leader/seen_requests.ts",
+    file: "effects/runtime/node/peer_rpc.ts",
     find: "    if (counter <= window.highest - WINDOW || window.seen.has(counter)) return false;",
     replace: "    if (counter <= window.highest - WINDOW) return false;",
     description: "A forwarded request that the network duplicates is executed twice.",
@@ -90,7 +90,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "no-answer-is-a-no",
     area: "shell",
-    file: "effects/runtime/node/leader/leader_client.ts",
+    file: "effects/runtime/node/peer_rpc.ts",
     find: "    return pipe(response,",
     replace: `    if (O.isNone(response)) return O.some(E.left("NoLeader"));
     return pipe(response,`,
@@ -102,7 +102,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "replaced-by-a-snapshot-is-a-no",
     area: "shell",
-    file: "effects/runtime/node/clients/appended_proposals.ts",
+    file: "effects/runtime/node/writes.ts",
     find: `{ type: "Unknown", message: "A snapshot took the place of the entry.", index: at }`,
     replace: `{ type: "Rejected", reason: "Replaced", leader: { _tag: "None" } }`,
     description:
@@ -127,7 +127,7 @@ export const CLIENTS: readonly Mutant[] = [
     find: "Math.max(this.#now, time);",
     replace: "time;",
     also: [{
-      file: "effects/runtime/node/policy/time.ts",
+      file: "effects/runtime/node/time.ts",
       find: "Math.max(date, previous + elapsedMs * SLEW_RATE)",
       replace: "date",
     }],
@@ -158,11 +158,11 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "lease-read-after-a-pause",
     area: "shell",
-    file: "effects/runtime/node/leader/lease.ts",
+    file: "effects/runtime/node/lease.ts",
     find: "{ sentAt: round.sentAt, promiseMs }",
     replace: "{ sentAt: this.#now(), promiseMs }",
     also: [{
-      file: "effects/runtime/node/leader/lease.ts",
+      file: "effects/runtime/node/lease.ts",
       find: " || round.sentAt < (this.#grants.get(from)?.sentAt ?? -Infinity)",
       replace: "",
     }],

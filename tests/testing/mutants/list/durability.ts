@@ -87,7 +87,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "sessions-not-in-the-snapshot",
     area: "shell",
-    file: "effects/runtime/node/machine/system_state.ts",
+    file: "effects/runtime/node/system_state.ts",
     find: "    return inOrder([this.#members(), ...this.time.records()], this.sessions.copy());",
     replace: "    return inOrder([this.#members(), ...this.time.records()]);",
     description: "Snapshots do not contain the client sessions: a restored node applies a repeated command twice.",
@@ -97,7 +97,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "wiped-disk-votes-again",
     area: "shell",
-    file: "effects/runtime/node/cluster/admission.ts",
+    file: "effects/runtime/node/admission.ts",
     find: "if (stored && stored.incarnation !== incarnation &&",
     replace: "if (stored && id < 0 &&",
     description: "A node that has lost its disk rejoins under its old ID and votes again.",
@@ -107,7 +107,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "configuration-apart-from-the-applied-index",
     area: "shell",
-    file: "effects/runtime/node/machine/applier.ts",
+    file: "effects/runtime/node/apply.ts",
     find: "        records: () => system.changes(),",
     replace: "        records: () => [],",
     description: "The applied index is stored without the configuration. After a restart, the node computes quorums " +
@@ -125,7 +125,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "compacts-what-is-not-durable",
     area: "shell",
-    file: "effects/runtime/node/machine/compaction.ts",
+    file: "effects/runtime/node/snapshots.ts",
     find: "return this.#compactDurable(machine.durability.durable());",
     replace: "return this.#compactDurable(applied());",
     description:
@@ -168,7 +168,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "applies-again-after-a-restart",
     area: "shell",
-    file: "effects/runtime/node/machine/recover_machine.ts",
+    file: "effects/runtime/node/start_node.ts",
     find: "    return E.right(durability.index);",
     replace: "    return E.right(Math.max(log.snapshot.index, durability.index - 3));",
     description: "After a restart, a durable state machine receives entries that it has already applied.",

@@ -10,7 +10,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "joins-another-history",
     area: "shell",
-    file: "effects/runtime/node/cluster/admission.ts",
+    file: "effects/runtime/node/admission.ts",
     find: " ?? checkHistory(local, peer)",
     replace: "",
     description: "Peers are admitted whatever their cluster ID, so the survivor of a recovery follows the old cluster.",
@@ -20,11 +20,11 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "empty-nodes-bootstrap-again",
     area: "shell",
-    file: "effects/runtime/node/cluster/admission.ts",
+    file: "effects/runtime/node/admission.ts",
     find: " ?? checkHistory(local, peer)",
     replace: "",
     also: [{
-      file: "effects/runtime/node/cluster/admission.ts",
+      file: "effects/runtime/node/admission.ts",
       find: "(isEmpty && hasCluster)",
       replace: "false",
     }],
@@ -36,15 +36,15 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "rollback-forgotten-on-restart",
     area: "shell",
-    file: "effects/runtime/node/cluster/admission.ts",
+    file: "effects/runtime/node/admission.ts",
     find: "checkSelf(local) ?? ",
     replace: "",
     also: [{
-      file: "effects/runtime/node/cluster/admission.ts",
+      file: "effects/runtime/node/admission.ts",
       find: "  if (profile?.rolledBack) return true;\n",
       replace: "",
     }, {
-      file: "effects/runtime/node/cluster/admission.ts",
+      file: "effects/runtime/node/admission.ts",
       find: "if (last < known.durableIndex) return true;",
       replace: "if (starts > known.starts) return false;",
     }],
@@ -55,7 +55,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "removal-loses-the-quorum",
     area: "shell",
-    file: "effects/runtime/node/members/membership.ts",
+    file: "effects/runtime/node/membership.ts",
     find: "changes.force === true ||",
     replace: "true ||",
     description: "Live voters can be removed while another voter is down.",
@@ -75,7 +75,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "corrupt-state-never-repaired",
     area: "shell",
-    file: "effects/runtime/node/integrity/state_repair.ts",
+    file: "effects/runtime/node/integrity.ts",
     find: "|| donors.length === 0",
     replace: "|| donors.length >= 0",
     description: "A node with corrupt state never asks a peer for a snapshot.",
@@ -85,7 +85,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "log-time-from-one-clock",
     area: "shell",
-    file: "effects/runtime/node/leader/cluster_clock.ts",
+    file: "effects/runtime/node/time.ts",
     find: "return Math.floor(date);",
     replace: "return dateOf(clock);",
     description: "Log time follows the leader's clock alone, so one wrong clock expires keys early.",
@@ -95,7 +95,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "reads-expired-keys",
     area: "shell",
-    file: "effects/runtime/node/leader/expiry_barrier.ts",
+    file: "effects/runtime/node/time.ts",
     find: "if (due === null) return 0;",
     replace: "if (due !== undefined) return 0;",
     description: "Linearizable reads do not wait for keys that expired during an outage.",
@@ -105,7 +105,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "no-leader-work-after-a-failed-transfer",
     area: "shell",
-    file: "effects/runtime/node/policy/succession.ts",
+    file: "effects/runtime/node/leadership.ts",
     find: "isImpaired || needsNewTerm;",
     replace: "isImpaired;",
     description: "After a failed transfer, the leader stays in a term in which it can hold no lease.",
@@ -115,7 +115,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "hung-leader-keeps-leading",
     area: "shell",
-    file: "effects/runtime/node/policy/succession.ts",
+    file: "effects/runtime/node/leadership.ts",
     find: "isImpaired || needsNewTerm;",
     replace: "needsNewTerm;",
     description: "A leader whose disk or state machine hangs keeps sending heartbeats.",
@@ -135,7 +135,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "query-overlaps-apply",
     area: "shell",
-    file: "effects/runtime/node/machine/applier.ts",
+    file: "effects/runtime/node/apply.ts",
     find: "        this.#gate.close();\n",
     replace: "",
     description: "A query runs during an asynchronous apply and can see half a command.",
@@ -147,7 +147,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "watch-hides-a-gap",
     area: "shell",
-    file: "effects/runtime/node/watch/watch.ts",
+    file: "effects/runtime/node/watch.ts",
     find: "yield this.#withEpoch(event);",
     replace: "",
     description: "A watch skips compacted entries without a gap event.",

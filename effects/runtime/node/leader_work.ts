@@ -1,0 +1,128 @@
+/**
+ * Runs the callbacks of `RaftNode.whileLeader` under a lease.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import type { Node } from "../../../core/node.ts";
+import type { Cancel, Clock } from "../clock/clock.ts";
+import type { Logger } from "../logging/logger.ts";
+import type { Engine } from "./engine.ts";
+import { type Lease, WORK_SHARE } from "./lease.ts";
+import type { ProposalRejected, WhyRejected } from "./raft_node.ts";
+
+export interface LeaderWorkParts {
+  readonly engine: Pick<Engine, "node">;
+  readonly clock: Clock;
+  readonly lease: Lease;
+  readonly renewLease: () => void;
+  readonly mayLead: () => boolean;
+  readonly rejected: (reason: WhyRejected) => ProposalRejected;
+  /** Aborts when the node stops. */
+  readonly stopping: AbortSignal;
+  /** Must limit repeated lines. */
+  readonly logger: Logger;
+  readonly tickMs: number;
+}
+
+/** How many election timeouts a leader may go without a lease before it warns. */
+const WARNING_TIMEOUTS = 10;
+
+/** One call of `whileLeader`. */
+interface Task {
+  readonly controller: AbortController;
+  readonly start: () => void;
+  /** The term in which the task started, or null while it waits. */
+  term: number | null;
+}
+
+export class LeaderWork {
+  readonly #parts: LeaderWorkParts;
+  /** The tasks that are waiting or running, and not aborted. */
+  readonly #tasks = new Set<Task>();
+  #cancelTimer: Cancel | null = null;
+  /** Since when tasks have waited on this leader without a lease. */
+  #starvedSince: number | null = null;
+
+  constructor(parts: LeaderWorkParts) {
+    this.#parts = parts;
+    parts.stopping.addEventListener("abort", () => {
+      this.#cancelTimer?.();
+      for (const task of this.#tasks) this.#abort(task);
+    });
+  }
+
+  get needsLease(): boolean {
+    return this.#tasks.size > 0;
+  }
+
+  async run<A>(
+    work: (signal: AbortSignal, fence: number) => Promise<A>,
+    signal?: AbortSignal,
+  ): Promise<Either<ProposalRejected, A>> {
+    const { rejected, stopping } = this.#parts;
+    while (!stopping.aborted && !signal?.aborted) {
+      let start = (): void => {};
+      const started = new Promise<void>((resolve) => start = resolve);
+      const task: Task = { controller: new AbortController(), start, term: null };
+      const abort = (): void => this.#abort(task);
+      signal?.addEventListener("abort", abort);
+      this.#tasks.add(task);
+      try {
+        await started;
+        // Work that only listens for the abort event would never end if it were given an aborted signal.
+        if (task.term !== null && this.#tasks.has(task)) return E.right(await work(task.controller.signal, task.term));
+      } finally {
+        this.#tasks.delete(task);
+        signal?.removeEventListener("abort", abort);
+      }
+    }
+    return E.left(rejected("Aborted"));
+  }
+
+  /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
+  update(): void {
+    if (this.#tasks.size === 0) return this.#trackStarvation(false);
+    const { clock, engine: { node }, lease, mayLead, renewLease, tickMs } = this.#parts;
+    const remainingMs = mayLead() ? lease.remainingMs(WORK_SHARE) : 0;
+    this.#trackStarvation(node.role === "leader" && remainingMs === 0 && mayLead() && !lease.isRevoked);
+    for (const task of [...this.#tasks]) {
+      if (task.term !== null) {
+        if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
+      } else if (remainingMs > 0 && hasAppliedEarlierTerms(node)) {
+        task.term = node.term;
+        task.start();
+        this.#cancelTimer?.(); // it was set before the lease's length was known
+        this.#cancelTimer = null;
+      }
+    }
+    if (node.role !== "leader" || this.#tasks.size === 0) return;
+    this.#cancelTimer ??= clock.after(Math.min(tickMs, lease.renewalMs, Math.ceil(remainingMs) || Infinity), () => {
+      this.#cancelTimer = null;
+      renewLease();
+      this.update();
+    });
+  }
+
+  #trackStarvation(isStarved: boolean): void {
+    const { clock, engine, logger, tickMs } = this.#parts;
+    this.#starvedSince = isStarved ? this.#starvedSince ?? clock.now() : null;
+    if (this.#starvedSince === null) return;
+    if (clock.now() - this.#starvedSince < WARNING_TIMEOUTS * engine.node.options.electionTick * tickMs) return;
+    logger.log(
+      "error",
+      "whileLeader cannot start because leases expire before a quorum confirms them. Increase electionMs",
+    );
+  }
+
+  #abort(task: Task): void {
+    this.#tasks.delete(task);
+    task.controller.abort();
+    task.start();
+  }
+}
+
+function hasAppliedEarlierTerms({ applied, log, term }: Node): boolean {
+  return log.knows(applied) && log.termAt(applied) === term;
+}

@@ -1,0 +1,187 @@
+/**
+ * Polls the other members for their clock, lease promise, priority and health. Every node does this, so that a new
+ * leader already has the answers.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../core/entry.ts";
+import { type Clock, dateOf } from "../clock/clock.ts";
+import { STAMPS_SINCE_MINOR } from "../session/stamp.ts";
+import type { Engine } from "./engine.ts";
+import type { LeaderClient, ProbeReport } from "./peer_rpc.ts";
+
+export interface PeerProbesParts {
+  readonly engine: Pick<Engine, "node">;
+  readonly clock: Clock;
+  readonly client: Pick<LeaderClient, "ask">;
+  /** Whether a peer has connected with at least this minor version of the handshake. */
+  readonly speaks: (id: NodeId, minor: number) => boolean;
+  /** Receives each peer's last committed, durable index. */
+  readonly holds: (id: NodeId, index: number) => void;
+  /** When anything last arrived from a peer, or -Infinity. */
+  readonly heardAt: (id: NodeId) => number;
+  readonly electionMs: number;
+  /** The length of this node's own promise. */
+  readonly promiseMs: number;
+}
+
+/** The first minor version of the handshake that supports `Probe`. */
+const PROBES_SINCE_MINOR = 3;
+const INTERVAL_MS = 1_000;
+
+interface ProbedPeer {
+  probeAt: number;
+  /** Responses to probes numbered up to this one are outdated. */
+  outdated: number;
+  /** The round-trip times of the last two probes. */
+  roundTrips?: readonly [number, number];
+  sample?: ClockSample;
+  report?: ProbeReport;
+  /** This node's commit index when the previous report arrived. */
+  previousCommit: number;
+  keepsUp: boolean;
+}
+
+export class PeerProbes {
+  readonly #parts: PeerProbesParts;
+  readonly #peers = new Map<NodeId, ProbedPeer>();
+  readonly #timeoutMs: number;
+  #probeCount = 0;
+  /** The date minus the monotonic time, at the last tick. */
+  #dateOffset = 0;
+
+  constructor(parts: PeerProbesParts) {
+    this.#parts = parts;
+    this.#timeoutMs = Math.max(INTERVAL_MS, parts.electionMs);
+  }
+
+  /** Call when a peer connects. It may have restarted with other settings, so its report is discarded. */
+  connected(id: NodeId): void {
+    const peer = this.#peer(id);
+    peer.report = undefined;
+    peer.outdated = this.#probeCount;
+    peer.probeAt = -Infinity;
+  }
+
+  lastContactMs(id: NodeId): number | undefined {
+    const ms = this.#parts.clock.now() - this.#parts.heardAt(id);
+    return ms === Infinity ? undefined : ms;
+  }
+
+  reportOf(id: NodeId): ProbeReport | undefined {
+    return this.#peers.get(id)?.report;
+  }
+
+  /** False if a peer's state machine lags by more than one probe interval. */
+  keepsUp(id: NodeId): boolean {
+    return this.#peers.get(id)?.keepsUp ?? true;
+  }
+
+  /**
+   * The length of a peer's promise, or 0 while it is unknown. It is capped at this node's own, so that a lease expires
+   * before check-quorum makes the leader step down without notice.
+   */
+  promiseMs(id: NodeId): number {
+    const { promiseMs, speaks } = this.#parts;
+    // Older releases report nothing, and late ticks can halve their promise. They must use this node's timeout.
+    return speaks(id, PROBES_SINCE_MINOR) ? Math.min(promiseMs, this.reportOf(id)?.promiseMs ?? 0) : promiseMs / 2;
+  }
+
+  /** The estimated dates of the voters whose clocks are known, including this node's. */
+  voterDates(now: number): readonly number[] {
+    const { clock, engine: { node }, speaks } = this.#parts;
+    const ownDate = dateOf(clock);
+    const dates: number[] = [];
+    for (const id of node.configuration.voters) {
+      const sample = this.#peers.get(id)?.sample;
+      if (sample !== undefined) dates.push(estimateDate(sample, now, ownDate));
+      // Waiting for a peer that cannot report its date would block writes forever.
+      else if (id === node.id || (this.lastContactMs(id) !== undefined && !speaks(id, STAMPS_SINCE_MINOR))) {
+        dates.push(ownDate);
+      }
+    }
+    return dates;
+  }
+
+  /** How far a peer's clock is ahead of this node's, in milliseconds. */
+  aheadOf(id: NodeId): number | undefined {
+    const { clock } = this.#parts;
+    const [sample, ownDate] = [this.#peers.get(id)?.sample, dateOf(clock)];
+    return sample === undefined ? undefined : Math.round(estimateDate(sample, clock.now(), ownDate) - ownDate);
+  }
+
+  /** A peer's round-trip time in milliseconds, ignoring a single outlier. */
+  roundTripTo(id: NodeId): number | undefined {
+    const roundTrips = this.#peers.get(id)?.roundTrips;
+    return roundTrips === undefined ? undefined : Math.min(...roundTrips);
+  }
+
+  tick(): void {
+    const { clock, engine: { node: { configuration: { members }, id: self } }, speaks } = this.#parts;
+    const now = clock.now();
+    // If the date jumped because the machine was suspended, every sample is now wrong.
+    const dateOffset = dateOf(clock) - now;
+    const hasJumped = Math.abs(dateOffset - this.#dateOffset) > INTERVAL_MS;
+    this.#dateOffset = dateOffset;
+    for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
+    for (const id of members) {
+      if (id === self || !speaks(id, STAMPS_SINCE_MINOR)) continue;
+      const peer = this.#peer(id);
+      if (now - (peer.sample?.receivedAt ?? now) > 5 * this.#timeoutMs) peer.sample = undefined;
+      // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
+      const isUrgent = (peer.sample === undefined || this.promiseMs(id) === 0) &&
+        now - this.#parts.heardAt(id) < INTERVAL_MS;
+      if (now >= peer.probeAt || isUrgent || hasJumped) void this.#probe(id, peer, now);
+    }
+  }
+
+  async #probe(id: NodeId, peer: ProbedPeer, sentAt: number): Promise<void> {
+    const { client, clock, engine, holds, speaks } = this.#parts;
+    const number = ++this.#probeCount;
+    peer.probeAt = sentAt + INTERVAL_MS;
+    const type = speaks(id, PROBES_SINCE_MINOR) ? "Probe" : "Date";
+    const response = await client.ask(id, { type }, { timeoutMs: 2 * this.#timeoutMs });
+    if (O.isNone(response) || E.isLeft(response.value) || number <= peer.outdated) return;
+    const { index: date, report, term: durableIndex } = response.value.right;
+    const receivedAt = clock.now();
+    const roundTripMs = receivedAt - sentAt;
+    holds(id, durableIndex);
+    peer.outdated = number;
+
+    peer.roundTrips = [peer.roundTrips?.[1] ?? 0, roundTripMs];
+    // A sample is only accurate to its round trip, so a much slower one does not replace a good one.
+    const maxRoundTripMs = peer.sample === undefined ? 2 * this.#timeoutMs : 2 * peer.sample.roundTripMs + 100;
+    if (roundTripMs <= maxRoundTripMs) peer.sample = { date, receivedAt, roundTripMs };
+    peer.report = report;
+    peer.keepsUp = report === undefined || report.applied >= peer.previousCommit;
+    peer.previousCommit = engine.node.commit;
+  }
+
+  #peer(id: NodeId): ProbedPeer {
+    let peer = this.#peers.get(id);
+    if (peer === undefined) {
+      this.#peers.set(id, peer = { probeAt: -Infinity, outdated: 0, previousCommit: 0, keepsUp: true });
+    }
+    return peer;
+  }
+}
+
+/** Clocks that differ by less than this are treated as equal. */
+const TOLERANCE_MS = 20;
+
+/** One measurement of a peer's wall clock. */
+export interface ClockSample {
+  /** The date that the peer reported. */
+  readonly date: number;
+  /** When the report arrived, in local monotonic time, which a jump of the local date does not affect. */
+  readonly receivedAt: number;
+  readonly roundTripMs: number;
+}
+
+/** Estimates a peer's date at monotonic time `now`. Returns `ownDate` if the sample cannot tell the two apart. */
+export function estimateDate({ date, receivedAt, roundTripMs }: ClockSample, now: number, ownDate: number): number {
+  const estimate = date + roundTripMs / 2 + (now - receivedAt);
+  return Math.abs(estimate - ownDate) <= roundTripMs / 2 + TOLERANCE_MS ? ownDate : estimate;
+}

@@ -1,0 +1,338 @@
+/**
+ * The queue of linearizable reads. A batch of reads gets one read index from the leader (`leader/read_rounds.ts`),
+ * waits until this node has applied that index, and then queries the local state machine.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { isSingleton, isVoter } from "../../../core/configuration.ts";
+import type { NodeId } from "../../../core/entry.ts";
+import type { Ticket } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import type { ReadReady, Rejected } from "../../../core/outbox.ts";
+import { voteResult } from "../../../core/quorum.ts";
+import type { Clock } from "../clock/clock.ts";
+import type { Random } from "../random/random.ts";
+import { deadlineOf, type Engine, leaderOf } from "./engine.ts";
+import type { ExpiryBarrier } from "./time.ts";
+import type { TermWitness } from "./peer_rpc.ts";
+import type { ProposalRejected, ReadError, RequestOptions, WhyRejected } from "./raft_node.ts";
+import { type Answer, Waiter, type Waiting } from "./requests.ts";
+
+export interface ReadParts {
+  readonly engine: Engine;
+  readonly clock: Pick<Clock, "now">;
+  /** The source of read indexes while this node leads. */
+  readonly rounds: Pick<ReadRounds, "request" | "isInFlight" | "fail">;
+  /** Requests a read index from a remote leader. */
+  readonly ask: (leader: NodeId) => Promise<ReadIndexResult>;
+  readonly expiry: Pick<ExpiryBarrier, "applied">;
+  readonly rejected: (reason: WhyRejected) => ProposalRejected;
+  /** Called with every error returned to a client. */
+  readonly failed?: (error: ReadError) => void;
+  readonly applied: () => number;
+  readonly maxPending: number;
+  readonly timeoutMs: () => number;
+}
+
+interface ReadBatch {
+  readonly waiters: readonly Waiting<void>[];
+  readonly leader: NodeId;
+  /** The read index, or Infinity until the leader has named it. */
+  index: number;
+}
+
+export class Reads {
+  readonly #parts: ReadParts;
+  #queue: Waiting<void>[] = [];
+  readonly #batches = new Set<ReadBatch>();
+  /** The batch that awaits a remote leader's response. */
+  #forwarded: ReadBatch | null = null;
+  /** Set after a remote request fails, to delay the retry until the next tick. */
+  #isBackingOff = false;
+  #isClosed = false;
+  #size = 0;
+  readonly #settled = (): void => void this.#size--;
+
+  constructor(parts: ReadParts) {
+    this.#parts = parts;
+  }
+
+  /** The number of pending reads. */
+  get size(): number {
+    return this.#size;
+  }
+
+  get hasQueued(): boolean {
+    return this.#queue.length > 0;
+  }
+
+  /** Resolves once the local state reflects every write acknowledged before the call. Failures are not journaled. */
+  ready(options: RequestOptions): Promise<Either<ReadError, void>> {
+    return this.#enqueue(options, () => E.right(undefined));
+  }
+
+  /** Like `ready`, but calls `read` at that point and resolves with its result. */
+  whenReady<A>(options: RequestOptions, read: () => Answer<A>): Promise<Either<ReadError, A>> {
+    return this.#enqueue(options, read, this.#parts.failed);
+  }
+
+  /** Requests a read index for the queued reads, unless a request is in flight. */
+  flush(): void {
+    const { ask, engine: { node }, rounds } = this.#parts;
+    if (this.#queue.length === 0 && this.#forwarded === null) return;
+    const leader = O.toNullable(leaderOf(node));
+    if (leader === null) return;
+    // A deposed leader may never respond.
+    if (this.#forwarded !== null && this.#forwarded.leader !== leader) {
+      this.#settle(this.#forwarded, E.left("SteppedDown"));
+    }
+    const isLocal = node.role === "leader";
+    if (isLocal ? rounds.isInFlight : this.#forwarded !== null || this.#isBackingOff || leader === node.id) return;
+    const waiters = this.#queue;
+    const batch: ReadBatch = { waiters, leader, index: Infinity };
+    this.#queue = [];
+    this.#batches.add(batch);
+    if (isLocal) {
+      const prepare = (): void => waiters.forEach((waiter) => waiter.prepare());
+      return rounds.request({ settle: (result) => this.#settle(batch, result), prepare, count: waiters.length });
+    }
+    this.#forwarded = batch;
+    void ask(leader).then((result) => {
+      if (this.#forwarded !== batch) return;
+      this.#isBackingOff = E.isLeft(result);
+      this.#settle(batch, result);
+    });
+  }
+
+  /** Call between apply batches. */
+  applied(index: number): void {
+    this.#parts.expiry.applied();
+    this.#serveUpTo(index);
+  }
+
+  #serveUpTo(index: number): void {
+    for (const batch of this.#batches) {
+      if (batch.index > index) continue;
+      this.#batches.delete(batch);
+      for (const waiter of batch.waiters) waiter.resolve();
+    }
+  }
+
+  /** Times out overdue reads and drops abandoned ones. */
+  expire(now: number): void {
+    this.#isBackingOff = false;
+    for (const waiter of this.#waiters()) if (waiter.deadline <= now) waiter.reject({ type: "Timeout" });
+    this.#queue = this.#queue.filter(({ waits }) => waits);
+    for (const batch of this.#batches) if (!batch.waiters.some(({ waits }) => waits)) this.#batches.delete(batch);
+  }
+
+  close(message: string): void {
+    this.#isClosed = true;
+    for (const waiter of this.#waiters()) waiter.reject({ type: "Unknown", message });
+    this.#parts.rounds.fail("Aborted");
+  }
+
+  #enqueue<A>(
+    options: RequestOptions,
+    read: () => Answer<A>,
+    failed?: ReadParts["failed"],
+  ): Promise<Either<ReadError, A>> {
+    const { clock, engine, maxPending, rejected, rounds, timeoutMs } = this.#parts;
+    if (this.#isClosed) return Promise.resolve(E.left(rejected("Aborted")));
+    const waiter = new Waiter<void, A>(deadlineOf(clock, options, timeoutMs()), read, failed).abortWith(
+      options,
+      timedOut,
+    );
+    if (this.#size >= maxPending) waiter.reject(rejected("Overloaded"));
+    if (!waiter.waits) return waiter.answered;
+    this.#size++;
+    waiter.whenSettled(this.#settled);
+    this.#queue.push(waiter);
+    // A request in flight wakes the engine when it completes.
+    if (!rounds.isInFlight && this.#forwarded === null) engine.wake();
+    return waiter.answered;
+  }
+
+  #settle(batch: ReadBatch, result: ReadIndexResult): void {
+    if (this.#forwarded === batch) this.#forwarded = null;
+    if (E.isRight(result)) {
+      batch.index = result.right;
+      this.#serveUpTo(this.#parts.applied());
+    } else {
+      this.#batches.delete(batch);
+      for (const waiter of batch.waiters) waiter.discardPrepared();
+      this.#queue = [...batch.waiters.filter(({ waits }) => waits), ...this.#queue];
+    }
+    if (this.#queue.length > 0) this.#parts.engine.wake();
+  }
+
+  #waiters(): readonly Waiting<void>[] {
+    return [this.#queue, ...Array.from(this.#batches, ({ waiters }) => waiters)].flat();
+  }
+}
+
+function timedOut(): ReadError {
+  return { type: "Timeout" };
+}
+
+// ---- Read rounds ----
+// The leader's side of linearizable reads (thesis §6.4). A deposed leader may not know that it is deposed, so it
+// confirms its leadership with a round of heartbeats, or holds a lease, before it names a read index. Requests that
+// arrive during a round share the next one, since a round only vouches for what was committed when it started.
+
+/** The index that a node must apply before it serves a read, or why the leader gave none. */
+export type ReadIndexResult = Either<WhyRejected, number>;
+
+/** A request for a read index, on behalf of a batch of reads. */
+export interface ReadIndexRequest {
+  readonly settle: (result: ReadIndexResult) => void;
+  /** Called during the round if the local state is already recent enough, so that queries overlap the round trip. */
+  readonly prepare?: () => void;
+  /** The number of reads in the batch, for metrics. Default: 1. */
+  readonly count?: number;
+  readonly witness?: TermWitness;
+}
+
+export interface ReadRoundsParts {
+  readonly engine: Engine;
+  readonly random: Random;
+  readonly ticket: () => Ticket;
+  readonly applied: () => number;
+  /** Whether a lease makes the round unnecessary. */
+  readonly mayUseLease: () => boolean;
+  readonly expiry: Pick<ExpiryBarrier, "requiredTime" | "hold" | "fail">;
+}
+
+interface Round {
+  readonly ticket: Ticket;
+  readonly term: number;
+  readonly requests: readonly ReadIndexRequest[];
+  readonly requiredTime: number;
+  isPrepared: boolean;
+}
+
+export class ReadRounds {
+  readonly #parts: ReadRoundsParts;
+  readonly #queue: ReadIndexRequest[] = [];
+  #round: Round | null = null;
+  #wantsRenewal = false;
+  readonly counters = { readRounds: 0, leaseReads: 0 };
+
+  constructor(parts: ReadRoundsParts) {
+    this.#parts = parts;
+  }
+
+  get isInFlight(): boolean {
+    return this.#round !== null;
+  }
+
+  get hasQueued(): boolean {
+    return this.#queue.length > 0 || this.#wantsRenewal;
+  }
+
+  request(request: ReadIndexRequest): void {
+    const { engine, expiry } = this.#parts;
+    const { node } = engine;
+    if (
+      request.witness !== undefined && node.role === "leader" && mayServeReads(node) &&
+      confirmsLeader(node, request.witness)
+    ) {
+      const requiredTime = expiry.requiredTime();
+      if (requiredTime !== null) return expiry.hold(node.commit, requiredTime, request.settle);
+    }
+    this.#queue.push(request);
+    if (this.#round === null) engine.wake();
+  }
+
+  /** Requests a round even if nobody reads. */
+  renewLease(): void {
+    this.#wantsRenewal = true;
+    this.flush();
+  }
+
+  /** Starts a round for the queued requests, unless one is in flight. */
+  flush(): void {
+    const { engine, expiry, mayUseLease, random } = this.#parts;
+    const { node } = engine;
+    // The reducer drops a pending read silently when the leader steps down.
+    if (node.role !== "leader") return this.fail("NoLeader");
+    if (this.#round !== null && this.#round.term !== node.term) this.fail("SteppedDown");
+    if (this.#round !== null || !this.hasQueued || !mayServeReads(node)) return;
+    const requiredTime = this.#queue.length === 0 ? 0 : expiry.requiredTime();
+    if (requiredTime === null) return;
+    const requests = this.#queue.splice(0);
+    if (!this.#wantsRenewal && mayUseLease()) {
+      for (const { count = 1 } of requests) this.counters.leaseReads += count;
+      return expiry.hold(node.commit, requiredTime, (result) => settleAll(requests, result));
+    }
+    this.#wantsRenewal = false;
+    this.counters.readRounds++;
+    const ticket = this.#parts.ticket();
+    this.#round = { ticket, term: node.term, requests, requiredTime, isPrepared: false };
+    engine.deliver({ type: "ReadIndex", ticket, context: random.bytes(16) });
+  }
+
+  /** Call after the turn's messages are sent. */
+  prepare(): void {
+    const round = this.#round;
+    if (round === null || round.isPrepared || round.requiredTime > 0) return;
+    if (this.#parts.applied() < this.#parts.engine.node.commit) return;
+    round.isPrepared = true;
+    for (const request of round.requests) request.prepare?.();
+  }
+
+  /** Handles the reducer's `ReadReady` effect. */
+  confirmed({ index, ticket }: ReadReady): void {
+    const round = this.#round;
+    if (round?.ticket !== ticket) return;
+    this.#round = null;
+    this.#parts.expiry.hold(index, round.requiredTime, (result) => settleAll(round.requests, result));
+    this.#parts.engine.wake();
+  }
+
+  /** Handles a `Rejected` effect. Returns whether its ticket belongs to the round. */
+  reject({ reason, ticket }: Rejected): boolean {
+    if (O.isNone(ticket) || ticket.value !== this.#round?.ticket) return false;
+    this.fail(reason);
+    return true;
+  }
+
+  /** Fails every request. Their nodes retry with the next leader. */
+  fail(reason: WhyRejected): void {
+    this.#parts.expiry.fail(reason);
+    if (this.#round === null && !this.hasQueued) return;
+    const requests = [...this.#round?.requests ?? [], ...this.#queue.splice(0)];
+    this.#round = null;
+    this.#wantsRenewal = false;
+    settleAll(requests, E.left(reason));
+  }
+}
+
+function settleAll(requests: readonly ReadIndexRequest[], result: ReadIndexResult): void {
+  for (const { settle } of requests) settle(result);
+}
+
+/**
+ * A leader knows the commit index only after committing an entry of its own term. The reducer enforces this, except with
+ * a single voter, where it answers immediately. That answer is only valid if this node is that voter.
+ */
+function mayServeReads(node: Node): boolean {
+  if (node.log.termAt(node.commit) !== node.term) return false;
+  return !isSingleton(node.configuration) || isVoter(node.configuration, node.id);
+}
+
+/**
+ * Whether the leader and the witness form a quorum in the leader's term, as they do among three voters. A later leader
+ * needs the vote of one of them, so none can have committed anything before the witness's reads started. This says
+ * nothing about reads on other nodes, which may have started later.
+ */
+export function confirmsLeader(
+  { configuration, id, term }: Pick<Node, "configuration" | "id" | "term">,
+  witness: TermWitness,
+): boolean {
+  return witness.term === term &&
+    voteResult(configuration, configuration.members.map((member) => member === id || member === witness.id)) === "won";
+}

@@ -1,0 +1,331 @@
+/**
+ * Log time: the clock that all replicas share. It is derived from a majority of the voters' clocks, written into the log
+ * by the leader, and advanced before a read that could see expired state.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { type Bytes, isConfChange, NO_BYTES, type Proposal, proposal } from "../../../core/entry.ts";
+import { majority } from "../../../core/quorum.ts";
+import { type Clock, dateOf } from "../clock/clock.ts";
+import type { Journal } from "../diagnosis/journal.ts";
+import type { Logger } from "../logging/logger.ts";
+import type { LogTime } from "../session/log_time.ts";
+import { isStamped, type Retention, writeStamp } from "../session/stamp.ts";
+import type { AppendResult, Engine } from "./engine.ts";
+import type { PeerProbes } from "./peer_probes.ts";
+import type { WhyRejected } from "./raft_node.ts";
+
+// ---- The cluster clock ----
+// A node's estimate of the current log time (`policy/time.ts`), and its warnings about wrong clocks.
+
+export interface ClusterClockParts {
+  readonly engine: Pick<Engine, "node">;
+  readonly clock: Clock;
+  readonly probes: Pick<PeerProbes, "voterDates">;
+  readonly logTime: Pick<LogTime, "now" | "resets">;
+  readonly journal: Pick<Journal, "recordOngoing">;
+  /** Must limit repeated lines. */
+  readonly logger: Logger;
+}
+
+/** The smallest error of the local clock that is logged. */
+const CLOCK_WARNING_MS = 1_000;
+
+/** The smallest lead of log time over the clocks that is reported. Smaller ones disappear within two minutes. */
+const LOG_TIME_WARNING_MS = 10_000;
+
+export class ClusterClock {
+  readonly #parts: ClusterClockParts;
+  /** The majority's date minus the local monotonic time, once known. */
+  #offset: number | null = null;
+  /** The highest timestamp seen since the last reset, and the monotonic time at which it was first seen. */
+  #highest = { time: 0, at: 0, resets: 0 };
+
+  constructor(parts: ClusterClockParts) {
+    this.#parts = parts;
+  }
+
+  /** False after a start, until a majority of the voters' clocks have been read. */
+  get isKnown(): boolean {
+    return this.#offset !== null || this.date() !== null;
+  }
+
+  /** The date according to a majority of the voters, or null while it is unknown. */
+  date(): number | null {
+    const { clock, engine, logTime, probes } = this.#parts;
+    const now = clock.now();
+    const date = majorityDate({
+      voterCount: engine.node.configuration.voters.length,
+      dates: probes.voterDates(now),
+      expected: this.#offset === null ? null : now + this.#offset,
+      logTime: logTime.now,
+    });
+    if (date === null) return null;
+    this.#offset = date - now;
+    return Math.floor(date);
+  }
+
+  /** The log time that an entry appended now would get. */
+  now(): number {
+    const { clock, logTime } = this.#parts;
+    const now = clock.now();
+    const slewed = nextLogTime(0, this.#highest.time, now - this.#highest.at);
+    // A timestamp is already old when it is applied, so it only counts if it is ahead of the running estimate.
+    if (logTime.now > slewed || logTime.resets !== this.#highest.resets) {
+      this.#highest = { time: logTime.now, at: now, resets: logTime.resets };
+    }
+    return Math.floor(nextLogTime(this.date() ?? 0, this.#highest.time, now - this.#highest.at));
+  }
+
+  /** How far log time is ahead of the majority's date, if that is enough to report. */
+  get aheadMs(): number | undefined {
+    const aheadMs = this.now() - (this.date() ?? Infinity);
+    return aheadMs >= LOG_TIME_WARNING_MS ? aheadMs : undefined;
+  }
+
+  /** Also runs on followers, so that a new leader knows how old the last timestamp is. */
+  tick(): void {
+    const { clock, engine: { node }, journal, logger } = this.#parts;
+    const [date, aheadMs] = [this.date(), this.aheadMs];
+    if (date !== null && Math.abs(dateOf(clock) - date) >= CLOCK_WARNING_MS) {
+      logger.log(
+        "warn",
+        "This node's clock differs from the cluster's and is ignored. Check its time synchronization",
+        { aheadMs: dateOf(clock) - date },
+      );
+    }
+    if (aheadMs !== undefined && node.role === "leader") {
+      journal.recordOngoing({
+        type: "Alert",
+        peer: node.id,
+        what: `log time is ${Math.round(aheadMs / 1_000)} s ahead of the clocks`,
+      });
+      logger.log("warn", "Log time is ahead of the clocks. If they are correct, call resetTime() or POST /time/reset", {
+        aheadMs,
+      });
+    }
+  }
+}
+
+/** The rate of log time while it is ahead of the clocks: slow enough for them to catch up, fast enough for TTLs to work. */
+const SLEW_RATE = 0.9;
+
+/** What a node knows about the current date. */
+export interface ClockEvidence {
+  readonly voterCount: number;
+  /** The dates of the voters whose clocks are known. */
+  readonly dates: readonly number[];
+  /** The previous result plus the monotonic time since, or null after a restart. */
+  readonly expected: number | null;
+  readonly logTime: number;
+}
+
+/**
+ * The median of the voters' dates, or null if too few are known. Missing clocks, or an even number of them, leave a
+ * range in which the median may lie. Within that range, time continues without a jump.
+ */
+export function majorityDate({ dates, expected, logTime, voterCount }: ClockEvidence): number | null {
+  const quorum = majority(voterCount);
+  if (dates.length < quorum) return expected;
+  const sorted = dates.toSorted((a, b) => a - b);
+  const [earliest, latest] = [sorted[sorted.length - quorum], sorted[quorum - 1]];
+  if (expected !== null) return Math.min(Math.max(expected, earliest), latest);
+  return Math.abs(earliest - logTime) <= Math.abs(latest - logTime) ? earliest : latest;
+}
+
+/** The log time at `date`, given that it was `previous` `elapsedMs` ago. It never decreases and never stops. */
+export function nextLogTime(date: number, previous: number, elapsedMs: number): number {
+  return Math.max(date, previous + elapsedMs * SLEW_RATE);
+}
+
+// ---- Timestamps ----
+// Writes time into the log (`session/log_time.ts`). A leader prefixes the first entry of a batch with a timestamp, and
+// appends a bare timestamp when something expires while nobody writes.
+//
+// A release that cannot decode a timestamp would stop, so each format is used only once every member supports it.
+
+export interface StampingParts {
+  readonly engine: Pick<Engine, "node">;
+  readonly time: Pick<ClusterClock, "date" | "isKnown" | "now">;
+  readonly logTime: Pick<LogTime, "now" | "resets">;
+  /** Whether every member can decode basic timestamps. */
+  readonly isUnderstood: () => boolean;
+  /** Whether every member can decode extended timestamps. */
+  readonly mayExtend: () => boolean;
+  /** The log time at which something next expires, or null. */
+  readonly due: () => number | null;
+  readonly append: (entry: Proposal) => Promise<AppendResult>;
+  readonly retention: Retention;
+}
+
+/** The minimum distance between the timestamps of commands. Each starts a new apply batch, so more would slow catch-up. */
+const RESOLUTION_MS = 10;
+
+export class Stamping {
+  readonly #parts: StampingParts;
+  /** The last timestamp that this node submitted. */
+  #last = { time: 0, term: 0, resets: 0 };
+
+  constructor(parts: StampingParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether the log may contain timestamps. */
+  get hasBegun(): boolean {
+    return this.#last.term > 0 || this.#parts.logTime.now > 0;
+  }
+
+  /** Until the time is known a leader must not append commands, whose TTLs would count from a stale timestamp. */
+  get knowsTime(): boolean {
+    return this.#parts.time.isKnown;
+  }
+
+  get canReset(): boolean {
+    return this.#parts.mayExtend();
+  }
+
+  /** Returns `entries` with a timestamp on the first command, unless the previous timestamp is recent enough. */
+  stamp(entries: readonly Proposal[]): readonly Proposal[] {
+    const now = this.#parts.time.now();
+    if (now < this.#submitted() + RESOLUTION_MS) return entries;
+    const at = entries.findIndex((entry) => !isConfChange(entry) && entry.data.length > 0);
+    if (at < 0 || isStamped(entries[at].data) || !(this.hasBegun || this.#parts.isUnderstood())) return entries;
+    return entries.with(at, this.#stamped(now, entries[at].data));
+  }
+
+  /** Call when the reducer rejects a batch, whose timestamp is lost with it. */
+  rejected(): void {
+    this.#last.time = 0;
+  }
+
+  /** Makes log time reach `target`, which must not be in the future, unless a timestamp in flight already will. */
+  advanceTo(target: number): void {
+    if (this.#submitted() < target) this.#appendBare();
+  }
+
+  tick(): void {
+    const { due, engine, logTime, time } = this.#parts;
+    if (engine.node.role !== "leader" || !this.hasBegun || logTime.now < this.#submitted()) return;
+    const dueAt = due();
+    if (dueAt !== null && time.now() >= dueAt) this.#appendBare();
+  }
+
+  /** Appends a timestamp that sets log time to the majority's date, even if that is earlier. */
+  reset(): Promise<AppendResult> {
+    const { append, engine, logTime, mayExtend, retention, time } = this.#parts;
+    const date = time.date();
+    if (engine.node.role !== "leader" || date === null) return Promise.resolve(E.left("NoLeader"));
+    if (!mayExtend()) return Promise.resolve(E.left("InvalidRequest"));
+    return append(proposal(writeStamp({ time: date, resets: logTime.resets + 1, ...retention }, NO_BYTES)));
+  }
+
+  /** The last timestamp submitted by this leader that will take effect, or 0. */
+  #submitted(): number {
+    const { resets, term, time } = this.#last;
+    return term === this.#parts.engine.node.term && resets === this.#parts.logTime.resets ? time : 0;
+  }
+
+  #appendBare(): void {
+    const { append, engine: { node }, time } = this.#parts;
+    if (node.role === "leader" && O.isNone(node.own.transfer)) void append(this.#stamped(time.now(), NO_BYTES));
+  }
+
+  #stamped(time: number, data: Bytes): Proposal {
+    const { engine, logTime: { resets }, mayExtend, retention } = this.#parts;
+    this.#last = { time, term: engine.node.term, resets };
+    return proposal(
+      writeStamp(
+        resets > 0 || mayExtend() ? { time, resets, ...retention } : { time, rememberMs: retention.rememberMs },
+        data,
+      ),
+    );
+  }
+}
+
+// ---- Expiry before reads ----
+// Keeps linearizable reads from seeing expired state.
+//
+// Log time only advances with entries, so after a restart or a quiet period the state may contain something whose
+// deadline has passed. The leader then commits a timestamp before it answers. Filtering by the reader's clock would not
+// be linearizable: a later read on a node with a slower clock could see the value again.
+
+export interface ExpiryBarrierParts {
+  readonly engine: Pick<Engine, "node">;
+  readonly time: Pick<ClusterClock, "isKnown" | "now">;
+  readonly stamping: Pick<Stamping, "advanceTo">;
+  /** The index and log time of the last applied entry. */
+  readonly applier: { readonly index: number; readonly time: number };
+  /** The state machine's next deadline. Null for a state machine in which nothing expires. */
+  readonly due: (() => number | null) | null;
+}
+
+/** A confirmed read index that is not yet known to cover everything that expired by `time`. */
+interface HeldRead {
+  readonly index: number;
+  readonly time: number;
+  readonly term: number;
+  readonly settle: (result: Either<WhyRejected, number>) => void;
+}
+
+export class ExpiryBarrier {
+  readonly #parts: ExpiryBarrierParts;
+  #held: HeldRead[] = [];
+  /** The result of `due`, which may be expensive, at an applied index. */
+  #due = { index: -1, at: Infinity };
+
+  constructor(parts: ExpiryBarrierParts) {
+    this.#parts = parts;
+  }
+
+  /** The log time that a read starting now must observe: 0 if any will do, null while the time is unknown. */
+  requiredTime(): number | null {
+    const { applier, due, engine, time } = this.#parts;
+    if (due === null) return 0;
+    if (!time.isKnown) return null;
+    const now = time.now();
+    return applier.index >= engine.node.commit && this.#covers(now) ? 0 : now;
+  }
+
+  /** Settles with an index, at least `index`, at which everything due by `time` has expired. */
+  hold(index: number, time: number, settle: HeldRead["settle"]): void {
+    if (time === 0) return settle(E.right(index));
+    this.#held.push({ index, time, term: this.#parts.engine.node.term, settle });
+    this.poll();
+  }
+
+  /** Rechecks the held reads, and fails those of an earlier term. */
+  poll(): void {
+    const { applier, engine: { node } } = this.#parts;
+    if (this.#held.length === 0) return;
+    if (node.role !== "leader" || node.term !== this.#held[0].term) this.fail("SteppedDown");
+    else if (applier.index >= node.commit) this.applied();
+  }
+
+  /** Call between apply batches. During one, `due` may reflect entries beyond the applied index. */
+  applied(): void {
+    const { applier, stamping, time } = this.#parts;
+    for (const read of this.#held.splice(0)) {
+      const target = Math.min(read.time, time.now()); // log time may have been reset since
+      if (applier.index < read.index) this.#held.push(read);
+      else if (this.#covers(target)) read.settle(E.right(applier.index));
+      else {
+        this.#held.push(read);
+        stamping.advanceTo(target);
+      }
+    }
+  }
+
+  fail(reason: WhyRejected): void {
+    for (const { settle } of this.#held.splice(0)) settle(E.left(reason));
+  }
+
+  #covers(time: number): boolean {
+    const { applier, due } = this.#parts;
+    if (applier.time === 0 || applier.time >= time) return true; // nothing expires before the first timestamp
+    if (this.#due.index !== applier.index) this.#due = { index: applier.index, at: due?.() ?? Infinity };
+    return !(this.#due.at <= time); // NaN means no deadline
+  }
+}

@@ -1,0 +1,655 @@
+/**
+ * Submits queued proposals. This is the only place where writes are batched. While one batch is in flight (uncommitted on
+ * a leader, or forwarded by a follower) the next one accumulates, so batches grow with the load and a lone write never
+ * waits.
+ *
+ * A proposal is first queued, where it can still be rejected safely, then submitted, then appended
+ * (`appended_proposals.ts`).
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import {
+  type Bytes,
+  type Entry,
+  type EntryId,
+  isConfChange,
+  type NodeId,
+  ORIGIN,
+  type Proposal,
+  proposal,
+} from "../../../core/entry.ts";
+import type { Ticket } from "../../../core/message.ts";
+import type { Appended, Rejected } from "../../../core/outbox.ts";
+import { equalBytes } from "../bytes.ts";
+import type { Cancel, Clock } from "../clock/clock.ts";
+import type { NodeTracer } from "../telemetry/trace.ts";
+import { type AppendResult, type Engine, leaderOf } from "./engine.ts";
+import type { Stamping } from "./time.ts";
+import type { EntryOutcome } from "./apply_batch.ts";
+import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "./raft_node.ts";
+import type { PendingProposal, ProposalQueue, ReplyOf } from "./write_queue.ts";
+
+export interface ProposalParts<Reply> {
+  readonly engine: Engine;
+  readonly queue: Omit<ProposalQueue<never, Reply>, "addCommand">;
+  /** Sends proposals to a remote leader. None means no response: they may have been appended. */
+  readonly forward: (leader: NodeId, proposals: readonly Proposal[]) => Promise<Option<AppendResult>>;
+  /** Makes an entry's data unique in the log. Returns null while a member cannot read tags. */
+  readonly tag: (data: Bytes) => Bytes | null;
+  /** Whether the leader of `term` still leads well after `time`, which rules out a crash at that time. */
+  readonly hasOutlived: (term: number, time: number) => boolean;
+  readonly clock: Pick<Clock, "after" | "now">;
+  readonly ticket: () => Ticket;
+  readonly stamping: Pick<Stamping, "stamp" | "rejected">;
+  readonly rejected: (reason: WhyRejected) => ProposalRejected;
+
+  /** Whether this leader should keep accumulating its own clients' proposals for now. */
+  readonly holdBack: () => boolean;
+
+  readonly tracer?: NodeTracer;
+}
+
+/** One node's share of a leader's batch. */
+interface Submission {
+  readonly entries: readonly Proposal[];
+  readonly term: number;
+  readonly report: (result: AppendResult) => void;
+}
+
+/** The proposals of this node's clients. */
+export class Proposals<Reply> {
+  readonly #parts: ProposalParts<Reply>;
+  readonly #appended: AppendedProposals<Reply>;
+  readonly #window: BatchWindow;
+
+  /** Followers' batches that wait to join this leader's next one. */
+  readonly #received: Submission[] = [];
+  /** Proposals rejected for a transient reason, to be retried on the next tick. */
+  #retrying: PendingProposal<Reply>[] = [];
+  /** Callbacks for batches that the reducer has yet to append or reject. */
+  readonly #appendCallbacks = new Map<Ticket, (result: AppendResult) => void>();
+  readonly #forwarded = new ForwardedProposals<Reply>();
+
+  /** The latest proposal that may be in the newest leader's log. */
+  #lastAppended = { term: 0, order: 0 };
+
+  #closed = false;
+
+  constructor(parts: ProposalParts<Reply>) {
+    this.#parts = parts;
+    this.#window = new BatchWindow(parts.engine, parts.clock);
+    this.#appended = new AppendedProposals((replaced) => {
+      this.#scheduleRetry(replaced, "Replaced");
+      this.requeueRetries();
+    });
+  }
+
+  get size(): number {
+    return this.#parts.queue.pendingCount;
+  }
+
+  /** Whether anything waits to be submitted. */
+  get hasQueued(): boolean {
+    return !this.#parts.queue.isEmpty || this.#received.length > 0;
+  }
+
+  /** Proposes one normal entry. */
+  propose<A>(data: Bytes, options: RequestOptions, replyOf: ReplyOf<Reply, A>): Promise<Either<ProposeError, A>> {
+    return this.enqueue(proposal(data), options, replyOf);
+  }
+
+  enqueue<A>(entry: Proposal, options: RequestOptions, replyOf: ReplyOf<Reply, A>): Promise<Either<ProposeError, A>> {
+    return this.#parts.queue.add(entry, options, replyOf);
+  }
+
+  /** Appends the runtime's own entries on this leader, bypassing the queue. */
+  append(entries: readonly Proposal[]): Promise<AppendResult> {
+    return new Promise((resolve) => this.#appendHere(entries, resolve));
+  }
+
+  /** Adds entries that a follower forwarded in `term` to this leader's next batch. */
+  receive(entries: readonly Proposal[], term: number): Promise<AppendResult> {
+    if (this.#closed) return Promise.resolve(E.left("SteppedDown"));
+    this.#parts.engine.wake();
+    return new Promise((report) => this.#received.push({ entries, term, report }));
+  }
+
+  /** Submits the next batch, if a leader can take it. */
+  flush(): void {
+    const { engine: { node }, holdBack, queue } = this.#parts;
+    if (!this.hasQueued) return;
+    if (node.role === "leader" && this.#window.isClosed()) return;
+    const submissions = this.#received.splice(0);
+    const leader = this.#maySubmitQueue(node.term) ? O.toNullable(leaderOf(node)) : null;
+    if (leader !== null && leader !== node.id) {
+      // Only one batch is in flight, so that batches cannot be reordered.
+      if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable());
+    } else if (leader !== null && node.role === "leader" && !holdBack()) {
+      const batch = queue.take(node.term);
+      const report = (result: AppendResult): void => this.#settle(batch, O.some(result));
+      if (batch.length > 0) {
+        submissions.push({ entries: batch.map(({ proposal }) => proposal), term: node.term, report });
+      }
+    }
+    this.#appendTogether(submissions, node.term);
+  }
+
+  /** Handles the reducer's `Appended` effect. */
+  appended({ ticket, first }: Appended): void {
+    this.#window.appended();
+    this.#report(ticket, E.right({ index: first, term: this.#parts.engine.node.term }));
+  }
+
+  /** Handles a `Rejected` effect. Returns whether its ticket belongs to a proposal. */
+  reject({ ticket, reason }: Rejected): boolean {
+    return O.isSome(ticket) && this.#report(ticket.value, E.left(reason));
+  }
+
+  /** Call with newly committed entries, before they are applied. */
+  committed(entries: readonly Entry[]): void {
+    if (this.#parts.tracer !== undefined) this.#appended.committed(entries);
+    this.#settleFromLog(this.#forwarded.committed(entries));
+    if (this.hasQueued && this.#parts.engine.node.role === "leader") this.#parts.engine.wake();
+  }
+
+  /** Call when a snapshot is about to replace entries that this node has not seen. */
+  skipped({ term }: EntryId): void {
+    this.#settleFromLog(this.#forwarded.skipped(term));
+  }
+
+  /** Call after each entry is applied. */
+  applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
+    if (this.#forwarded.size > 0) this.#appended.remember(id, outcome);
+    this.#appended.applied(id, outcome);
+  }
+
+  /** Call after a snapshot that ends at `last` has been restored. */
+  snapshotRestored(last: EntryId): void {
+    this.#appended.snapshotRestored(last);
+  }
+
+  /** Moves proposals that await a retry to the front of the queue. */
+  requeueRetries(): void {
+    if (this.#retrying.length === 0) return;
+    this.#parts.queue.putBack(this.#retrying);
+    this.#retrying = [];
+    this.#parts.engine.wake();
+  }
+
+  /** Fails overdue proposals. */
+  expire(now: number): void {
+    this.requeueRetries();
+    const { engine, queue } = this.#parts;
+    const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
+    if (!queue.isEmpty) {
+      const lead = leaderOf(engine.node);
+      // Report `NoLeader` only if the proposals were not simply queued behind another batch.
+      const isReached = O.isSome(lead) && (lead.value === engine.node.id || this.#forwarded.hasBatchFor(lead.value));
+      queue.expire(now, isReached ? "Aborted" : "NoLeader");
+    }
+    this.#appended.expire(now);
+    for (const batch of this.#forwarded.batches) {
+      for (const pending of batch) if (late(pending)) pending.waiter.reject({ type: "Timeout" });
+    }
+    this.#settleFromLog(this.#forwarded.abandoned(this.#parts.hasOutlived));
+  }
+
+  /** Rejects queued proposals, and fails submitted ones with an unknown outcome. */
+  close(message: string): void {
+    this.#closed = true;
+    this.#window.stop();
+    this.requeueRetries();
+    this.#parts.queue.close();
+    for (const { report } of this.#received.splice(0)) report(E.left("SteppedDown"));
+    for (const { waiter } of this.#forwarded.batches.flat()) waiter.reject({ type: "Unknown", message });
+    this.#appended.close(message);
+    for (const report of [...this.#appendCallbacks.values()]) report(E.left("Aborted"));
+  }
+
+  /** Retries go first to keep each client's writes in order, and proposals to an earlier leader may still need one. */
+  #maySubmitQueue(term: number): boolean {
+    return !this.#parts.queue.isEmpty && this.#retrying.length === 0 && !this.#appended.hasUnresolvedBefore(term) &&
+      !this.#forwarded.hasUnresolvedBefore(term);
+  }
+
+  #appendTogether(submissions: readonly Submission[], currentTerm: number): void {
+    // A delayed batch must not be appended after writes that its client has since sent to another leader.
+    for (const { report, term } of submissions) if (term !== currentTerm) report(E.left("SteppedDown"));
+    const current = submissions.filter(({ term }) => term === currentTerm);
+    if (current.length === 0) return;
+    this.#appendHere(
+      current.length === 1 ? current[0].entries : current.flatMap(({ entries }) => entries),
+      (result) => {
+        let offset = 0;
+        for (const { entries, report } of current) {
+          report(E.isLeft(result) ? result : E.right({ index: result.right.index + offset, term: result.right.term }));
+          offset += entries.length;
+        }
+      },
+    );
+  }
+
+  #appendHere(entries: readonly Proposal[], report: (result: AppendResult) => void): void {
+    const ticket = this.#parts.ticket();
+    this.#appendCallbacks.set(ticket, report);
+    this.#parts.engine.deliver({ type: "Propose", ticket, entries: this.#parts.stamping.stamp(entries) });
+  }
+
+  #report(ticket: Ticket, result: AppendResult): boolean {
+    const report = this.#appendCallbacks.get(ticket);
+    if (report === undefined) return false;
+    this.#appendCallbacks.delete(ticket);
+    if (E.isLeft(result)) this.#parts.stamping.rejected();
+    report(result);
+    return true;
+  }
+
+  /** Rejects configuration changes, because only the leader that validated one may append it. */
+  #takeForwardable(): Batch<Reply> {
+    const { engine, queue, rejected } = this.#parts;
+    const taken = queue.take(engine.node.term, MAX_FORWARDED_BYTES);
+    for (const { proposal, waiter } of taken) if (isConfChange(proposal)) waiter.reject(rejected("SteppedDown"));
+    return taken.filter(({ proposal }) => !isConfChange(proposal));
+  }
+
+  async #forward(leader: NodeId, batch: readonly PendingProposal<Reply>[]): Promise<void> {
+    if (batch.length === 0) return;
+    const { clock, engine, forward, tag, tracer } = this.#parts;
+    const entries = batch.map((pending) => pending.proposal);
+    const tagged = tag(entries[0].data);
+    if (tagged !== null) entries[0] = proposal(tagged);
+    this.#forwarded.add(batch, leader, tagged);
+    if (tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
+    const result = await forward(leader, entries);
+    if (O.isNone(result)) return this.#settleFromLog(this.#forwarded.unanswered(batch, clock.now()));
+    if (!this.#forwarded.delete(batch)) return; // already settled from the log
+    this.#settle(batch, result);
+    engine.wake();
+  }
+
+  /** Settles batches without a response from their leader. */
+  #settleFromLog(batches: readonly Batch<Reply>[]): void {
+    if (batches.length === 0) return;
+    for (const batch of batches) {
+      const result = this.#forwarded.outcomeOf(batch);
+      this.#forwarded.delete(batch);
+      this.#settle(batch, result);
+    }
+    this.requeueRetries();
+    this.#parts.engine.wake();
+  }
+
+  /** Handles the leader's response to a batch, or the lack of one. */
+  #settle(batch: Batch<Reply>, result: Option<AppendResult>): void {
+    if (O.isNone(result) || E.isRight(result.value)) this.#mayBeAppended(batch[batch.length - 1]);
+    if (O.isNone(result)) {
+      const error: ProposeError = { type: "Unknown", message: "The leader did not answer." };
+      for (const { waiter } of batch) waiter.reject(error);
+    } else if (E.isLeft(result.value)) {
+      this.#scheduleRetry(batch, result.value.left);
+    } else {
+      const { index, term } = result.value.right;
+      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + i, term);
+    }
+    if (this.#forwarded.size === 0) this.#appended.forgetRecent();
+  }
+
+  #mayBeAppended({ order, term }: PendingProposal<Reply>): void {
+    const last = this.#lastAppended;
+    if (term > last.term) this.#lastAppended = { term, order };
+    else if (term === last.term && order > last.order) last.order = order;
+  }
+
+  /** Schedules a retry if the rejection is transient and no later proposal has overtaken the batch. */
+  #scheduleRetry(batch: readonly PendingProposal<Reply>[], reason: WhyRejected): void {
+    const isRetryable = RETRYABLE.has(reason) && !this.#closed;
+    // Later entries of the same term were overwritten too, so they have not overtaken anything.
+    const since = (batch[0]?.term ?? 0) + (reason === "Replaced" ? 1 : 0);
+    const others = [this.#lastAppended, ...this.#forwarded.batches.map(([first]) => first)];
+    const latestInFlight = Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
+    for (const pending of batch) {
+      if (!isRetryable || pending.order < latestInFlight) pending.waiter.reject(this.#parts.rejected(reason));
+      else if (pending.waiter.waits) {
+        pending.term = 0;
+        this.#retrying.push(pending);
+      }
+    }
+    this.#retrying.sort((a, b) => a.order - b.order);
+  }
+}
+
+/** Keeps a forwarded batch well below the transport's message and queue limits. */
+const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
+
+/** Rejections that end with the current election or leadership transfer. */
+const RETRYABLE: ReadonlySet<WhyRejected> = new Set([
+  "NoLeader",
+  "ForwardingDisabled",
+  "TransferInProgress",
+  "SteppedDown",
+  "NotAMember",
+  "Replaced",
+]);
+
+// ---- Batch window ----
+// Decides when a leader starts its next batch. Every batch costs each node an fsync and several messages, so the next
+// one accumulates until the previous one has committed.
+
+/** Batches overlap if a commit takes longer, so that a slow network or disk delays a write by at most this much. */
+const MAX_WAIT_MS = 5;
+
+export class BatchWindow {
+  readonly #engine: Pick<Engine, "node" | "wake">;
+  readonly #clock: Pick<Clock, "after" | "now">;
+  /** The last index and the end of the wait for the previous batch. */
+  #previous = { index: 0, until: 0 };
+  #cancelTimer: Cancel | null = null;
+
+  constructor(engine: Pick<Engine, "node" | "wake">, clock: Pick<Clock, "after" | "now">) {
+    this.#engine = engine;
+    this.#clock = clock;
+  }
+
+  /** Call when the leader has appended a batch. */
+  appended(): void {
+    this.stop();
+    this.#previous = { index: this.#engine.node.log.last.index, until: this.#clock.now() + MAX_WAIT_MS };
+  }
+
+  /** Whether the next batch must wait. If so, the engine is woken when the wait times out. */
+  isClosed(): boolean {
+    const { index, until } = this.#previous;
+    const remainingMs = this.#engine.node.commit < index ? until - this.#clock.now() : 0;
+    if (remainingMs <= 0) return false;
+    this.#cancelTimer ??= this.#clock.after(remainingMs, () => {
+      this.#previous.until = 0;
+      this.#engine.wake();
+    });
+    return true;
+  }
+
+  stop(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
+  }
+}
+
+// ---- Forwarded proposals ----
+// Tracks proposals forwarded to a leader that may never answer, because it has crashed, is partitioned or is paused.
+//
+// The log reveals their outcome. A batch starts with a unique tag, so a committed entry with that tag gives the batch's
+// position. Terms never decrease along a log, so once an entry of a later term commits, a batch that has not appeared
+// never will and is safe to retry.
+
+/** Proposals submitted together, in one term. */
+export type Batch<Reply> = readonly PendingProposal<Reply>[];
+
+interface Forward {
+  readonly leader: NodeId;
+  /** The first entry as it was sent, or null while a member cannot read tags. */
+  readonly tagged: Bytes | null;
+  /** When the request ended without a response, or `Infinity`. */
+  failedAt: number;
+}
+
+/** The forwarded batches whose outcome is not known yet. */
+export class ForwardedProposals<Reply> {
+  readonly #forwards = new Map<Batch<Reply>, Forward>();
+  /** The entries committed since the oldest batch was sent. */
+  #committed: (readonly Entry[])[] = [];
+  /** The term of the latest of those entries, or of a snapshot. */
+  #committedTerm = 0;
+  /** Whether a snapshot skipped entries that belong in `#committed`. */
+  #isIncomplete = false;
+
+  get size(): number {
+    return this.#forwards.size;
+  }
+
+  /** The batches in flight, oldest first. */
+  get batches(): readonly Batch<Reply>[] {
+    return [...this.#forwards.keys()];
+  }
+
+  add(batch: Batch<Reply>, leader: NodeId, tagged: Bytes | null): void {
+    this.#forwards.set(batch, { leader, tagged, failedAt: Infinity });
+  }
+
+  /** Stops tracking a batch. Returns false if it was already settled. */
+  delete(batch: Batch<Reply>): boolean {
+    const wasOpen = this.#forwards.delete(batch);
+    if (this.#forwards.size === 0) {
+      this.#committed = [];
+      this.#isIncomplete = false;
+    }
+    return wasOpen;
+  }
+
+  /** Whether a client still waits for a batch sent to `leader`. */
+  hasBatchFor(leader: NodeId): boolean {
+    for (const [batch, forward] of this.#forwards) if (forward.leader === leader && isAwaited(batch)) return true;
+    return false;
+  }
+
+  /** Whether a client still waits for a batch sent before `term`. */
+  hasUnresolvedBefore(term: number): boolean {
+    for (const batch of this.#forwards.keys()) if (batch[0].term < term && isAwaited(batch)) return true;
+    return false;
+  }
+
+  /** Records that no response will arrive. Returns the batches that can be settled now. */
+  unanswered(batch: Batch<Reply>, now: number): readonly Batch<Reply>[] {
+    const forward = this.#forwards.get(batch);
+    if (forward === undefined) return [];
+    forward.failedAt = now;
+    return forward.tagged === null || this.#find(batch, this.#committed) !== undefined ? [batch] : [];
+  }
+
+  /** Records committed entries. Returns the batches that can be settled now. */
+  committed(entries: readonly Entry[]): readonly Batch<Reply>[] {
+    if (this.#forwards.size === 0 || entries.length === 0) return [];
+    this.#committed.push(entries);
+    const term = this.#committedTerm = entries[entries.length - 1].term;
+    return this.#filter((batch, { failedAt }) =>
+      batch[0].term < term || (failedAt < Infinity && this.#find(batch, [entries]) !== undefined)
+    );
+  }
+
+  /** Like `committed`, for a snapshot whose last entry has `term`. */
+  skipped(term: number): readonly Batch<Reply>[] {
+    this.#isIncomplete ||= this.#forwards.size > 0;
+    this.#committedTerm = term;
+    return this.#filter((batch) => batch[0].term < term);
+  }
+
+  /**
+   * The unanswered batches that are no longer worth waiting for: their clients have left, or their leader has outlived
+   * the failed request, so that no later term will settle them.
+   */
+  abandoned(hasOutlived: (term: number, failedAt: number) => boolean): readonly Batch<Reply>[] {
+    return this.#filter((batch, { failedAt }) =>
+      failedAt < Infinity && (!isAwaited(batch) || hasOutlived(batch[0].term, failedAt))
+    );
+  }
+
+  /** What the committed log proves about a batch. None means that it may or may not be appended. */
+  outcomeOf(batch: Batch<Reply>): Option<AppendResult> {
+    const first = this.#find(batch, this.#committed);
+    if (first !== undefined) return O.some(E.right({ index: first.index, term: first.term }));
+    return batch[0].term < this.#committedTerm && !this.#mayBeCommitted(batch) ? O.some(E.left("Replaced")) : O.none;
+  }
+
+  /** The entry among `groups` that carries the batch's tag. */
+  #find(batch: Batch<Reply>, groups: readonly (readonly Entry[])[]): Entry | undefined {
+    const tagged = this.#forwards.get(batch)?.tagged ?? null;
+    if (tagged === null) return undefined;
+    return groups.flat().find(({ data, term }) => term === batch[0].term && containsProposal(data, tagged));
+  }
+
+  /**
+   * A leader replaces an undecodable proposal with an entry of type `empty`, which has no tag. Its no-op has another
+   * type. Without a tag, a match is not proof either: another client may have sent the same bytes.
+   */
+  #mayBeCommitted(batch: Batch<Reply>): boolean {
+    const untagged = this.#forwards.get(batch)?.tagged === null ? batch : [];
+    const mayMatch = ({ data, term, type }: Entry): boolean =>
+      term === batch[0].term &&
+      (type === "empty" || untagged.some(({ proposal }) => containsProposal(data, proposal.data)));
+    return this.#isIncomplete || this.#committed.some((entries) => entries.some(mayMatch));
+  }
+
+  #filter(predicate: (batch: Batch<Reply>, forward: Forward) => boolean): readonly Batch<Reply>[] {
+    const found: Batch<Reply>[] = [];
+    for (const [batch, forward] of this.#forwards) if (predicate(batch, forward)) found.push(batch);
+    return found;
+  }
+}
+
+function isAwaited(batch: Batch<unknown>): boolean {
+  return batch.some(({ waiter }) => waiter.waits);
+}
+
+/** A leader may prefix a proposal with a timestamp. */
+function containsProposal(entry: Bytes, proposal: Bytes): boolean {
+  const before = entry.length - proposal.length;
+  return before >= 0 && equalBytes(entry.subarray(before), proposal);
+}
+
+// ---- Appended proposals ----
+// Tracks proposals whose log position is known. If the entry applied at that index has the same term, it is the
+// proposal. If an entry of a later term is applied at or before that index, the proposal was overwritten and is safe to
+// retry.
+
+interface AppendedProposal<Reply> {
+  readonly term: number;
+  readonly pending: PendingProposal<Reply>;
+  /** A proposal appended at the same index in another term. */
+  readonly other: AppendedProposal<Reply> | null;
+}
+
+/** Appended proposals that wait to be applied. */
+export class AppendedProposals<Reply> {
+  readonly #replaced: (pending: readonly PendingProposal<Reply>[]) => void;
+  /** The last entry that was applied. */
+  #last: EntryId = ORIGIN;
+  readonly #byIndex = new Map<number, AppendedProposal<Reply>>();
+  /** Outcomes applied while a batch was being forwarded: the leader's response may arrive after the entries. */
+  readonly #recent = new Map<number, { readonly term: number; readonly outcome: EntryOutcome<Reply> }>();
+
+  /** `replaced` receives overwritten proposals, in order. */
+  constructor(replaced: (pending: readonly PendingProposal<Reply>[]) => void) {
+    this.#replaced = replaced;
+  }
+
+  /**
+   * Whether a client waits for a proposal appended before `term`. Its outcome is known once the first entry of `term`
+   * is applied.
+   */
+  hasUnresolvedBefore(term: number): boolean {
+    if (this.#byIndex.size === 0 || this.#last.term === term) return false;
+    for (const appended of this.#byIndex.values()) if (appended.pending.waiter.waits) return appended.term < term;
+    return false;
+  }
+
+  /** Records the position at which a leader appended a proposal. */
+  add(pending: PendingProposal<Reply>, index: number, term: number): void {
+    pending.trace?.appended(index, term);
+    const recent = this.#recent.get(index);
+    if (recent?.term === term) return pending.waiter.resolve(recent.outcome);
+    if (recent !== undefined || (this.#last.term > term && this.#last.index < index)) return this.#replaced([pending]);
+    this.#byIndex.set(index, { term, pending, other: this.#byIndex.get(index) ?? null });
+  }
+
+  /** Marks the traces of these entries as committed. */
+  committed(entries: readonly Entry[]): void {
+    for (const { index } of entries) {
+      for (const { trace } of this.#at(index)) trace?.committed();
+    }
+  }
+
+  /** Resolves the proposal at `id`, and reports proposals that the entry overwrote. */
+  applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
+    const isFirstOfTerm = id.term !== this.#last.term;
+    this.#last = id;
+    if (this.#byIndex.size === 0) return;
+    const replaced = isFirstOfTerm ? this.#takeReplaced(id) : [];
+    let appended = this.#byIndex.get(id.index) ?? null;
+    if (appended !== null) this.#byIndex.delete(id.index);
+    for (; appended !== null; appended = appended.other) {
+      if (appended.term === id.term) appended.pending.waiter.resolve(outcome);
+      else replaced.push(appended.pending);
+    }
+    if (replaced.length > 0) this.#replaced(replaced);
+  }
+
+  /** Keeps an outcome in case a forwarded proposal turns out to have this position. */
+  remember(id: EntryId, outcome: EntryOutcome<Reply>): void {
+    this.#recent.set(id.index, { term: id.term, outcome });
+  }
+
+  /** Discards the kept outcomes. Call when no forwarded batch is in flight. */
+  forgetRecent(): void {
+    this.#recent.clear();
+  }
+
+  /** Fails the proposals covered by an installed snapshot, since their outcomes are unknown. */
+  snapshotRestored(last: EntryId): void {
+    for (const at of this.#byIndex.keys()) {
+      if (at > last.index) continue;
+      const error: ProposeError = { type: "Unknown", message: "A snapshot took the place of the entry.", index: at };
+      for (const { waiter } of this.#at(at)) waiter.reject(error);
+      this.#byIndex.delete(at);
+    }
+    this.#last = last;
+    const replaced = this.#takeReplaced(last);
+    if (replaced.length > 0) this.#replaced(replaced);
+  }
+
+  /** Times out overdue proposals and drops abandoned ones. */
+  expire(now: number): void {
+    for (const [index, first] of this.#byIndex) {
+      let waits = false;
+      for (let appended: AppendedProposal<Reply> | null = first; appended !== null; appended = appended.other) {
+        const { waiter } = appended.pending;
+        if (waiter.deadline <= now) waiter.reject({ type: "Timeout", index });
+        waits ||= waiter.waits;
+      }
+      if (!waits) this.#byIndex.delete(index);
+    }
+  }
+
+  close(message: string): void {
+    for (const index of this.#byIndex.keys()) {
+      for (const { waiter } of this.#at(index)) waiter.reject({ type: "Unknown", message, index });
+    }
+    this.#byIndex.clear();
+  }
+
+  #at(index: number): readonly PendingProposal<Reply>[] {
+    const all: PendingProposal<Reply>[] = [];
+    for (let appended = this.#byIndex.get(index) ?? null; appended !== null; appended = appended.other) {
+      all.push(appended.pending);
+    }
+    return all;
+  }
+
+  /** Removes proposals of earlier terms at or after `first`, since terms never decrease along a log. */
+  #takeReplaced(first: EntryId): PendingProposal<Reply>[] {
+    const replaced: PendingProposal<Reply>[] = [];
+    for (const [index, chain] of this.#byIndex) {
+      if (index < first.index) continue;
+      let left: AppendedProposal<Reply> | null = null;
+      for (let appended: AppendedProposal<Reply> | null = chain; appended !== null; appended = appended.other) {
+        if (appended.term < first.term) replaced.push(appended.pending);
+        else left = { ...appended, other: left };
+      }
+      if (left === null) this.#byIndex.delete(index);
+      else this.#byIndex.set(index, left);
+    }
+    return replaced;
+  }
+}
