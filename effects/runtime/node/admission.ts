@@ -9,14 +9,11 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import { isJoint, positionOf } from "../../../core/configuration.ts";
-import type { NodeId, Proposal } from "../../../core/entry.ts";
+import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import type { Clock } from "../clock/clock.ts";
-import type { Journal } from "../diagnosis/journal.ts";
-import type { Logger } from "../logging/logger.ts";
-import { type Random, randomName } from "../random/random.ts";
-import type { Identity, OpenStorage } from "../storage/storage.ts";
+import { randomName } from "../random/random.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
+import type { ApplyProgress } from "./apply.ts";
 import {
   isRelatedName,
   LOG_TIME_VERSION,
@@ -27,7 +24,7 @@ import {
   type SeenMember,
   SUPPORTED_VERSION,
 } from "./cluster_record.ts";
-import type { Engine } from "./engine.ts";
+import type { NodeContext } from "./engine.ts";
 import { REPLACE_NODE_ADVICE, stopReason } from "./failures.ts";
 import {
   decodePeer,
@@ -44,9 +41,9 @@ import {
   withRecord,
 } from "./metadata.ts";
 import type { PeerNetwork } from "./peer_network.ts";
-import type { LeaderClient } from "./peer_rpc.ts";
-import type { NodeEvent, Status } from "./raft_node.ts";
-import type { SystemState } from "./system_state.ts";
+import type { PeerClient } from "./peer_rpc.ts";
+import type { Persistence } from "./persistence.ts";
+import type { Status } from "./raft_node.ts";
 
 /** The local state that admission depends on. */
 export interface LocalView {
@@ -189,24 +186,12 @@ function isRolledBack(known: KnownPeer, peer: Peer): boolean {
 }
 
 // ---- Admitting peers ----
-// Executes the cluster policies in a running node: admits peers (`admission.ts`), exchanges profiles with them, and on
-// the leader proposes updates of the cluster record (`record_plan.ts`).
+// Executes the cluster policies in a running node: admits peers, exchanges profiles with them, and on
+// the leader proposes updates of the cluster record (`cluster_record.ts`).
 
-/** Dependencies of {@linkcode ClusterGuard}. */
-export interface ClusterGuardParts extends LocalStateParts {
-  readonly settings: LocalStateParts["settings"] & {
-    readonly clock: Clock;
-    readonly electionMs: number;
-    readonly random: Random;
-  };
+interface ClusterGuardParts extends LocalStateParts {
   readonly network: PeerNetwork;
-  readonly client: Pick<LeaderClient, "ask">;
-  readonly journal: Pick<Journal, "recordOngoing">;
-  readonly emit: (event: NodeEvent) => void;
-  /** Appends an entry to this leader's log. */
-  readonly append: (entry: Proposal) => void;
-  /** Called for each admitted connection. */
-  readonly connected: (id: NodeId, session: string, starts: number) => void;
+  readonly rpc: PeerClient;
 }
 
 /** A peer that was admitted at its last handshake. */
@@ -245,7 +230,6 @@ export class ClusterGuard {
   constructor(parts: ClusterGuardParts) {
     this.#parts = parts;
     this.local = new LocalState(parts);
-    parts.network.allows = (message) => this.allows(message);
   }
 
   /** The cluster version that every member supports. */
@@ -308,10 +292,10 @@ export class ClusterGuard {
     return JSON.stringify(this.local.profile(to, this.#refusedTokens.get(to)));
   }
 
-  /** Decides on a handshake. Returns the reason for a refusal on the left. */
-  admit(identity: PeerIdentity): Either<string, void> {
-    const { connected, network, settings: { clock, electionMs } } = this.#parts;
-    const { address, id, session = "" } = identity;
+  /** Decides on a handshake. Returns the admitted peer, or the reason for a refusal. */
+  admit(identity: PeerIdentity): Either<string, Peer> {
+    const { settings: { clock, electionMs } } = this.#parts;
+    const { id } = identity;
     const peer = decodePeer(identity);
     if (peer === undefined) return E.left(`Node ${id} sent a malformed profile.`);
     this.#noteAcknowledged(id);
@@ -321,10 +305,7 @@ export class ClusterGuard {
     this.#contacts.set(id, { peer, refusal, needsReview: false, sentProfile: "", heardAt: this.heardAt(id) });
     const term = peer.profile?.lineage.epoch ?? 0;
     if (term > this.#highestEpoch.term) this.#highestEpoch = { term, until: clock.now() + 2 * electionMs };
-    connected(id, session, startsOf(peer));
-    network.connected(id);
-    if (O.isSome(address)) network.announced(id, address.value);
-    return E.right(undefined);
+    return E.right(peer);
   }
 
   /** Learns from a peer that this node dialed and that refused it. */
@@ -387,7 +368,8 @@ export class ClusterGuard {
 
   /** On a leader, proposes any update that is due. Call on election too, so that the record precedes the first command. */
   updateRecord(): void {
-    const { append, engine: { node }, settings: { random }, system } = this.#parts;
+    const { engine, settings: { random }, system } = this.#parts;
+    const { node } = engine;
     this.#isVersionDue = false;
     if (node.role !== "leader" || isJoint(node.configuration)) return;
     const { origin } = this.local.metadata.lineage;
@@ -402,7 +384,7 @@ export class ClusterGuard {
     this.#updatedTerm = node.term;
     const version = update.version ?? system.cluster.version;
     this.local.require(version, update.appVersion);
-    append(proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update, version)));
+    engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update, version))]);
   }
 
   #seenMembers(): readonly SeenMember[] {
@@ -445,7 +427,7 @@ export class ClusterGuard {
       if (profile !== undefined) this.#refusedTokens.set(id, profile.startTokens[0]);
     }
     this.counters.peersRefused++;
-    this.#parts.emit({ type: "PeerRefused", peer: id, message: refusal.message });
+    this.#parts.events.emit({ type: "PeerRefused", peer: id, message: refusal.message });
     return refusal.message;
   }
 
@@ -480,11 +462,11 @@ export class ClusterGuard {
   }
 
   async #sendProfile(contact: Contact, summary: string): Promise<void> {
-    const { client, network } = this.#parts;
+    const { network, rpc } = this.#parts;
     const { id } = contact.peer;
     if (versionOf(contact.peer) < RECORD_VERSION || !network.isConnected(id)) return;
     contact.sentProfile = summary;
-    const response = await client.ask(id, { type: "Profile", profile: this.profile(id) });
+    const response = await rpc.ask(id, { type: "Profile", profile: this.profile(id) });
     if (O.isNone(response) || E.isLeft(response.value)) contact.sentProfile = "";
   }
 }
@@ -499,18 +481,10 @@ export interface Start {
   readonly last: number;
 }
 
-/** Dependencies of {@linkcode LocalState}. */
-export interface LocalStateParts {
-  readonly engine: Engine;
-  readonly identity: Identity;
+interface LocalStateParts extends NodeContext {
   readonly start: Start;
-  readonly storage: OpenStorage;
-  readonly system: SystemState;
-  readonly settings: { readonly appVersion: number; readonly logger: Logger };
-  /** The index of the last applied entry. */
-  readonly applied: () => number;
-  /** Requests a sync, and calls `durable` when it has finished. */
-  readonly wantSync: (durable: () => void) => void;
+  readonly applier: ApplyProgress;
+  readonly persistence: Persistence;
 }
 
 /** This node's side of every admission decision. */
@@ -540,12 +514,12 @@ export class LocalState {
   }
 
   get view(): LocalView {
-    const { applied, engine: { node }, start } = this.#parts;
+    const { applier, engine: { node }, start } = this.#parts;
     return {
       id: node.id,
       metadata: this.#metadata,
       members: node.configuration.members,
-      applied: applied(),
+      applied: applier.index,
       isEmpty: start.last === 0 && node.log.last.index === 0,
       minVersion: Math.max(this.version, this.#proposed.version),
       minAppVersion: Math.max(this.#metadata.appVersion, this.#proposed.appVersion),
@@ -589,7 +563,7 @@ export class LocalState {
 
   /** Merges the applied cluster record into the metadata. */
   applyRecord(): void {
-    this.save(withRecord(this.#metadata, this.#parts.system.cluster, this.#parts.applied()));
+    this.save(withRecord(this.#metadata, this.#parts.system.cluster, this.#parts.applier.index));
   }
 
   /** Lets an empty node join a cluster that an older version renamed during a recovery. */
@@ -611,7 +585,7 @@ export class LocalState {
    * transport calls this too, even while a failed node is shutting down.
    */
   save(metadata: NodeMetadata, durable: () => void = () => {}): void {
-    const { engine, identity, settings: { logger }, storage, wantSync } = this.#parts;
+    const { engine, identity, logger, persistence, storage } = this.#parts;
     const before = this.#metadata;
     if (encodeMetadata(metadata) === encodeMetadata(before)) return;
     this.#metadata = metadata;
@@ -621,7 +595,7 @@ export class LocalState {
     }
     try {
       saveMetadata(storage, metadata);
-      wantSync(durable);
+      persistence.wantSync(durable);
     } catch (error) {
       engine.stop(stopReason(error, "Failed"));
     }

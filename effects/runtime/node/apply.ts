@@ -14,16 +14,16 @@ import type { Cancel, Clock } from "../clock/clock.ts";
 import { TimeSlice } from "../clock/time_slice.ts";
 import type { Logger } from "../logging/logger.ts";
 import type { OpenStorage } from "../storage/storage.ts";
+import { ApplyBatch, type EntryOutcome } from "./apply_batch.ts";
 import { recordUpdateIn } from "./cluster_record.ts";
 import type { Engine } from "./engine.ts";
 import { stopReason } from "./failures.ts";
-import { ApplyBatch, type EntryOutcome } from "./apply_batch.ts";
-import { restoreMachine, type SystemState } from "./system_state.ts";
 import type { Meters } from "./settings.ts";
 import { StateCorruption, type StateMachine } from "./state_machine.ts";
+import { restoreMachine, type SystemState } from "./system_state.ts";
 
 export interface ApplierParts<Command, Reply, Query, Answer> {
-  readonly engine: Engine;
+  readonly engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop">;
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly system: SystemState;
   readonly storage: OpenStorage;
@@ -37,6 +37,13 @@ export interface ApplierParts<Command, Reply, Query, Answer> {
   readonly observer: ApplyObserver<Command, Reply>;
 }
 
+/** What other components read from the {@linkcode Applier}, whatever its state machine's types. */
+export type ApplyProgress = Pick<
+  Applier<never, never, never, never>,
+  "index" | "time" | "corruption" | "backlogBytes" | "due"
+>;
+
+/** Receives the applier's progress. `RunningNode` in `node.ts` passes it on to the other components. */
 export interface ApplyObserver<Command, Reply> {
   /** Called before a batch that changes log time, while the state machine is still at the previous index. */
   timeAdvancing?(from: number, to: number): void;
@@ -151,8 +158,8 @@ export class Applier<Command, Reply, Query, Answer> {
     try {
       return this.corruption === null ? this.#parts.machine.due?.() ?? null : null;
     } catch (error) {
-      if (this.suspendIfCorrupt(error)) return null;
-      throw error;
+      if (!this.suspendIfCorrupt(error)) this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
+      return null;
     }
   }
 

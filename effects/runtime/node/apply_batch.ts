@@ -11,9 +11,10 @@ import { reasonOf } from "../problem.ts";
 import { decodeEnvelope } from "../session/envelope.ts";
 import type { CachedReply, Verdict } from "../session/sessions.ts";
 import { isStamped, readStamp } from "../session/stamp.ts";
+import type { SystemRecord } from "../session/system_record.ts";
 import { StorageFailure } from "../storage/storage.ts";
+import { type Batch, type Codec, StateCorruption } from "./state_machine.ts";
 import type { SystemState } from "./system_state.ts";
-import { type Batch, type Codec, StateCorruption, type SystemRecord } from "./state_machine.ts";
 
 /** How to determine an entry's outcome once the batch has been applied. */
 type Plan =

@@ -7,24 +7,21 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { Logger } from "../logging/logger.ts";
+import { limitRepeats } from "../logging/repeats.ts";
 import { reasonOf } from "../problem.ts";
-import type { Engine } from "./engine.ts";
-import type { LeaderClient } from "./peer_rpc.ts";
+import type { ClusterGuard } from "./admission.ts";
+import type { NodeContext } from "./engine.ts";
+import type { PeerNetwork } from "./peer_network.ts";
+import type { PeerClient } from "./peer_rpc.ts";
 import type { ClientAddresses } from "./raft_node.ts";
 
 /** The first handshake minor version that supports the `Clients` request. */
-export const CLIENTS_SINCE_MINOR = 2;
+const CLIENTS_SINCE_MINOR = 2;
 
-/** Dependencies of {@linkcode ClientDirectory}. */
-export interface ClientDirectoryParts {
-  readonly engine: Engine;
-  readonly client: Pick<LeaderClient, "ask">;
-  /** Whether a peer is connected and supports the `Clients` request. */
-  readonly canReceive: (id: NodeId) => boolean;
-  /** Returns this node's current client addresses. Supplied by the application. */
-  readonly own: () => ClientAddresses;
-  readonly logger: Logger;
+interface ClientDirectoryParts extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly network: PeerNetwork;
+  readonly rpc: PeerClient;
 }
 
 /** The client addresses that the members have announced. */
@@ -35,7 +32,7 @@ export class ClientDirectory {
   readonly #sent = new Map<NodeId, string>();
 
   constructor(parts: ClientDirectoryParts) {
-    this.#parts = parts;
+    this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
   }
 
   /** Returns a node's `clients` status field, or an empty object if its addresses are unknown. */
@@ -56,20 +53,21 @@ export class ClientDirectory {
 
   /** Sends this node's addresses to the members that lack them. */
   tick(): void {
-    const { engine: { node }, canReceive } = this.#parts;
+    const { cluster, engine: { node }, network } = this.#parts;
     const addresses = this.#own();
     const encoded = JSON.stringify(addresses);
     for (const id of node.configuration.members) {
       const sent = this.#sent.get(id) ?? NO_ADDRESSES;
-      if (id !== node.id && sent !== encoded && canReceive(id)) void this.#report(id, addresses, encoded);
+      if (id === node.id || sent === encoded || !cluster.speaks(id, CLIENTS_SINCE_MINOR)) continue;
+      if (network.isConnected(id)) void this.#report(id, addresses, encoded);
     }
   }
 
   /** An error in the application's callback must not stop the node, so it counts as having no addresses. */
   #own(): ClientAddresses {
-    const { logger, own } = this.#parts;
+    const { identity, logger, settings, system } = this.#parts;
     try {
-      const addresses = own();
+      const addresses = settings.clients(system.addresses.get(identity.id));
       const wrong = Object.values(addresses).find((address) => typeof address !== "string");
       if (wrong === undefined) return addresses;
       throw new TypeError(`An address must be a string, got ${wrong}.`);
@@ -82,9 +80,9 @@ export class ClientDirectory {
   }
 
   async #report(id: NodeId, addresses: ClientAddresses, encoded: string): Promise<void> {
-    const { client, engine: { node } } = this.#parts;
+    const { engine: { node }, rpc } = this.#parts;
     this.#sent.set(id, encoded);
-    const response = await client.ask(id, { type: "Clients", id: node.id, addresses });
+    const response = await rpc.ask(id, { type: "Clients", id: node.id, addresses });
     const isDelivered = O.isSome(response) && E.isRight(response.value);
     if (!isDelivered && this.#sent.get(id) === encoded) this.#sent.delete(id);
   }

@@ -17,12 +17,11 @@ import { UNASSIGNED_ID } from "../transport/tcp/handshake.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../transport/transport.ts";
 import type { ClusterGuard } from "./admission.ts";
 import { byNode, type ClusterRecord, NATURAL, parseJson, RECORD_VERSION } from "./cluster_record.ts";
-import type { Engine } from "./engine.ts";
+import type { NodeContext } from "./engine.ts";
 import { StartFailure } from "./failures.ts";
 import type { Membership } from "./membership.ts";
 import { clusterOf, knownPeer, loadMetadata, saveMetadata } from "./metadata.ts";
 import type { PeerNetwork } from "./peer_network.ts";
-import type { SystemState } from "./system_state.ts";
 
 // ---- Decisions ----
 // Pure discovery policy: how a node without an id finds its place, and how a leader makes room for it.
@@ -369,20 +368,10 @@ const REFUSE_ALL: TransportHandler = {
 // ---- Answering probes ----
 // Answers discovery probes in a running node. On the leader, it also adds the nodes that ask to join.
 
-/** Dependencies of {@linkcode Joins}. */
-export interface JoinsParts {
-  readonly engine: Engine;
-  readonly identity: Identity;
-  readonly system: SystemState;
+interface JoinsParts extends NodeContext {
   readonly cluster: ClusterGuard;
-  readonly network: Pick<PeerNetwork, "transport">;
   readonly membership: Pick<Membership<unknown>, "addDiscovered" | "change">;
-  readonly settings: {
-    readonly acceptJoins: boolean;
-    readonly clock: Clock;
-    readonly electionMs: number;
-    readonly logger: Logger;
-  };
+  readonly network: PeerNetwork;
 }
 
 /** Handles one join step at a time. Joining nodes keep probing, so failed steps need no retry here. */

@@ -6,7 +6,7 @@
 import type { FaultReason } from "../../../core/outbox.ts";
 import type { StartError } from "../../../core/start.ts";
 import { Problem, reasonOf } from "../problem.ts";
-import { type Identity, type Storage, type StorageError, StorageFailure } from "../storage/storage.ts";
+import { type StorageError, StorageFailure } from "../storage/storage.ts";
 import type { StopReason } from "./raft_node.ts";
 
 /** Returns `StorageFailed` for a storage error, wherever it surfaced, and `fallback` for any other error. */

@@ -5,52 +5,79 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId, Proposal } from "../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../core/message.ts";
+import { dateOf } from "../clock/clock.ts";
 import { decodeEnvelope } from "../session/envelope.ts";
-import type { OpenStorage, SnapshotReceiver } from "../storage/storage.ts";
+import type { SnapshotReceiver } from "../storage/storage.ts";
 import type { PeerIdentity, TransportHandler } from "../transport/transport.ts";
 import type { ClusterGuard } from "./admission.ts";
-import type { CloseConnection, EventLoop } from "./event_loop.ts";
+import type { ApplyProgress } from "./apply.ts";
+import type { ClientDirectory } from "./client_directory.ts";
+import type { CloseConnection, NodeContext } from "./engine.ts";
 import { stopReason } from "./failures.ts";
 import { type Integrity, isRepairSnapshot } from "./integrity.ts";
-import { isForwarded, type RoundPeers } from "./peer_network.ts";
-import { decodeRequest, encodeResponse, type LeaderRequest, type LeaderResponse, SeenRequests } from "./peer_rpc.ts";
-import type { WhyRejected } from "./raft_node.ts";
+import type { Health, Transfers } from "./leadership.ts";
+import type { Lease, VoteGuard } from "./lease.ts";
+import type { Membership } from "./membership.ts";
+import { startsOf } from "./metadata.ts";
+import { isForwarded, type PeerNetwork } from "./peer_network.ts";
+import type { PeerProbes } from "./peer_probes.ts";
+import { decodeRequest, encodeResponse, type PeerRequest, type ProbeResponse, SeenRequests } from "./peer_rpc.ts";
+import type { ProposeError, WhyRejected } from "./raft_node.ts";
+import type { ReadRounds } from "./reads.ts";
+import type { SelfWatch } from "./self_watch.ts";
+import { promiseMsOf } from "./settings.ts";
+import type { Stamping } from "./time.ts";
+import type { Writes } from "./writes.ts";
 
-/** Dependencies of {@linkcode PeerHandler}. */
-export interface PeerHandlerParts {
-  readonly engine: EventLoop;
+interface InboundParts extends NodeContext {
+  readonly applier: ApplyProgress;
+  readonly clients: ClientDirectory;
   readonly cluster: ClusterGuard;
-  readonly integrity: () => Integrity;
-  /** Notified of heartbeat responses. */
-  readonly rounds: Pick<RoundPeers, "answered">;
-  /** Stores received snapshots. */
-  readonly storage: OpenStorage;
-  /** Executes a peer's request. */
-  readonly serve: (
-    request: Exclude<LeaderRequest, { type: "Profile" }>,
-  ) => Promise<Either<WhyRejected, LeaderResponse>>;
+  readonly health: Health;
+  readonly integrity: Integrity;
+  readonly lease: Lease;
+  readonly membership: Pick<Membership<never>, "change" | "move">;
+  readonly network: PeerNetwork;
+  readonly probes: PeerProbes;
+  readonly readRounds: ReadRounds;
+  readonly selfWatch: SelfWatch;
+  readonly stamping: Stamping;
+  readonly transfers: Transfers;
+  readonly voteGuard: VoteGuard;
+  readonly writes: Pick<Writes<never, never>, "receive">;
 }
 
 /** The transport handler of a running node. */
-export class PeerHandler implements TransportHandler {
-  readonly #parts: PeerHandlerParts;
+export class Inbound implements TransportHandler {
+  readonly #parts: InboundParts;
   #timeoutNow: PeerMessage | null = null;
   readonly #seen = new SeenRequests();
   readonly counters = { violations: 0 };
 
-  constructor(parts: PeerHandlerParts) {
+  constructor(parts: InboundParts) {
     this.#parts = parts;
   }
 
-  admit(peer: PeerIdentity): Either<string, void> {
-    return this.#parts.cluster.admit(peer);
+  admit(identity: PeerIdentity): Either<string, void> {
+    const { clients, cluster, network, probes, selfWatch } = this.#parts;
+    const { address, id, session = "" } = identity;
+    const peer = cluster.admit(identity);
+    if (E.isLeft(peer)) return peer;
+    selfWatch.connected(id, session, startsOf(peer.right));
+    clients.connected(id);
+    probes.connected(id);
+    network.connected(id);
+    if (O.isSome(address)) network.announced(id, address.value);
+    return E.right(undefined);
   }
 
   /** Passes messages to the reducer. A message that no correct peer sends closes the connection. */
   receive(from: NodeId, messages: readonly PeerMessage[], violation: CloseConnection): void {
-    const { cluster, engine, rounds } = this.#parts;
+    const { cluster, engine, network: { rounds } } = this.#parts;
     const refusal = cluster.received(from);
     if (refusal !== null) return violation(refusal);
     if (!cluster.isConfirmed(from)) return;
@@ -61,12 +88,22 @@ export class PeerHandler implements TransportHandler {
     }
     for (const message of messages) if (message.type === "HeartbeatResponse") rounds.answered(message);
     const ignored = (message: PeerMessage): boolean =>
-      isForwarded(message) || !cluster.allows(message) || !this.#parts.integrity().allows(message);
+      isForwarded(message) || !cluster.allows(message) || !this.#parts.integrity.allows(message);
     engine.receive(messages.some(ignored) ? messages.filter((message) => !ignored(message)) : messages, violation);
     const timeoutNow = messages.find(({ type }) => type === "TimeoutNow");
     if (timeoutNow === undefined) return;
     this.#timeoutNow = timeoutNow;
     this.#retryTransfer();
+  }
+
+  /** Sees each peer message just before it is stepped. Returns false to drop it. */
+  accepts(message: PeerMessage): boolean {
+    const { applier, clock, lease, settings, voteGuard } = this.#parts;
+    if (message.type === "HeartbeatResponse") lease.acknowledged(message);
+    // Backpressure: the leader resends these entries. A repair, however, needs the log to advance.
+    const isBacklogged = applier.backlogBytes > settings.maxBacklogBytes && applier.corruption === null;
+    if (isBacklogged && message.type === "Append" && message.entries.length > 0) return false;
+    return voteGuard.accepts(message, clock.now());
   }
 
   /** Call after a configuration change has been applied. */
@@ -87,9 +124,7 @@ export class PeerHandler implements TransportHandler {
 
   /** Answers a request. A duplicate gets no response. */
   async request(from: NodeId, payload: Bytes): Promise<Bytes> {
-    const response = this.#parts.cluster.received(from) === null
-      ? this.#parts.integrity().respond(from, payload)
-      : null;
+    const response = this.#parts.cluster.received(from) === null ? this.#parts.integrity.respond(from, payload) : null;
     if (response !== null) return response;
     const decoded = decodeRequest(payload);
     if (E.isLeft(decoded)) throw new Error(decoded.left);
@@ -97,14 +132,58 @@ export class PeerHandler implements TransportHandler {
     if (!this.#seen.isFirst(from, id)) return await new Promise(() => {});
     if (request.type === "Profile") {
       this.#parts.cluster.profileChanged(from, request.profile);
-      return encodeResponse(E.right({ index: 0, term: 0 }));
+      return encodeResponse(request.type, E.right(null));
     }
-    if (this.#parts.cluster.received(from) !== null) return encodeResponse(E.left("Aborted"));
+    if (this.#parts.cluster.received(from) !== null) return encodeResponse(request.type, E.left("Aborted"));
     if (request.type === "Propose" && !request.proposals.every(isReadable)) {
       throw new Error("A forwarded entry is malformed.");
     }
-    if (request.type === "Propose" && this.#seen.isOvertaken(from, id)) return encodeResponse(E.left("Aborted"));
-    return encodeResponse(await this.#parts.serve(request));
+    if (request.type === "Propose" && this.#seen.isOvertaken(from, id)) {
+      return encodeResponse(request.type, E.left("Aborted"));
+    }
+    return await this.#serve(request);
+  }
+
+  /** Resolves with the encoded response. Rejects if the outcome is unknown, so that the peer receives none. */
+  async #serve(request: Exclude<PeerRequest, { type: "Profile" }>): Promise<Bytes> {
+    const { applier, clients, membership, network, readRounds, stamping, transfers, writes } = this.#parts;
+    switch (request.type) {
+      case "Propose":
+        network.timing.requestForwarded();
+        return encodeResponse(request.type, await writes.receive(request.proposals, request.term));
+      case "Read":
+        network.timing.requestForwarded();
+        return await new Promise((resolve) =>
+          readRounds.request({
+            witness: request.witness,
+            settle: (result) => resolve(encodeResponse(request.type, result)),
+          })
+        );
+      case "Transfer":
+        return encodeResponse(request.type, pipe(await transfers.transfer(request.to, {}), E.mapLeft(whyRejected)));
+      case "Members":
+      case "Moved": {
+        const changed = request.type === "Members"
+          ? await membership.change(request.changes, {})
+          : await membership.move(request.id, request.address);
+        return encodeResponse(request.type, pipe(changed, E.bimap(whyRejected, () => applier.index)));
+      }
+      case "Date":
+      case "Probe":
+        return encodeResponse(request.type, E.right(this.#probeResponse(request.type === "Probe")));
+      case "ResetTime":
+        return encodeResponse(request.type, await stamping.reset());
+      case "Clients":
+        clients.learn(request.id, request.addresses);
+        return encodeResponse(request.type, E.right(null));
+    }
+  }
+
+  #probeResponse(withReport: boolean): ProbeResponse {
+    const { applier, clock, engine: { node }, health: { isEligible, priority, stalled }, settings } = this.#parts;
+    const report = { promiseMs: promiseMsOf(settings), priority, isEligible, stalled, applied: applier.index };
+    // Only committed entries are claimed, since a later leader may truncate the others.
+    return { date: dateOf(clock), durableIndex: Math.min(node.stable, node.commit), ...withReport && { report } };
   }
 
   /** Accepts a snapshot if it is ahead of the commit index and its term is not stale. */
@@ -114,7 +193,7 @@ export class PeerHandler implements TransportHandler {
     const refusal = this.#parts.cluster.received(from);
     if (refusal !== null) return E.left(refusal);
     if (isRepairSnapshot(message)) {
-      const accepted = this.#stopOnFailure(() => this.#parts.integrity().repair.offer(from, message.snapshot, size));
+      const accepted = this.#stopOnFailure(() => this.#parts.integrity.repair.offer(from, message.snapshot, size));
       return E.isLeft(accepted) ? accepted : E.right(this.#guarded(accepted.right));
     }
     if (message.term < node.term) return E.left(`The snapshot's leader is stale: the current term is ${node.term}.`);
@@ -157,7 +236,7 @@ export class PeerHandler implements TransportHandler {
   /** The reducer sees `InstallSnapshot` only after the file is durable. */
   snapshotReceived(from: NodeId, message: InstallSnapshot): void {
     if (this.#parts.cluster.received(from) !== null) return;
-    if (isRepairSnapshot(message)) return this.#parts.integrity().repair.received(message.snapshot);
+    if (isRepairSnapshot(message)) return this.#parts.integrity.repair.received(message.snapshot);
     this.#parts.engine.receive([message], () => {});
   }
 
@@ -182,4 +261,10 @@ function isProtocolViolation(message: PeerMessage): boolean {
 
 function isReadable({ type, data }: Proposal): boolean {
   return type === "normal" && E.isRight(decodeEnvelope(data));
+}
+
+/** Only rejections can be encoded. For other errors the request fails, which the peer treats as an unknown outcome. */
+function whyRejected(error: ProposeError): WhyRejected {
+  if (error.type === "Rejected") return error.reason;
+  throw new Error(`The outcome is not known: ${error.type}.`);
 }

@@ -9,18 +9,18 @@ import type { Bytes, EntryId, NodeId } from "../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../core/message.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import type { Clock } from "../clock/clock.ts";
-import type { Logger } from "../logging/logger.ts";
 import { reasonOf } from "../problem.ts";
 import { stillLost } from "../storage/log/log_metadata.ts";
-import type { OpenStorage, SnapshotReceiver } from "../storage/storage.ts";
-import type { OpenTransport } from "../transport/transport.ts";
+import type { SnapshotReceiver } from "../storage/storage.ts";
 import { decode } from "../wire/reader.ts";
 import { encode } from "../wire/writer.ts";
+import type { ClusterGuard } from "./admission.ts";
 import type { Applier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
+import { RECORD_VERSION, SUPPORTED_VERSION } from "./cluster_record.ts";
 import { replyDigest } from "./digest.ts";
-import type { Engine } from "./engine.ts";
+import type { NodeContext } from "./engine.ts";
+import type { PeerNetwork } from "./peer_network.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
 import { StateCorruption, type StateMachine } from "./state_machine.ts";
 
@@ -69,7 +69,7 @@ export class Integrity {
   }
 
   tick(): void {
-    const { applier, engine: { node }, peers } = this.#parts;
+    const { applier, engine: { node } } = this.#parts;
     this.#alerts = { current: [], previous: this.#alerts.current };
     this.#lost = stillLost(this.#lost, node.log.last);
     if (this.#lost !== null) {
@@ -84,14 +84,14 @@ export class Integrity {
     if (applier.corruption === null) return;
     this.#alert(node.id, `its state needs repair from a peer. ${applier.corruption.replace(/\.$/, "")}`);
     const outvoted = divergence !== null && divergence.majority.length > 0 ? divergence.differing : [];
-    this.repair.tick(peers().filter((id) => !outvoted.includes(id)));
+    this.repair.tick(peersOf(this.#parts).filter((id) => !outvoted.includes(id)));
   }
 
   #alert(id: NodeId, what: string): void {
     const message = `Integrity problem on node ${id}: ${what}`;
     if (!this.#alerts.previous.includes(message)) this.#parts.logger.log("error", message);
     this.#alerts.current.push(message);
-    this.#parts.alert(id, what);
+    this.#parts.journal.recordOngoing({ type: "Alert", peer: id, what });
   }
 
   #diverged({ differing, index, majority }: Divergence): void {
@@ -110,43 +110,33 @@ export class Integrity {
   }
 }
 
-export interface IntegrityParts {
-  readonly engine: Engine;
+interface IntegrityParts extends NodeContext {
   readonly machine: Pick<StateMachine<never, never>, "digest">;
   readonly applier: Pick<
     Applier<never, never, never, never>,
     "corruption" | "dequeued" | "index" | "isRestoring" | "repair" | "suspendIfCorrupt" | "whenAtRest"
   >;
   readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "fileWith" | "isMaking" | "scrub">;
-  readonly storage: OpenStorage;
-  readonly transport: () => OpenTransport | null;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** Aborts when the node stops. */
-  readonly signal: AbortSignal;
-  /** The minimum time between checks. 0 disables them. */
-  readonly checkMs: number;
-  /** Identifies the software versions. Only nodes with the same value compare digests. */
-  readonly versions: string;
-  /** Whether all members have been upgraded to a release whose replicas are comparable. */
-  readonly isComparable: () => boolean;
-  /** The other members that understand integrity requests. */
-  readonly peers: () => readonly NodeId[];
-  /** Reports an ongoing problem of node `id` to `doctor` and `status`. */
-  readonly alert: (id: NodeId, what: string) => void;
+  readonly cluster: ClusterGuard;
+  readonly network: PeerNetwork;
+}
+
+/** The other members that understand integrity requests. */
+function peersOf({ cluster, engine: { node } }: IntegrityParts): readonly NodeId[] {
+  return node.configuration.members.filter((id) => id !== node.id && cluster.versionOf(id) >= RECORD_VERSION);
 }
 
 const TIMEOUT_MS = 3000;
 
 /** Sends a request to a peer. Resolves with null if there is no response in time. */
 export async function ask(
-  { clock, transport }: IntegrityParts,
+  { clock, network }: IntegrityParts,
   peer: NodeId,
   request: IntegrityRequest,
 ): Promise<Bytes | null> {
   const timeout = new AbortController();
   const cancel = clock.after(TIMEOUT_MS, () => timeout.abort());
-  const response = await transport()?.request(peer, encodeRequest(request), timeout.signal);
+  const response = await network.transport?.request(peer, encodeRequest(request), timeout.signal);
   cancel();
   return O.toNullable(response ?? O.none);
 }
@@ -175,8 +165,10 @@ export class ReplicaCheck {
 
   constructor(parts: IntegrityParts) {
     this.#parts = parts;
-    this.#scheme = `${parts.machine.digest === undefined ? "replies" : "state"} ${parts.versions}`;
-    this.#periodMs = parts.checkMs;
+    // Only nodes that run the same software versions compare digests.
+    const versions = `${SUPPORTED_VERSION}/${parts.settings.appVersion}`;
+    this.#scheme = `${parts.machine.digest === undefined ? "replies" : "state"} ${versions}`;
+    this.#periodMs = parts.settings.integrityCheckMs;
     this.#poll = { at: parts.clock.now(), index: parts.applier.index };
   }
 
@@ -208,7 +200,7 @@ export class ReplicaCheck {
   }
 
   tick(): void {
-    const { applier, checkMs, clock } = this.#parts;
+    const { applier, clock, settings: { integrityCheckMs: checkMs } } = this.#parts;
     if (checkMs === 0 || clock.now() - this.#poll.at < checkMs / POLLS_PER_PERIOD) return;
     const isIdle = applier.index === this.#poll.index && applier.index === applier.dequeued;
     this.#poll = { at: clock.now(), index: applier.index };
@@ -225,8 +217,9 @@ export class ReplicaCheck {
 
   /** Must be called between batches. */
   async #check(): Promise<void> {
-    const { applier, checkMs, clock, isComparable, logger, machine, signal, snapshots } = this.#parts;
-    const [digests, index, wasComparable] = [this.#digests, applier.index, isComparable()];
+    const { applier, clock, logger, machine, settings: { integrityCheckMs: checkMs }, signal, snapshots, system } =
+      this.#parts;
+    const [digests, index, wasComparable] = [this.#digests, applier.index, system.cluster.version >= RECORD_VERSION];
     this.#isChecking = true;
     this.#checkedAt = clock.now();
     try {
@@ -248,11 +241,11 @@ export class ReplicaCheck {
   }
 
   async #compare(): Promise<void> {
-    const { engine, peers } = this.#parts;
+    const { engine } = this.#parts;
     const own = this.#digests;
     const reports = new Map<number, Digests>([[engine.node.id, own]]);
     await Promise.all(
-      peers().map(async (peer) => {
+      peersOf(this.#parts).map(async (peer) => {
         const response = await ask(this.#parts, peer, { type: "Digests" });
         if (response !== null) reports.set(peer, decodeDigests(this.#scheme, response));
       }),
@@ -409,12 +402,16 @@ export class StateRepair {
   }
 
   async #send(to: NodeId, index: number): Promise<void> {
-    const { engine, signal, snapshots, transport } = this.#parts;
+    const { engine, network, signal, snapshots } = this.#parts;
     const file = O.toNullable(await snapshots.fileWith(index));
     if (file === null) return;
     try {
       const header = { from: engine.node.id, to, term: REPAIR_TERM };
-      await transport()?.sendSnapshot({ type: "InstallSnapshot", ...header, snapshot: file.snapshot }, file, signal);
+      await network.transport?.sendSnapshot(
+        { type: "InstallSnapshot", ...header, snapshot: file.snapshot },
+        file,
+        signal,
+      );
     } finally {
       file.close();
     }

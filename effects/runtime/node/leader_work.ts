@@ -6,24 +6,20 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Node } from "../../../core/node.ts";
-import type { Cancel, Clock } from "../clock/clock.ts";
-import type { Logger } from "../logging/logger.ts";
-import type { Engine } from "./engine.ts";
+import type { Cancel } from "../clock/clock.ts";
+import { limitRepeats } from "../logging/repeats.ts";
+import type { NodeContext } from "./engine.ts";
+import type { Integrity } from "./integrity.ts";
 import { type Lease, WORK_SHARE } from "./lease.ts";
-import type { ProposalRejected, WhyRejected } from "./raft_node.ts";
+import type { ProposalRejected } from "./raft_node.ts";
+import type { ReadRounds } from "./reads.ts";
+import type { Requests } from "./requests.ts";
 
-export interface LeaderWorkParts {
-  readonly engine: Pick<Engine, "node">;
-  readonly clock: Clock;
+interface LeaderWorkParts extends NodeContext {
+  readonly integrity: Integrity;
   readonly lease: Lease;
-  readonly renewLease: () => void;
-  readonly mayLead: () => boolean;
-  readonly rejected: (reason: WhyRejected) => ProposalRejected;
-  /** Aborts when the node stops. */
-  readonly stopping: AbortSignal;
-  /** Must limit repeated lines. */
-  readonly logger: Logger;
-  readonly tickMs: number;
+  readonly readRounds: ReadRounds;
+  readonly requests: Requests;
 }
 
 /** How many election timeouts a leader may go without a lease before it warns. */
@@ -46,8 +42,8 @@ export class LeaderWork {
   #starvedSince: number | null = null;
 
   constructor(parts: LeaderWorkParts) {
-    this.#parts = parts;
-    parts.stopping.addEventListener("abort", () => {
+    this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
+    parts.signal.addEventListener("abort", () => {
       this.#cancelTimer?.();
       for (const task of this.#tasks) this.#abort(task);
     });
@@ -61,7 +57,7 @@ export class LeaderWork {
     work: (signal: AbortSignal, fence: number) => Promise<A>,
     signal?: AbortSignal,
   ): Promise<Either<ProposalRejected, A>> {
-    const { rejected, stopping } = this.#parts;
+    const { requests: { rejected }, signal: stopping } = this.#parts;
     while (!stopping.aborted && !signal?.aborted) {
       let start = (): void => {};
       const started = new Promise<void>((resolve) => start = resolve);
@@ -84,9 +80,9 @@ export class LeaderWork {
   /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
   update(): void {
     if (this.#tasks.size === 0) return this.#trackStarvation(false);
-    const { clock, engine: { node }, lease, mayLead, renewLease, tickMs } = this.#parts;
-    const remainingMs = mayLead() ? lease.remainingMs(WORK_SHARE) : 0;
-    this.#trackStarvation(node.role === "leader" && remainingMs === 0 && mayLead() && !lease.isRevoked);
+    const { clock, engine: { node }, integrity: { mayLead }, lease, readRounds, settings: { tickMs } } = this.#parts;
+    const remainingMs = mayLead ? lease.remainingMs(WORK_SHARE) : 0;
+    this.#trackStarvation(node.role === "leader" && remainingMs === 0 && mayLead && !lease.isRevoked);
     for (const task of [...this.#tasks]) {
       if (task.term !== null) {
         if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
@@ -100,13 +96,13 @@ export class LeaderWork {
     if (node.role !== "leader" || this.#tasks.size === 0) return;
     this.#cancelTimer ??= clock.after(Math.min(tickMs, lease.renewalMs, Math.ceil(remainingMs) || Infinity), () => {
       this.#cancelTimer = null;
-      renewLease();
+      readRounds.renewLease();
       this.update();
     });
   }
 
   #trackStarvation(isStarved: boolean): void {
-    const { clock, engine, logger, tickMs } = this.#parts;
+    const { clock, engine, logger, settings: { tickMs } } = this.#parts;
     this.#starvedSince = isStarved ? this.#starvedSince ?? clock.now() : null;
     if (this.#starvedSince === null) return;
     if (clock.now() - this.#starvedSince < WARNING_TIMEOUTS * engine.node.options.electionTick * tickMs) return;

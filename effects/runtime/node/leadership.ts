@@ -12,25 +12,23 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { Leader } from "../../../core/node.ts";
 import type { Rejected } from "../../../core/outbox.ts";
-import type { Clock } from "../clock/clock.ts";
-import type { Journal } from "../diagnosis/journal.ts";
-import type { Logger } from "../logging/logger.ts";
-import { deadlineOf, type Engine } from "./engine.ts";
+import type { ApplyProgress } from "./apply.ts";
+import { deadlineOf, type Engine, type NodeContext } from "./engine.ts";
+import type { Integrity } from "./integrity.ts";
+import type { LeaderWork } from "./leader_work.ts";
+import type { Lease } from "./lease.ts";
 import type { PeerProbes } from "./peer_probes.ts";
-import type { ProposalRejected, ProposeError, RequestOptions, StalledComponent, WhyRejected } from "./raft_node.ts";
-import { Waiter } from "./requests.ts";
+import type { Persistence } from "./persistence.ts";
+import type { ProposeError, RequestOptions, StalledComponent } from "./raft_node.ts";
+import { type Requests, Waiter } from "./requests.ts";
+import type { PauseDetector } from "./ticker.ts";
 
 // ---- Transfers ----
 // Executes leadership transfers (thesis §3.10) and reports their outcome.
 
-interface TransferParts {
-  readonly engine: Engine;
-  readonly clock: Clock;
-  /** The target of a transfer that names none. */
-  readonly successor: () => NodeId | undefined;
-  readonly ticket: () => Ticket;
-  readonly rejected: (reason: WhyRejected) => ProposalRejected;
-  readonly timeoutMs: number;
+interface TransferParts extends NodeContext {
+  readonly requests: Requests;
+  readonly succession: Succession;
 }
 
 interface Transfer {
@@ -49,28 +47,33 @@ export class Transfers {
 
   /** Transfers leadership to `to`, or to the best available voter. */
   transfer(to: Option<NodeId>, options: RequestOptions): Promise<Either<ProposeError, NodeId>> {
-    const { clock, engine, rejected, ticket: next, timeoutMs } = this.#parts;
-    const target = O.isSome(to) ? to : O.fromNullable(this.#parts.successor());
+    const { clock, engine, requests: { rejected }, settings, succession } = this.#parts;
+    const target = O.isSome(to) ? to : O.fromNullable(succession.best());
     if (O.isNone(target)) return Promise.resolve(E.left(rejected("TransfereeUnknown")));
-    const waiter = new Waiter<NodeId>(deadlineOf(clock, options, timeoutMs), E.right).abortWith(
+    const waiter = new Waiter<NodeId>(deadlineOf(clock, options, settings.requestTimeoutMs), E.right).abortWith(
       options,
       () => ({ type: "Timeout" }),
     );
-    const ticket = next();
+    const ticket = engine.ticket();
     this.#transfers.set(ticket, { to: target.value, waiter });
     engine.deliver({ type: "TransferLeader", ticket, transferee: target.value });
     return waiter.answered;
   }
 
-  /** Handles a `Rejected` effect. Returns whether its ticket belongs to a transfer. */
-  reject({ ticket, reason }: Rejected): boolean {
-    if (O.isNone(ticket)) return false;
+  /** Call on every tick. Starts the transfer that this leader should make on its own, if any. */
+  startPlanned(): void {
+    const to = this.#parts.succession.plan();
+    if (to !== undefined) void this.transfer(O.some(to), {});
+  }
+
+  /** Handles a `Rejected` effect, if its ticket belongs to a transfer. */
+  reject({ ticket, reason }: Rejected): void {
+    if (O.isNone(ticket)) return;
     const transfer = this.#transfers.get(ticket.value);
-    if (transfer === undefined) return false;
+    if (transfer === undefined) return;
     this.#transfers.delete(ticket.value);
     if (reason === "AlreadyLeader") transfer.waiter.resolve(transfer.to);
-    else transfer.waiter.reject(this.#parts.rejected(reason));
-    return true;
+    else transfer.waiter.reject(this.#parts.requests.rejected(reason));
   }
 
   /** Settles the transfers once another node is known to lead. */
@@ -81,12 +84,12 @@ export class Transfers {
     for (const [ticket, { to, waiter }] of this.#transfers) {
       this.#transfers.delete(ticket);
       if (node.lead.value === to) waiter.resolve(to);
-      else waiter.reject(this.#parts.rejected("TransferReplaced"));
+      else waiter.reject(this.#parts.requests.rejected("TransferReplaced"));
     }
   }
 
   /** Times out overdue transfers. */
-  tick(now: number): void {
+  expire(now: number): void {
     for (const [ticket, { waiter }] of this.#transfers) {
       if (waiter.deadline <= now) waiter.reject({ type: "Timeout" });
       if (!waiter.waits) this.#transfers.delete(ticket);
@@ -101,19 +104,11 @@ export class Transfers {
 // ---- Health ----
 // Detects a disk or state machine that has stopped making progress.
 
-export interface HealthParts {
-  readonly engine: Pick<Engine, "node">;
-  /** A clock that excludes process pauses. */
-  readonly clock: Pick<Clock, "now">;
-  /** How long the current fsync has been in flight. */
-  readonly syncingMs: () => number;
-  readonly applied: () => number;
-  /** False while the replica is known to be corrupt. */
-  readonly mayLead: () => boolean;
-  readonly journal: Pick<Journal, "recordOngoing">;
-  readonly logger: Logger;
-  readonly electionMs: number;
-  readonly leaderPriority: number;
+interface HealthParts extends NodeContext {
+  readonly applier: ApplyProgress;
+  readonly integrity: Integrity;
+  readonly pauses: PauseDetector;
+  readonly persistence: Persistence;
 }
 
 /** How long after a stall a node does not claim its priority. A failing disk looks healthy while it is idle. */
@@ -135,21 +130,25 @@ export class Health {
 
   /** Whether this node should give up leadership. */
   get isImpaired(): boolean {
-    return this.stalled !== null || !this.#parts.mayLead();
+    return this.stalled !== null || !this.#parts.integrity.mayLead;
   }
 
   get priority(): number {
-    return this.#parts.clock.now() - this.#lastStalledAt < PROBATION_MS ? 0 : this.#parts.leaderPriority;
+    return this.#parts.pauses.awakeMs() - this.#lastStalledAt < PROBATION_MS ? 0 : this.#parts.settings.leaderPriority;
   }
 
   tick(): void {
-    const { clock, electionMs, engine: { node }, journal, logger, mayLead, syncingMs } = this.#parts;
-    const [now, applied] = [clock.now(), this.#parts.applied()];
+    const { applier, engine: { node }, integrity, journal, logger, pauses, persistence, settings } = this.#parts;
+    const [now, applied] = [pauses.awakeMs(), applier.index];
     const isRestoring = applied < node.log.snapshot.index; // a large snapshot may take minutes
     if (applied !== this.#progress.applied || applied >= node.commit || isRestoring) {
       this.#progress = { applied, at: now };
     }
-    const [diskMs, applyMs, limitMs] = [syncingMs(), now - this.#progress.at, stallLimitMs(electionMs)];
+    const [diskMs, applyMs, limitMs] = [
+      persistence.syncingMs,
+      now - this.#progress.at,
+      stallLimitMs(settings.electionMs),
+    ];
     const stalled = diskMs > limitMs ? "disk" : applyMs > limitMs ? "stateMachine" : null;
     if (stalled !== this.stalled) {
       if (stalled === null) logger.log("info", "The node has recovered from a stall");
@@ -163,7 +162,7 @@ export class Health {
     }
     if (stalled !== null) this.#lastStalledAt = now;
     this.stalled = stalled;
-    this.isEligible = mayLead() && !isRestoring && Math.max(diskMs, applyMs) < limitMs / 4;
+    this.isEligible = integrity.mayLead && !isRestoring && Math.max(diskMs, applyMs) < limitMs / 4;
   }
 }
 
@@ -173,17 +172,13 @@ const STALL_MESSAGES: Readonly<Record<StalledComponent, string>> = {
 };
 
 // ---- Succession ----
-// Observes the other voters and starts the transfers that `policy/succession.ts` decides on.
+// Observes the other voters and starts the transfers that `planTransfer` decides on.
 
-export interface SuccessionParts {
-  readonly engine: Pick<Engine, "node">;
-  readonly clock: Pick<Clock, "now">;
-  readonly health: Pick<Health, "isImpaired" | "priority">;
-  readonly probes: Pick<PeerProbes, "lastContactMs" | "reportOf" | "keepsUp">;
-  readonly needsNewTerm: () => boolean;
-  readonly transfer: (to: NodeId) => void;
-  readonly logger: Logger;
-  readonly electionMs: number;
+interface SuccessionParts extends NodeContext {
+  readonly health: Health;
+  readonly leaderWork: LeaderWork;
+  readonly lease: Lease;
+  readonly probes: PeerProbes;
 }
 
 export class Succession {
@@ -205,27 +200,27 @@ export class Succession {
     return node.role === "leader" ? bestSuccessor(this.#observeVoters(node))?.id : undefined;
   }
 
-  tick(): void {
-    const { clock, electionMs, engine: { node }, health: { isImpaired, priority }, logger, needsNewTerm, transfer } =
-      this.#parts;
+  plan(): NodeId | undefined {
+    const { clock, engine: { node }, health: { isImpaired, priority }, leaderWork, lease, logger } = this.#parts;
+    const { electionMs } = this.#parts.settings;
     if (node.role !== "leader") return;
     const voters = this.#observeVoters(node);
     this.#commits = [...this.#commits, node.commit].slice(-Math.ceil(node.options.electionTick / 2));
     if (O.isSome(node.own.transfer)) return;
     const sinceAttemptMs = clock.now() - this.#attemptedAt;
     const plan = planTransfer(
-      { electionMs, priority, isImpaired, needsNewTerm: needsNewTerm(), sinceAttemptMs },
+      { electionMs, priority, isImpaired, needsNewTerm: lease.isRevoked && leaderWork.needsLease, sinceAttemptMs },
       voters,
     );
     if (plan === null) return;
     this.#attemptedAt = clock.now();
     this.#attempts.set(plan.to, (this.#attempts.get(plan.to) ?? 0) + 1);
     logger.log(isImpaired ? "warn" : "info", "Transferring leadership", { ...plan });
-    transfer(plan.to);
+    return plan.to;
   }
 
   #observeVoters({ commit, configuration, id: self, own, term }: Leader): readonly Successor[] {
-    const { clock, electionMs, probes } = this.#parts;
+    const { clock, probes, settings: { electionMs } } = this.#parts;
     if (term !== this.#term) {
       this.#term = term;
       this.#healthySince.clear();

@@ -15,7 +15,11 @@ import type { Node } from "../../../core/node.ts";
 import { quorumMatch } from "../../../core/quorum.ts";
 import { isLeased } from "../../../core/term.ts";
 import type { Clock } from "../clock/clock.ts";
-import type { Engine } from "./engine.ts";
+import type { LocalState } from "./admission.ts";
+import type { Engine, NodeContext } from "./engine.ts";
+import type { Integrity } from "./integrity.ts";
+import type { PeerProbes } from "./peer_probes.ts";
+import { promiseMsOf } from "./settings.ts";
 
 /** The largest tolerated difference between the rates of two clocks. */
 const MAX_DRIFT = 0.1;
@@ -28,13 +32,6 @@ export interface Grant {
   /** When the acknowledged heartbeat was sent. The promise cannot have started earlier. */
   readonly sentAt: number;
   readonly promiseMs: number;
-}
-
-/** The length of a node's promise: the shortest time in which its election timer can fire, so no election is delayed. */
-export function promiseMsOf(
-  { electionTick, tickMs }: { readonly electionTick: number; readonly tickMs: number },
-): number {
-  return (electionTick - 1) * tickMs;
 }
 
 /** When the lease ends if only `share` of each promise is used. -Infinity if no quorum has granted one. */
@@ -63,7 +60,7 @@ export function startsCandidacy(message: PeerMessage): boolean {
 }
 
 // ---- The leader's lease ----
-// The leader's side of a lease (`policy/lease.ts`). The heartbeats of read rounds renew it, because their responses
+// The leader's side of a lease. The heartbeats of read rounds renew it, because their responses
 // identify the round.
 
 /** If the date jumps this far ahead of the monotonic clock, the machine may have been suspended. */
@@ -75,8 +72,7 @@ const MAX_ROUNDS = 64;
 export interface LeaseParts {
   readonly engine: Pick<Engine, "node">;
   readonly clock: Pick<Clock, "now" | "date">;
-  /** The length of a peer's promise, or 0 while it is unknown. */
-  readonly promiseMs: (peer: NodeId) => number;
+  readonly probes: Pick<PeerProbes, "promiseMs">;
 }
 
 /** The period in which no other node can be elected. */
@@ -118,7 +114,7 @@ export class Lease {
     if (term !== this.#term || O.isNone(read)) return;
     const round = this.#rounds[read.value % MAX_ROUNDS];
     if (round?.position !== read.value || round.sentAt < (this.#grants.get(from)?.sentAt ?? -Infinity)) return;
-    const promiseMs = this.#parts.promiseMs(from);
+    const promiseMs = this.#parts.probes.promiseMs(from);
     if (promiseMs > 0) this.#grants.set(from, { sentAt: round.sentAt, promiseMs });
   }
 
@@ -157,18 +153,16 @@ export class Lease {
 }
 
 // ---- The follower's promise ----
-// The follower's side of a lease (`policy/lease.ts`). The reducer also ignores campaigns while it has a leader, but it
+// The follower's side of a lease. The reducer also ignores campaigns while it has a leader, but it
 // counts ticks, which arrive in bursts after a pause, and it forgets the leader on a restart or a term change.
 
 export interface VoteGuardParts {
   readonly engine: Pick<Engine, "node">;
   readonly clock: Pick<Clock, "now">;
-  readonly promiseMs: number;
-  /** The longest promise that this node may have made before it restarted. */
-  readonly inheritedPromiseMs: number;
-  /** Called once, when that promise no longer needs to be remembered across restarts. */
-  readonly inheritedPromiseEnded: () => void;
-  readonly mayLead: () => boolean;
+  readonly settings: Pick<NodeContext["settings"], "electionMs" | "electionTick" | "tickMs">;
+  /** Its `electionMs` is the longest promise that this node may have made before it restarted. */
+  readonly local: Pick<LocalState, "metadata" | "save">;
+  readonly integrity: Pick<Integrity, "mayLead">;
 }
 
 /** Drops election messages while a promise is running. Raft treats them as lost. */
@@ -179,26 +173,27 @@ export class VoteGuard {
 
   constructor(parts: VoteGuardParts) {
     this.#parts = parts;
-    this.#promisedUntil = parts.clock.now() + (parts.engine.node.term > 0 ? parts.inheritedPromiseMs : 0);
+    this.#promisedUntil = parts.clock.now() + (parts.engine.node.term > 0 ? parts.local.metadata.electionMs : 0);
     this.#inheritedUntil = this.#promisedUntil;
   }
 
   tick(): void {
     if (this.#parts.clock.now() < this.#inheritedUntil) return;
     this.#inheritedUntil = Infinity;
-    this.#parts.inheritedPromiseEnded();
+    const { local, settings: { electionMs } } = this.#parts;
+    if (local.metadata.electionMs > electionMs) local.save({ ...local.metadata, electionMs });
   }
 
   /** Whether the reducer may see `message`, received at `now`. A leader's heartbeat renews the promise. */
   accepts(message: PeerMessage, now: number): boolean {
-    const { engine, mayLead, promiseMs } = this.#parts;
+    const { engine, integrity, settings } = this.#parts;
     if (message.type === "Heartbeat" && message.term >= engine.node.term) {
-      this.#promisedUntil = Math.max(this.#promisedUntil, now + promiseMs);
+      this.#promisedUntil = Math.max(this.#promisedUntil, now + promiseMsOf(settings));
     }
     if (now < this.#promisedUntil && breaksPromise(message)) {
       // A request that the reducer ignores anyway is passed on, because recordings would otherwise show it as lost.
       return message.term > engine.node.term && isLeased(engine.node, message);
     }
-    return !startsCandidacy(message) || mayLead();
+    return !startsCandidacy(message) || integrity.mayLead;
   }
 }

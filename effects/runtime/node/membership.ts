@@ -10,43 +10,25 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Change, changeConfiguration } from "../../../core/conf_change.ts";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import { type ConfigurationIds, isJoint, isVoter, NO_MEMBERS, positionOf } from "../../../core/configuration.ts";
-import type { NodeId, Proposal } from "../../../core/entry.ts";
+import type { NodeId } from "../../../core/entry.ts";
 import type { Leader } from "../../../core/node.ts";
-import type { Clock } from "../clock/clock.ts";
 import { wait } from "../clock/wait.ts";
 import type { Address, Incarnation } from "../storage/storage.ts";
 import { parseAddress, parseReachable } from "../transport/address.ts";
-import type { EntryOutcome } from "./apply_batch.ts";
+import type { ClusterGuard } from "./admission.ts";
 import { memberChange, type RecordUpdate } from "./cluster_record.ts";
-import { deadlineOf, type Engine } from "./engine.ts";
+import { deadlineOf, type NodeContext } from "./engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
-import type {
-  MemberChanges,
-  MemberStatus,
-  ProposalRejected,
-  ProposeError,
-  RequestOptions,
-  WhyRejected,
-} from "./raft_node.ts";
+import type { PeerClient } from "./peer_rpc.ts";
+import type { MemberChanges, MemberStatus, ProposeError, RequestOptions } from "./raft_node.ts";
+import type { Requests } from "./requests.ts";
 import { isNodeId } from "./settings.ts";
-import type { SystemState } from "./system_state.ts";
+import type { WriteQueue } from "./write_queue.ts";
 
-/** Dependencies of {@linkcode Membership}. */
-export interface MembershipParts<Reply> {
-  readonly engine: Engine;
-  readonly system: Pick<SystemState, "cluster">;
-  /** When the last message from a peer arrived, on the monotonic clock. */
-  readonly heardAt: (id: NodeId) => number;
-  readonly clock: Clock;
-  readonly propose: (entry: Proposal, options: RequestOptions) => Promise<Either<ProposeError, EntryOutcome<Reply>>>;
-  /** Builds a rejection that names the current leader. */
-  readonly rejected: (reason: WhyRejected) => ProposalRejected;
-  /** Aborts when the node stops. */
-  readonly stopping: AbortSignal;
-  /** The polling interval while a change waits. */
-  readonly tickMs: number;
-  /** The default timeout of a change. */
-  readonly timeoutMs: number;
+interface MembershipParts<Reply> extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly queue: Pick<WriteQueue<never, Reply>, "add">;
+  readonly requests: Requests;
 }
 
 /** The maximum lag, in entries, at which a learner is promoted. */
@@ -96,9 +78,9 @@ export class Membership<Reply> {
     const caughtUp = await this.#caughtUp([...add.keys(), ...promote], left);
     if (E.isLeft(caughtUp)) return caughtUp;
     // Only messages that arrive from now on prove a member live: it may have failed a moment ago.
-    const { clock, engine, heardAt } = this.#parts;
+    const { clock, cluster, engine } = this.#parts;
     const since = clock.now();
-    const isLive = (id: NodeId): boolean => id === engine.node.id || heardAt(id) > since;
+    const isLive = (id: NodeId): boolean => id === engine.node.id || cluster.heardAt(id) > since;
     const isSafe = (): boolean => changes.force === true || keepsLiveQuorum(engine.node.configuration, changes, isLive);
     return await this.#replicate(this.#final(changes), { addresses: new Map([...add, ...learners]) }, left, isSafe);
   }
@@ -126,7 +108,7 @@ export class Membership<Reply> {
 
   /** Replicates a member's new address. Membership is unchanged. */
   async move(id: NodeId, address: Address): Promise<Either<ProposeError, ConfigurationIds>> {
-    const { engine, rejected, system: { cluster: { promised } } } = this.#parts;
+    const { engine, requests: { rejected }, system: { cluster: { promised } } } = this.#parts;
     if (positionOf(engine.node.configuration, id) < 0) return E.left(rejected("InvalidChange"));
     const update = { addresses: new Map([[id, address]]), promised };
     return await this.#replicate([{ type: "updateNode", id }], update, this.#timeLeft());
@@ -166,7 +148,7 @@ export class Membership<Reply> {
     left: () => RequestOptions,
     isSafe: () => boolean = () => true,
   ): Promise<Either<ProposeError, ConfigurationIds>> {
-    const { clock, engine, propose, rejected, stopping, tickMs } = this.#parts;
+    const { clock, engine, queue, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
     if (changes.length === 0) return E.right(engine.node.configuration);
     const change = memberChange(changes, update, this.#parts.system.cluster.version);
     for (let ticks = 0;;) {
@@ -176,11 +158,13 @@ export class Membership<Reply> {
       if (this.#isProposing || !isSafe()) {
         if (!this.#isProposing && ticks++ >= engine.node.options.electionTick) return E.left(rejected("InvalidChange"));
         if (this.#isOver(left())) return E.left({ type: "Timeout" });
-        await wait(tickMs, clock, stopping);
+        await wait(tickMs, clock, signal);
         continue;
       }
       this.#isProposing = true;
-      const outcome = await propose(proposeConfChange(change), left()).finally(() => this.#isProposing = false);
+      const outcome = await queue.add(proposeConfChange(change), left(), E.right).finally(() =>
+        this.#isProposing = false
+      );
       if (E.isLeft(outcome)) return outcome;
       if (outcome.right.type === "Reconfigured") {
         if (!outcome.right.changed) return E.left(rejected("InvalidChange"));
@@ -193,13 +177,13 @@ export class Membership<Reply> {
 
   /** Waits until no configuration change is pending. Returns false at the deadline. */
   async #settled(left: () => RequestOptions): Promise<boolean> {
-    const { clock, engine, stopping, tickMs } = this.#parts;
+    const { clock, engine, settings: { tickMs }, signal } = this.#parts;
     for (;;) {
       const { node } = engine;
       const pending = node.role === "leader" && node.own.pendingConfIndex > node.applied;
       if (!pending && !isJoint(node.configuration)) return true;
       if (this.#isOver(left())) return false;
-      await wait(tickMs, clock, stopping);
+      await wait(tickMs, clock, signal);
     }
   }
 
@@ -207,7 +191,7 @@ export class Membership<Reply> {
     ids: readonly NodeId[],
     left: () => RequestOptions,
   ): Promise<Either<ProposeError, void>> {
-    const { clock, engine, rejected, stopping, tickMs } = this.#parts;
+    const { clock, engine, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
     for (const id of ids) {
       for (;;) {
         const { node } = engine;
@@ -217,7 +201,7 @@ export class Membership<Reply> {
         if (isVoter(node.configuration, id)) break;
         if (hasCaughtUp(node, id)) break;
         if (this.#isOver(left())) return E.left({ type: "Timeout" });
-        await wait(tickMs, clock, stopping);
+        await wait(tickMs, clock, signal);
       }
     }
     return E.right(undefined);
@@ -225,14 +209,14 @@ export class Membership<Reply> {
 
   /** Returns a function that gives each step of a change the remainder of one shared timeout. */
   #timeLeft(options: RequestOptions = {}): () => RequestOptions {
-    const { clock, timeoutMs } = this.#parts;
-    const deadline = deadlineOf(clock, options, timeoutMs);
+    const { clock, settings } = this.#parts;
+    const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
     return () => ({ ...options, timeoutMs: Math.max(0, deadline - clock.now()) });
   }
 
   /** Whether the change has timed out or been aborted. */
   #isOver({ timeoutMs = 0, signal }: RequestOptions): boolean {
-    return timeoutMs <= 0 || signal?.aborted === true || this.#parts.stopping.aborted;
+    return timeoutMs <= 0 || signal?.aborted === true || this.#parts.signal.aborted;
   }
 }
 
@@ -312,16 +296,10 @@ export function validateChanges(
 // ---- Moved members ----
 // Writes the new addresses of moved members to the cluster record.
 
-/** Dependencies of {@linkcode AddressChanges}. */
-export interface AddressChangesParts {
-  readonly engine: Engine;
-  readonly clock: Clock;
-  /** Knows which members have new addresses. */
+interface AddressChangesParts extends NodeContext {
+  readonly membership: Pick<Membership<never>, "move">;
   readonly network: PeerNetwork;
-  /** Asks the leader, which may be this node, to replicate a member's address. */
-  readonly report: (leader: NodeId, id: NodeId, address: Address) => Promise<unknown>;
-  /** How long a follower waits before reporting a move, since the leader has probably seen it too. */
-  readonly followerDelayMs: number;
+  readonly rpc: PeerClient;
 }
 
 /** Reports moved members to the leader, one at a time. */
@@ -339,7 +317,7 @@ export class AddressChanges {
    * Call on every tick. Followers report moves too, because a moved member cannot reach a leader that has also moved.
    */
   async replicate(): Promise<void> {
-    const { clock, engine: { node }, network, followerDelayMs, report } = this.#parts;
+    const { clock, engine: { node }, membership, network, rpc, settings } = this.#parts;
     network.retry();
     if (this.#isReplicating) return;
     const [moved] = network.moved();
@@ -348,10 +326,12 @@ export class AddressChanges {
       return;
     }
     this.#since ??= clock.now();
-    if (node.role !== "leader" && clock.now() - this.#since < followerDelayMs) return;
+    // A follower waits before it reports a move, since the leader has probably seen it too.
+    if (node.role !== "leader" && clock.now() - this.#since < 2 * settings.electionMs) return;
     this.#isReplicating = true;
     this.#since = null;
-    await report(node.lead.value, ...moved);
+    const [[id, address], leader] = [moved, node.lead.value];
+    await (leader === node.id ? membership.move(id, address) : rpc.ask(leader, { type: "Moved", id, address }));
     this.#isReplicating = false;
   }
 }

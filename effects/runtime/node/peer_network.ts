@@ -52,8 +52,6 @@ export class PeerNetwork {
   readonly #resendMs: number;
   /** Null until the transport is open. */
   transport: OpenTransport | null = null;
-  /** Decides whether a message may be sent. */
-  allows: (message: PeerMessage) => boolean = () => true;
   /** Tracks which peers must answer to confirm reads. */
   readonly rounds = new RoundPeers();
   /** Decides when queued messages are flushed. */
@@ -75,11 +73,10 @@ export class PeerNetwork {
 
   /**
    * Sends a message from the reducer, except for two kinds. Forwarded client requests are dropped, because the runtime
-   * forwards them itself (`leader_client.ts`). Repeated appends are rate-limited: the reducer resends on every
+   * forwards them itself (`writes.ts`). Repeated appends are rate-limited: the reducer resends on every
    * heartbeat response, but a live connection loses nothing and the peer's disk may just be slow.
    */
   send(message: PeerMessage): void {
-    if (!this.allows(message)) return;
     if (isForwarded(message) || (message.type === "Append" && this.#isInFlight(message))) return;
     this.transport?.send(message);
     this.timing.sent(message);

@@ -7,24 +7,16 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { type Clock, dateOf } from "../clock/clock.ts";
+import { dateOf } from "../clock/clock.ts";
 import { STAMPS_SINCE_MINOR } from "../session/stamp.ts";
-import type { Engine } from "./engine.ts";
-import type { LeaderClient, ProbeReport } from "./peer_rpc.ts";
+import type { ClusterGuard } from "./admission.ts";
+import type { NodeContext } from "./engine.ts";
+import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
+import { promiseMsOf } from "./settings.ts";
 
-export interface PeerProbesParts {
-  readonly engine: Pick<Engine, "node">;
-  readonly clock: Clock;
-  readonly client: Pick<LeaderClient, "ask">;
-  /** Whether a peer has connected with at least this minor version of the handshake. */
-  readonly speaks: (id: NodeId, minor: number) => boolean;
-  /** Receives each peer's last committed, durable index. */
-  readonly holds: (id: NodeId, index: number) => void;
-  /** When anything last arrived from a peer, or -Infinity. */
-  readonly heardAt: (id: NodeId) => number;
-  readonly electionMs: number;
-  /** The length of this node's own promise. */
-  readonly promiseMs: number;
+interface PeerProbesParts extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly rpc: PeerClient;
 }
 
 /** The first minor version of the handshake that supports `Probe`. */
@@ -54,7 +46,7 @@ export class PeerProbes {
 
   constructor(parts: PeerProbesParts) {
     this.#parts = parts;
-    this.#timeoutMs = Math.max(INTERVAL_MS, parts.electionMs);
+    this.#timeoutMs = Math.max(INTERVAL_MS, parts.settings.electionMs);
   }
 
   /** Call when a peer connects. It may have restarted with other settings, so its report is discarded. */
@@ -66,7 +58,7 @@ export class PeerProbes {
   }
 
   lastContactMs(id: NodeId): number | undefined {
-    const ms = this.#parts.clock.now() - this.#parts.heardAt(id);
+    const ms = this.#parts.clock.now() - this.#parts.cluster.heardAt(id);
     return ms === Infinity ? undefined : ms;
   }
 
@@ -84,21 +76,24 @@ export class PeerProbes {
    * before check-quorum makes the leader step down without notice.
    */
   promiseMs(id: NodeId): number {
-    const { promiseMs, speaks } = this.#parts;
+    const { cluster, settings } = this.#parts;
+    const promiseMs = promiseMsOf(settings);
     // Older releases report nothing, and late ticks can halve their promise. They must use this node's timeout.
-    return speaks(id, PROBES_SINCE_MINOR) ? Math.min(promiseMs, this.reportOf(id)?.promiseMs ?? 0) : promiseMs / 2;
+    return cluster.speaks(id, PROBES_SINCE_MINOR)
+      ? Math.min(promiseMs, this.reportOf(id)?.promiseMs ?? 0)
+      : promiseMs / 2;
   }
 
   /** The estimated dates of the voters whose clocks are known, including this node's. */
   voterDates(now: number): readonly number[] {
-    const { clock, engine: { node }, speaks } = this.#parts;
+    const { clock, cluster, engine: { node } } = this.#parts;
     const ownDate = dateOf(clock);
     const dates: number[] = [];
     for (const id of node.configuration.voters) {
       const sample = this.#peers.get(id)?.sample;
       if (sample !== undefined) dates.push(estimateDate(sample, now, ownDate));
       // Waiting for a peer that cannot report its date would block writes forever.
-      else if (id === node.id || (this.lastContactMs(id) !== undefined && !speaks(id, STAMPS_SINCE_MINOR))) {
+      else if (id === node.id || (this.lastContactMs(id) !== undefined && !cluster.speaks(id, STAMPS_SINCE_MINOR))) {
         dates.push(ownDate);
       }
     }
@@ -119,7 +114,7 @@ export class PeerProbes {
   }
 
   tick(): void {
-    const { clock, engine: { node: { configuration: { members }, id: self } }, speaks } = this.#parts;
+    const { clock, cluster, engine: { node: { configuration: { members }, id: self } } } = this.#parts;
     const now = clock.now();
     // If the date jumped because the machine was suspended, every sample is now wrong.
     const dateOffset = dateOf(clock) - now;
@@ -127,27 +122,27 @@ export class PeerProbes {
     this.#dateOffset = dateOffset;
     for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
     for (const id of members) {
-      if (id === self || !speaks(id, STAMPS_SINCE_MINOR)) continue;
+      if (id === self || !cluster.speaks(id, STAMPS_SINCE_MINOR)) continue;
       const peer = this.#peer(id);
       if (now - (peer.sample?.receivedAt ?? now) > 5 * this.#timeoutMs) peer.sample = undefined;
       // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
       const isUrgent = (peer.sample === undefined || this.promiseMs(id) === 0) &&
-        now - this.#parts.heardAt(id) < INTERVAL_MS;
+        now - this.#parts.cluster.heardAt(id) < INTERVAL_MS;
       if (now >= peer.probeAt || isUrgent || hasJumped) void this.#probe(id, peer, now);
     }
   }
 
   async #probe(id: NodeId, peer: ProbedPeer, sentAt: number): Promise<void> {
-    const { client, clock, engine, holds, speaks } = this.#parts;
+    const { clock, cluster, engine, rpc } = this.#parts;
     const number = ++this.#probeCount;
     peer.probeAt = sentAt + INTERVAL_MS;
-    const type = speaks(id, PROBES_SINCE_MINOR) ? "Probe" : "Date";
-    const response = await client.ask(id, { type }, { timeoutMs: 2 * this.#timeoutMs });
+    const type = cluster.speaks(id, PROBES_SINCE_MINOR) ? "Probe" : "Date";
+    const response = await rpc.ask(id, { type }, { timeoutMs: 2 * this.#timeoutMs });
     if (O.isNone(response) || E.isLeft(response.value) || number <= peer.outdated) return;
-    const { index: date, report, term: durableIndex } = response.value.right;
+    const { date, durableIndex, report } = response.value.right;
     const receivedAt = clock.now();
     const roundTripMs = receivedAt - sentAt;
-    holds(id, durableIndex);
+    cluster.holds(id, durableIndex);
     peer.outdated = number;
 
     peer.roundTrips = [peer.roundTrips?.[1] ?? 0, roundTripMs];

@@ -1,6 +1,6 @@
 /**
  * The requests that nodes send each other outside the Raft protocol, and their encoding. Unlike Raft messages they have
- * responses and are deduplicated (`seen_requests.ts`).
+ * responses and are deduplicated.
  *
  * ```text
  * request    run, counter, kind, …            propose: term, proposals; read: id, term; transfer: to; members: changes;
@@ -17,16 +17,17 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId, Proposal } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
-import type { Clock } from "../clock/clock.ts";
+import { randomName } from "../random/random.ts";
 import type { Address } from "../storage/storage.ts";
-import type { OpenTransport, WhyUnsent } from "../transport/transport.ts";
+import type { WhyUnsent } from "../transport/transport.ts";
 import { readAddresses, writeAddresses } from "../wire/addresses.ts";
 import { readProposal, writeProposal } from "../wire/entry.ts";
 import { Enumeration } from "../wire/enumeration.ts";
 import { REJECT_REASON_CODES } from "../wire/names.ts";
 import { decode, type Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
-import { deadlineOf } from "./engine.ts";
+import { deadlineOf, type NodeContext } from "./engine.ts";
+import type { PeerNetwork } from "./peer_network.ts";
 import type { ClientAddresses, MemberChanges, RequestOptions, StalledComponent, WhyRejected } from "./raft_node.ts";
 
 /** Asks to append entries to the log. */
@@ -73,12 +74,12 @@ export interface ClientsRequest extends Tagged<"Clients"> {
   readonly addresses: ClientAddresses;
 }
 
-/** Sends any peer the sender's current profile (`cluster/profile.ts`). */
+/** Sends any peer the sender's current profile (`metadata.ts`). */
 export interface ProfileRequest extends Tagged<"Profile"> {
   readonly profile: string;
 }
 
-export type LeaderRequest =
+export type PeerRequest =
   | ProposeRequest
   | ReadRequest
   | TransferRequest
@@ -90,11 +91,37 @@ export type LeaderRequest =
   | ResetTimeRequest
   | ClientsRequest;
 
-/**
- * A successful response. For `Propose` it is the position of the first entry. Otherwise `index` holds the result: a
- * read index, the new leader, or a date. For `Date`, `term` holds the last committed, durable index.
- */
-export type LeaderResponse = EntryId & { readonly report?: ProbeReport };
+/** The successful response to each type of request. */
+export interface PeerResponses {
+  /** The position of the first entry. */
+  readonly Propose: EntryId;
+  /** The read index. */
+  readonly Read: number;
+  /** The new leader. */
+  readonly Transfer: NodeId;
+  /** The leader's applied index after the change. */
+  readonly Members: number;
+  /** The leader's applied index after the change. */
+  readonly Moved: number;
+  readonly Date: ProbeResponse;
+  readonly Probe: ProbeResponse;
+  /** The position of the timestamp. */
+  readonly ResetTime: EntryId;
+  readonly Clients: null;
+  readonly Profile: null;
+}
+
+/** The response to a request of type `T`, or why the request was rejected. */
+export type PeerResult<T extends PeerRequest["type"]> = Either<WhyRejected, PeerResponses[T]>;
+
+/** A peer's clock and progress. */
+export interface ProbeResponse {
+  readonly date: number;
+  /** The last index that is both committed and durable on the peer. */
+  readonly durableIndex: number;
+  /** Absent in the response to `Date`. */
+  readonly report?: ProbeReport;
+}
 
 /** Identifies a request, even across restarts of its sender. */
 export interface RequestId {
@@ -102,6 +129,54 @@ export interface RequestId {
   readonly run: string;
   readonly counter: number;
 }
+
+/** The first byte of each request after its id. */
+const OPCODES = {
+  Propose: 0,
+  Read: 1,
+  Transfer: 2,
+  Members: 3,
+  Moved: 4,
+  Date: 5,
+  Clients: 6,
+  Probe: 7,
+  ResetTime: 8,
+  WitnessedRead: 9,
+  Profile: 10,
+  ForcedMembers: 11,
+} as const;
+
+/** On the wire, every successful response is two integers and an optional report. */
+type WireResponse = readonly [number, number, ProbeReport?];
+
+interface ResponseCodec<A> {
+  readonly encode: (response: A) => WireResponse;
+  readonly decode: (wire: WireResponse) => A;
+}
+
+const NOTHING: ResponseCodec<null> = { encode: () => [0, 0], decode: () => null };
+const INTEGER: ResponseCodec<number> = { encode: (value) => [value, 0], decode: ([value]) => value };
+const POSITION: ResponseCodec<EntryId> = {
+  encode: ({ index, term }) => [index, term],
+  decode: ([index, term]) => ({ index, term }),
+};
+const PROBED: ResponseCodec<ProbeResponse> = {
+  encode: ({ date, durableIndex, report }) => [date, durableIndex, report],
+  decode: ([date, durableIndex, report]) => ({ date, durableIndex, ...report && { report } }),
+};
+
+const RESPONSE_CODECS: { readonly [T in keyof PeerResponses]: ResponseCodec<PeerResponses[T]> } = {
+  Propose: POSITION,
+  Read: INTEGER,
+  Transfer: INTEGER,
+  Members: INTEGER,
+  Moved: INTEGER,
+  Date: PROBED,
+  Probe: PROBED,
+  ResetTime: POSITION,
+  Clients: NOTHING,
+  Profile: NOTHING,
+};
 
 const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection", {
   ...REJECT_REASON_CODES,
@@ -121,94 +196,97 @@ const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection
 /** Shared by all small messages, because allocating a buffer costs more than encoding a read request. */
 const WRITER = new Writer();
 
-export function encodeRequest({ run, counter }: RequestId, request: LeaderRequest): Bytes {
+export function encodeRequest({ run, counter }: RequestId, request: PeerRequest): Bytes {
   const writer = request.type === "Propose" ? new Writer() : WRITER;
   writer.reset();
   writer.string(run);
   writer.varint(counter);
   switch (request.type) {
     case "Propose":
-      writer.u8(0);
+      writer.u8(OPCODES.Propose);
       writer.varint(request.term);
       writer.varint(request.proposals.length);
       for (const proposal of request.proposals) writeProposal(writer, proposal);
       break;
     case "Read":
-      writer.u8(request.witness === undefined ? 1 : 9);
+      writer.u8(request.witness === undefined ? OPCODES.Read : OPCODES.WitnessedRead);
       if (request.witness === undefined) break;
       writer.varint(request.witness.id);
       writer.varint(request.witness.term);
       break;
     case "Transfer":
-      writer.u8(2);
+      writer.u8(OPCODES.Transfer);
       writer.varint(O.isSome(request.to) ? request.to.value : 0);
       break;
     case "Members":
-      writer.u8(request.changes.force ? 11 : 3);
+      writer.u8(request.changes.force ? OPCODES.ForcedMembers : OPCODES.Members);
       writeChanges(writer, request.changes);
       break;
     case "Moved":
-      writer.u8(4);
+      writer.u8(OPCODES.Moved);
       writer.varint(request.id);
       writer.string(request.address);
       break;
     case "Date":
-      writer.u8(5);
+      writer.u8(OPCODES.Date);
       break;
     case "Profile":
-      writer.u8(10);
+      writer.u8(OPCODES.Profile);
       writer.string(request.profile);
       break;
     case "Clients":
-      writer.u8(6);
+      writer.u8(OPCODES.Clients);
       writer.varint(request.id);
       writeClients(writer, request.addresses);
       break;
     case "Probe":
-      writer.u8(7);
+      writer.u8(OPCODES.Probe);
       break;
     case "ResetTime":
-      writer.u8(8);
+      writer.u8(OPCODES.ResetTime);
       break;
   }
   return writer.copy();
 }
 
 /** Decodes a request. Proposal data is copied, so `bytes` may be reused. */
-export function decodeRequest(bytes: Bytes): Either<string, readonly [RequestId, LeaderRequest]> {
+export function decodeRequest(bytes: Bytes): Either<string, readonly [RequestId, PeerRequest]> {
   return read(bytes, (reader) => {
     const id: RequestId = { run: reader.string(), counter: reader.varint() };
     return [id, readRequest(reader)] as const;
   });
 }
 
-export function encodeResponse(response: Either<WhyRejected, LeaderResponse>): Bytes {
+export function encodeResponse<T extends PeerRequest["type"]>(type: T, response: PeerResult<T>): Bytes {
   const writer = WRITER;
   writer.reset();
   if (E.isLeft(response)) {
     writer.u8(0);
     REASONS.write(writer, response.left);
   } else {
+    const [first, second, report] = RESPONSE_CODECS[type].encode(response.right);
     writer.u8(1);
-    writer.varint(response.right.index);
-    writer.varint(response.right.term);
-    if (response.right.report !== undefined) writeProbeReport(writer, response.right.report);
+    writer.varint(first);
+    writer.varint(second);
+    if (report !== undefined) writeProbeReport(writer, report);
   }
   return writer.copy();
 }
 
-export function decodeResponse(bytes: Bytes): Either<string, Either<WhyRejected, LeaderResponse>> {
+export function decodeResponse<T extends PeerRequest["type"]>(type: T, bytes: Bytes): Either<string, PeerResult<T>> {
   return read(bytes, (reader) => {
     if (reader.u8() !== 1) return E.left(REASONS.read(reader));
-    const result = { index: reader.varint(), term: reader.varint() };
-    return E.right(reader.rest > 0 ? { ...result, report: readProbeReport(reader) } : result);
+    const [first, second] = [reader.varint(), reader.varint()];
+    return E.right(
+      RESPONSE_CODECS[type].decode([first, second, reader.rest > 0 ? readProbeReport(reader) : undefined]),
+    );
   });
 }
 
-function readRequest(reader: Reader): LeaderRequest {
+function readRequest(reader: Reader): PeerRequest {
   const kind = reader.u8();
   switch (kind) {
-    case 0: {
+    case OPCODES.Propose: {
       const term = reader.varint();
       const proposals: Proposal[] = [];
       for (let count = reader.count(); count > 0; count--) {
@@ -217,29 +295,29 @@ function readRequest(reader: Reader): LeaderRequest {
       }
       return { type: "Propose", term, proposals };
     }
-    case 1:
+    case OPCODES.Read:
       return { type: "Read" };
-    case 2: {
+    case OPCODES.Transfer: {
       const to = reader.varint();
       return { type: "Transfer", to: to === 0 ? O.none : O.some(to) };
     }
-    case 3:
+    case OPCODES.Members:
       return { type: "Members", changes: readChanges(reader) };
-    case 4:
+    case OPCODES.Moved:
       return { type: "Moved", id: reader.varint(), address: reader.string() };
-    case 5:
+    case OPCODES.Date:
       return { type: "Date" };
-    case 11:
+    case OPCODES.ForcedMembers:
       return { type: "Members", changes: { ...readChanges(reader), force: true } };
-    case 10:
+    case OPCODES.Profile:
       return { type: "Profile", profile: reader.string() };
-    case 6:
+    case OPCODES.Clients:
       return { type: "Clients", id: reader.varint(), addresses: readClients(reader) };
-    case 7:
+    case OPCODES.Probe:
       return { type: "Probe" };
-    case 8:
+    case OPCODES.ResetTime:
       return { type: "ResetTime" };
-    case 9:
+    case OPCODES.WitnessedRead:
       return { type: "Read", witness: { id: reader.varint(), term: reader.varint() } };
     default:
       throw reader.failure(`an unknown request ${kind}`);
@@ -301,7 +379,7 @@ export interface ProbeReport {
 /** Indexed by wire code. */
 const STALLS = [null, "disk", "stateMachine"] as const;
 
-export function writeProbeReport(writer: Writer, report: ProbeReport): void {
+function writeProbeReport(writer: Writer, report: ProbeReport): void {
   writer.varint(Math.floor(report.promiseMs * 1_000));
   writer.varint(report.priority);
   writer.u8(Number(report.isEligible));
@@ -309,7 +387,7 @@ export function writeProbeReport(writer: Writer, report: ProbeReport): void {
   writer.varint(report.applied);
 }
 
-export function readProbeReport(reader: Reader): ProbeReport {
+function readProbeReport(reader: Reader): ProbeReport {
   const report: ProbeReport = {
     promiseMs: reader.varint() / 1_000,
     priority: reader.varint(),
@@ -324,22 +402,20 @@ export function readProbeReport(reader: Reader): ProbeReport {
 // ---- Sending requests ----
 // Sends requests to peers, usually the leader, and enforces their timeouts.
 
-export interface LeaderClientParts {
-  /** A random name for this process. Together with a counter it makes request ids unique across restarts. */
-  readonly run: string;
-  readonly clock: Clock;
-  readonly timeoutMs: number;
-  readonly transport: () => OpenTransport | null;
-  readonly signal: AbortSignal;
+interface PeerClientParts extends NodeContext {
+  readonly network: PeerNetwork;
 }
 
-export class LeaderClient {
-  readonly #parts: LeaderClientParts;
+export class PeerClient {
+  /** A random name for this process. Together with a counter it makes request ids unique across restarts. */
+  readonly run: string;
+  readonly #parts: PeerClientParts;
   readonly #waiting = new Map<AbortController, number>();
   #counter = 0;
 
-  constructor(parts: LeaderClientParts) {
+  constructor(parts: PeerClientParts) {
     this.#parts = parts;
+    this.run = randomName(parts.settings.random);
     parts.signal.addEventListener("abort", () => {
       for (const controller of this.#waiting.keys()) controller.abort();
     }, { once: true });
@@ -349,27 +425,26 @@ export class LeaderClient {
    * Sends a request once. None means that no response arrived and the request may have been executed. A request that
    * was never sent is rejected, and is safe to retry.
    */
-  async ask(
-    leader: NodeId,
-    request: LeaderRequest,
+  async ask<T extends PeerRequest["type"]>(
+    peer: NodeId,
+    request: PeerRequest & { readonly type: T },
     options: RequestOptions = {},
-  ): Promise<Option<Either<WhyRejected, LeaderResponse>>> {
-    const { clock, run, signal, timeoutMs, transport } = this.#parts;
-    const open = transport();
+  ): Promise<Option<PeerResult<T>>> {
+    const { clock, network: { transport: open }, settings, signal } = this.#parts;
     if (open === null || signal.aborted) return O.some(E.left("Aborted"));
     const controller = new AbortController();
-    this.#waiting.set(controller, deadlineOf(clock, options, timeoutMs));
-    const payload = encodeRequest({ run, counter: ++this.#counter }, request);
+    this.#waiting.set(controller, deadlineOf(clock, options, settings.requestTimeoutMs));
+    const payload = encodeRequest({ run: this.run, counter: ++this.#counter }, request);
     const rejections: WhyRejected[] = [];
     const response = await open.request(
-      leader,
+      peer,
       payload,
       controller.signal,
       (why) => void rejections.push(REJECTIONS[why]),
     );
     this.#waiting.delete(controller);
     if (rejections.length > 0) return O.some(E.left(rejections[0]));
-    return pipe(response, O.chain((bytes) => O.fromEither(decodeResponse(bytes))));
+    return pipe(response, O.chain((bytes) => O.fromEither(decodeResponse<T>(request.type, bytes))));
   }
 
   /** Aborts overdue requests. */

@@ -7,27 +7,16 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import type { PeerMessage, Persisted } from "../../../core/message.ts";
+import type { Persisted } from "../../../core/message.ts";
 import type { Persist } from "../../../core/outbox.ts";
-import type { Clock } from "../clock/clock.ts";
-import type { Journal } from "../diagnosis/journal.ts";
+import { THRESHOLDS } from "../diagnosis/thresholds.ts";
 import { reasonOf } from "../problem.ts";
-import type { OpenStorage } from "../storage/storage.ts";
-import type { Engine } from "./engine.ts";
-import type { Meters } from "./settings.ts";
+import type { Engine, NodeContext } from "./engine.ts";
+import type { PauseDetector } from "./ticker.ts";
 
-export interface PersistenceParts {
-  readonly engine: Engine;
-  readonly storage: OpenStorage;
-  readonly send: (message: PeerMessage) => void;
-  /** A clock that excludes process pauses, so that they are not blamed on the disk. */
-  readonly clock: Pick<Clock, "now">;
-  readonly journal: Pick<Journal, "recordOngoing">;
-  readonly meters?: Meters;
-  /** An fsync that takes longer counts toward `slowSyncs`. */
-  readonly slowMs: number;
-  /** An fsync that takes longer is recorded in the journal. */
-  readonly journalMs: number;
+interface PersistenceParts extends NodeContext {
+  /** Its clock excludes process pauses, so that they are not blamed on the disk. */
+  readonly pauses: PauseDetector;
 }
 
 export class Persistence {
@@ -52,7 +41,7 @@ export class Persistence {
 
   /** How long the current fsync has been in flight, or 0. */
   get syncingMs(): number {
-    return this.#syncing === null ? 0 : this.#parts.clock.now() - this.#syncStartedAt;
+    return this.#syncing === null ? 0 : this.#parts.pauses.awakeMs() - this.#syncStartedAt;
   }
 
   /** Queues an effect for the next `flush`. */
@@ -110,8 +99,8 @@ export class Persistence {
   }
 
   async #sync(group: readonly Persist[], callbacks: readonly (() => void)[]): Promise<void> {
-    const { storage, clock, engine, meters, slowMs } = this.#parts;
-    this.#syncStartedAt = clock.now();
+    const { engine, pauses, settings: { meters, tickMs }, storage } = this.#parts;
+    this.#syncStartedAt = pauses.awakeMs();
     try {
       await storage.sync();
     } catch (error) {
@@ -121,9 +110,9 @@ export class Persistence {
       return;
     }
     this.#syncing = null;
-    const ms = clock.now() - this.#syncStartedAt;
+    const ms = pauses.awakeMs() - this.#syncStartedAt;
     meters?.sync(ms);
-    if (ms > slowMs) this.counters.slowSyncs++;
+    if (ms > tickMs) this.counters.slowSyncs++;
     this.#note(ms);
     engine.runNow(() => {
       this.#release(group);
@@ -132,20 +121,20 @@ export class Persistence {
   }
 
   #note(ms: number): void {
-    const { engine, journal, journalMs } = this.#parts;
-    if (ms <= journalMs) return;
+    const { engine, journal } = this.#parts;
+    if (ms <= THRESHOLDS.slowSyncMs) return;
     journal.recordOngoing({ type: "SlowDisk", leader: engine.node.role === "leader", slowestMs: ms }, ms);
   }
 
   /** Sends the messages that waited for `group` to become durable. */
   #release(group: readonly Persist[]): void {
-    const { engine, send } = this.#parts;
+    const { engine } = this.#parts;
     let persisted: Persisted | null = null;
     for (const { then } of group) {
       for (const message of then) {
         if (message.type === "Persisted") persisted = coalescePersisted(persisted, message, engine);
         else if (message.to === engine.node.id) engine.deliver(message);
-        else send(message);
+        else engine.send(message);
       }
     }
     if (persisted !== null) engine.deliver(persisted);

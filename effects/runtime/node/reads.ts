@@ -1,5 +1,5 @@
 /**
- * The queue of linearizable reads. A batch of reads gets one read index from the leader (`leader/read_rounds.ts`),
+ * The queue of linearizable reads. A batch of reads gets one read index from the leader (`ReadRounds`),
  * waits until this node has applied that index, and then queries the local state machine.
  *
  * @module
@@ -14,27 +14,22 @@ import type { Node } from "../../../core/node.ts";
 import type { ReadReady, Rejected } from "../../../core/outbox.ts";
 import { voteResult } from "../../../core/quorum.ts";
 import type { Clock } from "../clock/clock.ts";
-import type { Random } from "../random/random.ts";
-import { deadlineOf, type Engine, leaderOf } from "./engine.ts";
+import { turnTime } from "../clock/turn_time.ts";
+import type { ApplyProgress } from "./apply.ts";
+import { RECORD_VERSION } from "./cluster_record.ts";
+import { deadlineOf, leaderOf, type NodeContext } from "./engine.ts";
+import type { Lease } from "./lease.ts";
+import type { PeerClient, TermWitness } from "./peer_rpc.ts";
+import type { ReadError, RequestOptions, WhyRejected } from "./raft_node.ts";
+import { type Answer, type Requests, Waiter, type Waiting } from "./requests.ts";
 import type { ExpiryBarrier } from "./time.ts";
-import type { TermWitness } from "./peer_rpc.ts";
-import type { ProposalRejected, ReadError, RequestOptions, WhyRejected } from "./raft_node.ts";
-import { type Answer, Waiter, type Waiting } from "./requests.ts";
 
-export interface ReadParts {
-  readonly engine: Engine;
-  readonly clock: Pick<Clock, "now">;
-  /** The source of read indexes while this node leads. */
-  readonly rounds: Pick<ReadRounds, "request" | "isInFlight" | "fail">;
-  /** Requests a read index from a remote leader. */
-  readonly ask: (leader: NodeId) => Promise<ReadIndexResult>;
-  readonly expiry: Pick<ExpiryBarrier, "applied">;
-  readonly rejected: (reason: WhyRejected) => ProposalRejected;
-  /** Called with every error returned to a client. */
-  readonly failed?: (error: ReadError) => void;
-  readonly applied: () => number;
-  readonly maxPending: number;
-  readonly timeoutMs: () => number;
+interface ReadParts extends NodeContext {
+  readonly applier: ApplyProgress;
+  readonly expiry: ExpiryBarrier;
+  readonly requests: Requests;
+  readonly rounds: ReadRounds;
+  readonly rpc: PeerClient;
 }
 
 interface ReadBatch {
@@ -46,6 +41,7 @@ interface ReadBatch {
 
 export class Reads {
   readonly #parts: ReadParts;
+  readonly #clock: Pick<Clock, "now">;
   #queue: Waiting<void>[] = [];
   readonly #batches = new Set<ReadBatch>();
   /** The batch that awaits a remote leader's response. */
@@ -58,6 +54,7 @@ export class Reads {
 
   constructor(parts: ReadParts) {
     this.#parts = parts;
+    this.#clock = turnTime(parts.clock);
   }
 
   /** The number of pending reads. */
@@ -76,12 +73,12 @@ export class Reads {
 
   /** Like `ready`, but calls `read` at that point and resolves with its result. */
   whenReady<A>(options: RequestOptions, read: () => Answer<A>): Promise<Either<ReadError, A>> {
-    return this.#enqueue(options, read, this.#parts.failed);
+    return this.#enqueue(options, read, this.#parts.requests.readFailed);
   }
 
   /** Requests a read index for the queued reads, unless a request is in flight. */
   flush(): void {
-    const { ask, engine: { node }, rounds } = this.#parts;
+    const { engine: { node }, rounds } = this.#parts;
     if (this.#queue.length === 0 && this.#forwarded === null) return;
     const leader = O.toNullable(leaderOf(node));
     if (leader === null) return;
@@ -100,11 +97,19 @@ export class Reads {
       return rounds.request({ settle: (result) => this.#settle(batch, result), prepare, count: waiters.length });
     }
     this.#forwarded = batch;
-    void ask(leader).then((result) => {
+    void this.#askLeader(leader).then((result) => {
       if (this.#forwarded !== batch) return;
       this.#isBackingOff = E.isLeft(result);
       this.#settle(batch, result);
     });
+  }
+
+  async #askLeader(leader: NodeId): Promise<ReadIndexResult> {
+    const { engine: { node: { id, term } }, rpc, settings, system } = this.#parts;
+    const witness = system.cluster.version >= RECORD_VERSION ? { id, term } : undefined;
+    // The timeout is short because later reads queue behind this request, and a retry is harmless.
+    const response = await rpc.ask(leader, { type: "Read", witness }, { timeoutMs: settings.electionMs });
+    return O.isNone(response) ? E.left("NoLeader") : response.value;
   }
 
   /** Call between apply batches. */
@@ -138,15 +143,15 @@ export class Reads {
   #enqueue<A>(
     options: RequestOptions,
     read: () => Answer<A>,
-    failed?: ReadParts["failed"],
+    failed?: (error: ReadError) => void,
   ): Promise<Either<ReadError, A>> {
-    const { clock, engine, maxPending, rejected, rounds, timeoutMs } = this.#parts;
+    const { engine, requests: { rejected, timeoutMs }, rounds, settings } = this.#parts;
     if (this.#isClosed) return Promise.resolve(E.left(rejected("Aborted")));
-    const waiter = new Waiter<void, A>(deadlineOf(clock, options, timeoutMs()), read, failed).abortWith(
+    const waiter = new Waiter<void, A>(deadlineOf(this.#clock, options, timeoutMs), read, failed).abortWith(
       options,
       timedOut,
     );
-    if (this.#size >= maxPending) waiter.reject(rejected("Overloaded"));
+    if (this.#size >= settings.mostWaiting) waiter.reject(rejected("Overloaded"));
     if (!waiter.waits) return waiter.answered;
     this.#size++;
     waiter.whenSettled(this.#settled);
@@ -160,7 +165,7 @@ export class Reads {
     if (this.#forwarded === batch) this.#forwarded = null;
     if (E.isRight(result)) {
       batch.index = result.right;
-      this.#serveUpTo(this.#parts.applied());
+      this.#serveUpTo(this.#parts.applier.index);
     } else {
       this.#batches.delete(batch);
       for (const waiter of batch.waiters) waiter.discardPrepared();
@@ -196,14 +201,10 @@ export interface ReadIndexRequest {
   readonly witness?: TermWitness;
 }
 
-export interface ReadRoundsParts {
-  readonly engine: Engine;
-  readonly random: Random;
-  readonly ticket: () => Ticket;
-  readonly applied: () => number;
-  /** Whether a lease makes the round unnecessary. */
-  readonly mayUseLease: () => boolean;
-  readonly expiry: Pick<ExpiryBarrier, "requiredTime" | "hold" | "fail">;
+interface ReadRoundsParts extends NodeContext {
+  readonly applier: ApplyProgress;
+  readonly expiry: ExpiryBarrier;
+  readonly lease: Lease;
 }
 
 interface Round {
@@ -255,7 +256,7 @@ export class ReadRounds {
 
   /** Starts a round for the queued requests, unless one is in flight. */
   flush(): void {
-    const { engine, expiry, mayUseLease, random } = this.#parts;
+    const { engine, expiry, lease, settings: { leaseReads, random } } = this.#parts;
     const { node } = engine;
     // The reducer drops a pending read silently when the leader steps down.
     if (node.role !== "leader") return this.fail("NoLeader");
@@ -264,13 +265,13 @@ export class ReadRounds {
     const requiredTime = this.#queue.length === 0 ? 0 : expiry.requiredTime();
     if (requiredTime === null) return;
     const requests = this.#queue.splice(0);
-    if (!this.#wantsRenewal && mayUseLease()) {
+    if (!this.#wantsRenewal && leaseReads && lease.remainingMs() > 0) {
       for (const { count = 1 } of requests) this.counters.leaseReads += count;
       return expiry.hold(node.commit, requiredTime, (result) => settleAll(requests, result));
     }
     this.#wantsRenewal = false;
     this.counters.readRounds++;
-    const ticket = this.#parts.ticket();
+    const ticket = engine.ticket();
     this.#round = { ticket, term: node.term, requests, requiredTime, isPrepared: false };
     engine.deliver({ type: "ReadIndex", ticket, context: random.bytes(16) });
   }
@@ -279,7 +280,7 @@ export class ReadRounds {
   prepare(): void {
     const round = this.#round;
     if (round === null || round.isPrepared || round.requiredTime > 0) return;
-    if (this.#parts.applied() < this.#parts.engine.node.commit) return;
+    if (this.#parts.applier.index < this.#parts.engine.node.commit) return;
     round.isPrepared = true;
     for (const request of round.requests) request.prepare?.();
   }
@@ -293,11 +294,9 @@ export class ReadRounds {
     this.#parts.engine.wake();
   }
 
-  /** Handles a `Rejected` effect. Returns whether its ticket belongs to the round. */
-  reject({ reason, ticket }: Rejected): boolean {
-    if (O.isNone(ticket) || ticket.value !== this.#round?.ticket) return false;
-    this.fail(reason);
-    return true;
+  /** Handles a `Rejected` effect, if its ticket belongs to the round. */
+  reject({ reason, ticket }: Rejected): void {
+    if (O.isSome(ticket) && ticket.value === this.#round?.ticket) this.fail(reason);
   }
 
   /** Fails every request. Their nodes retry with the next leader. */

@@ -7,15 +7,133 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
-import type { Clock } from "../clock/clock.ts";
-import type { Journal } from "../diagnosis/journal.ts";
-import { type Engine, leaderOf } from "./engine.ts";
 import type { EntryOutcome } from "./apply_batch.ts";
-import type { SystemState } from "./system_state.ts";
 import type { ClientDirectory } from "./client_directory.ts";
-import type { LeaderResponse } from "./peer_rpc.ts";
+import { leaderOf, type NodeContext } from "./engine.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "./raft_node.ts";
+
+interface RequestsParts extends NodeContext {
+  readonly clients: ClientDirectory;
+}
+
+/** The typical length of an election in election timeouts, allowing for one failed round. */
+const TIMEOUTS_PER_ELECTION = 2;
+
+/** Rejections caused by the cluster's state and not by the request. */
+const CLUSTER_FAILURES: ReadonlySet<WhyRejected> = new Set([
+  "NoLeader",
+  "ForwardingDisabled",
+  "NotAMember",
+  "TransferInProgress",
+  "UncommittedSizeExceeded",
+  "SteppedDown",
+  "Overloaded",
+  "TooManyKeys",
+  "Aborted",
+  "Replaced",
+]);
+
+export class Requests {
+  readonly #parts: RequestsParts;
+  #leaderSeenAt: number;
+  #whyStopped: string | undefined;
+  /** The valid requests that have failed since the last tick, or null. */
+  #failures: { refused: Record<string, number>; undecided: number; index: number | null } | null = null;
+
+  constructor(parts: RequestsParts) {
+    this.#parts = parts;
+    this.#leaderSeenAt = parts.clock.now();
+  }
+
+  /**
+   * The default timeout for a request that starts now. Requests normally wait through an election. After a whole timeout
+   * without a leader the quorum is probably lost, so requests fail sooner and clients can try another node.
+   */
+  get timeoutMs(): number {
+    const { clock, engine, settings: { electionMs, requestTimeoutMs } } = this.#parts;
+    const isQuorumLost = O.isNone(leaderOf(engine.node)) && clock.now() - this.#leaderSeenAt > requestTimeoutMs;
+    return isQuorumLost ? Math.min(requestTimeoutMs, TIMEOUTS_PER_ELECTION * electionMs) : requestTimeoutMs;
+  }
+
+  /** Call on every tick. */
+  noteLeader(): void {
+    if (O.isSome(leaderOf(this.#parts.engine.node))) this.#leaderSeenAt = this.#parts.clock.now();
+  }
+
+  /** Makes later rejections explain why the node stopped. */
+  stopped(why: string): void {
+    this.#whyStopped = why;
+  }
+
+  /** Builds a rejection that names the current leader, if known. */
+  readonly rejected = (reason: WhyRejected, message = this.#whyStopped): ProposalRejected => {
+    const { clients, engine, system: { addresses } } = this.#parts;
+    const leader = pipe(
+      engine.node.lead,
+      O.map((id) => ({ id, address: O.fromNullable(addresses.get(id)), ...clients.about(id) })),
+    );
+    const rejection: ProposalRejected = { type: "Rejected", reason, leader };
+    return message === undefined ? rejection : { ...rejection, message };
+  };
+
+  /** The state machine's reply, if the entry held a command that was applied. */
+  readonly reply = <Reply>(outcome: EntryOutcome<Reply>): Either<ProposeError, Reply> => {
+    switch (outcome.type) {
+      case "Replied":
+        return E.right(outcome.reply);
+      case "SessionExpired":
+      case "TooManyKeys":
+      case "KeyReused":
+        return E.left(this.rejected(outcome.type));
+      case "AlreadyAcknowledged":
+        return E.left({
+          type: "Unknown",
+          message: "An earlier attempt was applied, but its reply is no longer cached.",
+        });
+      case "ReplyUnreadable":
+        return E.left({
+          type: "Unknown",
+          message: `The command was applied, but its cached reply cannot be decoded: ${outcome.message}`,
+        });
+      case "Nothing":
+        return E.left(this.rejected("InvalidRequest", "The leader cannot read the command."));
+      case "Opened":
+      case "Closed":
+      case "Reconfigured":
+        return E.left({ type: "Unknown", message: "The entry holds no command." });
+    }
+  };
+
+  /** The id of the session that the entry opened. */
+  readonly session = (outcome: EntryOutcome<unknown>): Either<ProposeError, number> =>
+    outcome.type === "Opened" ? E.right(outcome.session) : E.left(
+      outcome.type === "TooManyKeys"
+        ? this.rejected(outcome.type)
+        : { type: "Unknown", message: "No session was opened." },
+    );
+
+  /** Counts a failed write. */
+  readonly writeFailed = (error: ProposeError): void => {
+    if (error.type === "Rejected") return this.readFailed(error);
+    this.#failures ??= { refused: {}, undecided: 0, index: null };
+    this.#failures.undecided++;
+    this.#failures.index = error.index ?? this.#failures.index;
+  };
+
+  /** Counts a failed read. Reads have no effect, so none counts as undecided. */
+  readonly readFailed = (error: ProposeError): void => {
+    if (error.type === "Rejected" && !CLUSTER_FAILURES.has(error.reason)) return;
+    const why = error.type === "Rejected" ? error.reason : error.type;
+    const { refused } = this.#failures ??= { refused: {}, undecided: 0, index: null };
+    refused[why] = (refused[why] ?? 0) + 1;
+  };
+
+  /** Writes the counted failures to the journal. Call on every tick. */
+  reportFailures(): void {
+    if (this.#failures !== null) this.#parts.journal.recordOngoing({ type: "FailedRequests", ...this.#failures });
+    this.#failures = null;
+  }
+}
 
 // ---- Pending requests ----
 // A pending request. It settles exactly once: with its outcome, at its deadline, on abort, or when the node stops.
@@ -111,173 +229,4 @@ export function wrongOptions(options: RequestOptions): string | null {
   return signal === undefined || typeof signal?.addEventListener === "function"
     ? null
     : "`signal` must be an AbortSignal.";
-}
-
-// ---- Default timeout ----
-// The default request timeout. Requests normally wait through an election. After a whole timeout without a leader the
-// quorum is probably lost, so requests fail sooner and clients can try another node.
-
-export interface DefaultTimeoutParts {
-  readonly engine: Engine;
-  readonly clock: Clock;
-  readonly timeoutMs: number;
-  readonly electionMs: number;
-}
-
-/** The typical length of an election in election timeouts, allowing for one failed round. */
-const TIMEOUTS_PER_ELECTION = 2;
-
-export class DefaultTimeout {
-  readonly #parts: DefaultTimeoutParts;
-  #leaderSeenAt: number;
-
-  constructor(parts: DefaultTimeoutParts) {
-    this.#parts = parts;
-    this.#leaderSeenAt = parts.clock.now();
-  }
-
-  /** The timeout for a request that starts now. */
-  get ms(): number {
-    const { clock, electionMs, engine, timeoutMs } = this.#parts;
-    const isQuorumLost = O.isNone(leaderOf(engine.node)) && clock.now() - this.#leaderSeenAt > timeoutMs;
-    return isQuorumLost ? Math.min(timeoutMs, TIMEOUTS_PER_ELECTION * electionMs) : timeoutMs;
-  }
-
-  tick(): void {
-    if (O.isSome(leaderOf(this.#parts.engine.node))) this.#leaderSeenAt = this.#parts.clock.now();
-  }
-}
-
-// ---- Failed requests ----
-// Counts valid client requests that failed, and reports them to the journal once per tick.
-
-/** Rejections caused by the cluster's state and not by the request. */
-const CLUSTER_FAILURES: ReadonlySet<WhyRejected> = new Set([
-  "NoLeader",
-  "ForwardingDisabled",
-  "NotAMember",
-  "TransferInProgress",
-  "UncommittedSizeExceeded",
-  "SteppedDown",
-  "Overloaded",
-  "TooManyKeys",
-  "Aborted",
-  "Replaced",
-]);
-
-/** The requests that have failed since the last tick. */
-export class FailedRequestCounter {
-  readonly #journal: Pick<Journal, "recordOngoing">;
-  #refused: Record<string, number> = {};
-  #undecided = 0;
-  #index: number | null = null;
-  #hasAny = false;
-
-  constructor(journal: Pick<Journal, "recordOngoing">) {
-    this.#journal = journal;
-  }
-
-  /** Counts a failed write. */
-  write(error: ProposeError): void {
-    if (error.type === "Rejected") return this.read(error);
-    this.#hasAny = true;
-    this.#undecided++;
-    this.#index = error.index ?? this.#index;
-  }
-
-  /** Counts a failed read. Reads have no effect, so none counts as undecided. */
-  read(error: ProposeError): void {
-    const why = error.type === "Rejected" ? error.reason : error.type;
-    if (error.type === "Rejected" && !CLUSTER_FAILURES.has(error.reason)) return;
-    this.#hasAny = true;
-    this.#refused[why] = (this.#refused[why] ?? 0) + 1;
-  }
-
-  tick(): void {
-    if (!this.#hasAny) return;
-    const [refused, undecided, index] = [this.#refused, this.#undecided, this.#index];
-    this.#refused = {};
-    this.#undecided = 0;
-    this.#index = null;
-    this.#hasAny = false;
-    this.#journal.recordOngoing({ type: "FailedRequests", refused, undecided, index });
-  }
-}
-
-// ---- Replies ----
-// Converts entry outcomes and leader responses into results for clients.
-
-export class ClientReplies<Reply> {
-  readonly #engine: Engine;
-  readonly #system: SystemState;
-  readonly #clients: Pick<ClientDirectory, "about">;
-  #whyStopped: string | undefined;
-
-  constructor(engine: Engine, system: SystemState, clients: Pick<ClientDirectory, "about">) {
-    this.#engine = engine;
-    this.#system = system;
-    this.#clients = clients;
-  }
-
-  /** Makes later rejections explain why the node stopped. */
-  stopped(why: string): void {
-    this.#whyStopped = why;
-  }
-
-  /** Builds a rejection that names the current leader, if known. */
-  readonly rejected = (reason: WhyRejected, message = this.#whyStopped): ProposalRejected => {
-    const { addresses } = this.#system;
-    const leader = pipe(
-      this.#engine.node.lead,
-      O.map((id) => ({ id, address: O.fromNullable(addresses.get(id)), ...this.#clients.about(id) })),
-    );
-    const rejection: ProposalRejected = { type: "Rejected", reason, leader };
-    return message === undefined ? rejection : { ...rejection, message };
-  };
-
-  /** The state machine's reply, if the entry held a command that was applied. */
-  readonly reply = (outcome: EntryOutcome<Reply>): Either<ProposeError, Reply> => {
-    switch (outcome.type) {
-      case "Replied":
-        return E.right(outcome.reply);
-      case "SessionExpired":
-      case "TooManyKeys":
-      case "KeyReused":
-        return E.left(this.rejected(outcome.type));
-      case "AlreadyAcknowledged":
-        return E.left({
-          type: "Unknown",
-          message: "An earlier attempt was applied, but its reply is no longer cached.",
-        });
-      case "ReplyUnreadable":
-        return E.left({
-          type: "Unknown",
-          message: `The command was applied, but its cached reply cannot be decoded: ${outcome.message}`,
-        });
-      case "Nothing":
-        return E.left(this.rejected("InvalidRequest", "The leader cannot read the command."));
-      case "Opened":
-      case "Closed":
-      case "Reconfigured":
-        return E.left({ type: "Unknown", message: "The entry holds no command." });
-    }
-  };
-
-  /** The id of the session that the entry opened. */
-  readonly session = (outcome: EntryOutcome<Reply>): Either<ProposeError, number> =>
-    outcome.type === "Opened" ? E.right(outcome.session) : E.left(
-      outcome.type === "TooManyKeys"
-        ? this.rejected(outcome.type)
-        : { type: "Unknown", message: "No session was opened." },
-    );
-
-  /** Converts the response to a forwarded request. Without a response, the outcome is unknown. */
-  readonly ofLeader = (response: Option<Either<WhyRejected, LeaderResponse>>): Either<ProposeError, LeaderResponse> =>
-    pipe(
-      response,
-      O.match(
-        (): Either<ProposeError, LeaderResponse> => E.left({ type: "Unknown", message: "The leader did not answer." }),
-        E.mapLeft(this.rejected),
-      ),
-    );
 }

@@ -8,24 +8,18 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Leader } from "../../../core/node.ts";
 import type { RoleChanged } from "../../../core/outbox.ts";
-import type { Clock } from "../clock/clock.ts";
-import type { Journal } from "../diagnosis/journal.ts";
 import { THRESHOLDS } from "../diagnosis/thresholds.ts";
-import type { OpenTransport } from "../transport/transport.ts";
-import { type Engine, leaderOf } from "./engine.ts";
+import type { ApplyProgress } from "./apply.ts";
+import { leaderOf, type NodeContext } from "./engine.ts";
+import type { PeerNetwork } from "./peer_network.ts";
+import type { PeerProbes } from "./peer_probes.ts";
+import type { WriteQueue } from "./write_queue.ts";
 
-export interface SelfWatchParts {
-  readonly engine: Pick<Engine, "node">;
-  readonly clock: Pick<Clock, "now">;
-  readonly journal: Journal;
-  /** The number of pending proposals. */
-  readonly waiting: () => number;
-  readonly applied: () => number;
-  readonly transport: () => Pick<OpenTransport, "counters"> | null;
-  /** How far a member's clock is ahead of this node's, if known. */
-  readonly clockAheadMs: (id: NodeId) => number | undefined;
-  readonly roundTripMs: (id: NodeId) => number | undefined;
-  readonly electionMs: number;
+interface SelfWatchParts extends NodeContext {
+  readonly applier: ApplyProgress;
+  readonly network: PeerNetwork;
+  readonly probes: PeerProbes;
+  readonly queue: Pick<WriteQueue<never, never>, "pendingCount">;
 }
 
 /** The grace period after startup in which absent members are not reported, since nodes start one by one. */
@@ -60,9 +54,9 @@ export class SelfWatch {
   constructor(parts: SelfWatchParts) {
     this.#parts = parts;
     this.#began = this.#listensSince = this.#tickAt = parts.clock.now();
-    this.#progress = { applied: parts.applied(), at: this.#began };
+    this.#progress = { applied: parts.applier.index, at: this.#began };
     this.#appliedAt = this.#began;
-    const { electionMs, engine: { node: { options } }, journal } = parts;
+    const { engine: { node: { options } }, journal, settings: { electionMs } } = parts;
     this.#tickMs = electionMs / options.electionTick;
     journal.timing = { electionMs, heartbeatMs: this.#tickMs * options.heartbeatTick };
   }
@@ -99,7 +93,7 @@ export class SelfWatch {
   }
 
   tick(): void {
-    const { clock, electionMs, engine: { node }, journal } = this.#parts;
+    const { clock, engine: { node }, journal, settings: { electionMs } } = this.#parts;
     const now = clock.now();
     const gapMs = now - this.#tickAt;
     // A node that was paused itself cannot blame its peers or its state machine for that time.
@@ -119,8 +113,8 @@ export class SelfWatch {
   }
 
   #checkPeers(now: number, isStarting: boolean): void {
-    const { clockAheadMs, electionMs, engine: { node }, journal, roundTripMs: tripTo, transport } = this.#parts;
-    const counters = transport()?.counters();
+    const { engine: { node }, journal, network, probes, settings: { electionMs } } = this.#parts;
+    const counters = network.transport?.counters();
     for (const peer of node.configuration.members) {
       if (peer === node.id) continue;
       const { connected = false, received = 0, refusal } = counters?.get(peer) ?? {};
@@ -139,11 +133,11 @@ export class SelfWatch {
           ms,
         );
       }
-      const roundTripMs = tripTo(peer) ?? 0;
+      const roundTripMs = probes.roundTripTo(peer) ?? 0;
       if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs) {
         journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs });
       }
-      const aheadMs = clockAheadMs(peer);
+      const aheadMs = probes.aheadOf(peer);
       if (aheadMs !== undefined && Math.abs(aheadMs) >= THRESHOLDS.clockOffsetMs) {
         journal.recordOngoing({ type: "ClockDiffers", peer, aheadMs });
       }
@@ -151,15 +145,14 @@ export class SelfWatch {
   }
 
   #checkStall(now: number): void {
-    const { applied, engine: { node }, journal, waiting } = this.#parts;
-    const index = applied();
+    const { applier: { index }, engine: { node }, journal, queue } = this.#parts;
     if (index !== this.#progress.applied || index >= Math.min(node.commit, node.stable)) this.#appliedAt = now;
     if (now - this.#appliedAt >= THRESHOLDS.totalDelayMs) {
       journal.recordOngoing({ type: "SlowApply" }, now - this.#appliedAt);
     }
-    if (waiting() === 0 || index !== this.#progress.applied) this.#progress = { applied: index, at: now };
+    if (queue.pendingCount === 0 || index !== this.#progress.applied) this.#progress = { applied: index, at: now };
     // Pipelined writes can all be slow while the log advances steadily, so one entry is followed as well.
-    if (waiting() === 0 || index >= this.#probe.index || node.log.last.index < this.#probe.index) {
+    if (queue.pendingCount === 0 || index >= this.#probe.index || node.log.last.index < this.#probe.index) {
       this.#probe = { index: node.log.last.index, at: now };
     }
     const ms = now - Math.min(this.#progress.at, this.#probe.at);

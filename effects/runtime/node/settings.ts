@@ -381,3 +381,10 @@ function formatValue(value: unknown): string {
 export function isNodeId(id: unknown): boolean {
   return typeof id === "number" && Number.isSafeInteger(id) && id > 0;
 }
+
+/** The length of a node's promise: the shortest time in which its election timer can fire, so no election is delayed. */
+export function promiseMsOf(
+  { electionTick, tickMs }: { readonly electionTick: number; readonly tickMs: number },
+): number {
+  return (electionTick - 1) * tickMs;
+}

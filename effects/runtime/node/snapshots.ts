@@ -1,5 +1,5 @@
 /**
- * Creates state machine snapshots and sends them to followers that need compacted entries (§7). `compaction.ts` decides
+ * Creates state machine snapshots and sends them to followers that need compacted entries (§7). `Compaction`, below, decides
  * when to take one for compaction.
  *
  * @module
@@ -9,32 +9,21 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { type EntryId, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import type { Clock } from "../clock/clock.ts";
 import { wait } from "../clock/wait.ts";
-import type { Logger } from "../logging/logger.ts";
 import { isCorruption } from "../storage/health.ts";
-import { type OpenStorage, type SnapshotFile, type SnapshotWriter, StorageFailure } from "../storage/storage.ts";
-import type { OpenTransport } from "../transport/transport.ts";
-import type { Applier } from "./apply.ts";
-import type { Engine } from "./engine.ts";
+import { type SnapshotFile, type SnapshotWriter, StorageFailure } from "../storage/storage.ts";
+import type { Applier, ApplyProgress } from "./apply.ts";
+import type { NodeContext } from "./engine.ts";
 import { stopReason } from "./failures.ts";
-import type { NodeEvent } from "./raft_node.ts";
-import type { CompactionLimits } from "./settings.ts";
+import type { PeerNetwork } from "./peer_network.ts";
+import type { PeerProbes } from "./peer_probes.ts";
 import type { StateMachine } from "./state_machine.ts";
-import { type SystemState, writeSnapshot } from "./system_state.ts";
+import { writeSnapshot } from "./system_state.ts";
 
-export interface SnapshotParts<Command, Reply, Query, Answer> {
-  readonly engine: Engine;
+interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
-  readonly system: SystemState;
   readonly applier: Applier<Command, Reply, Query, Answer>;
-  readonly storage: OpenStorage;
-  readonly transport: () => OpenTransport | null;
-  /** Aborts when the node stops. */
-  readonly signal: AbortSignal;
-  readonly emit: (event: NodeEvent) => void;
-  readonly clock: Clock;
-  readonly logger: Logger;
+  readonly network: PeerNetwork;
 }
 
 /** The delay before retrying after the state machine failed to produce a snapshot. */
@@ -87,10 +76,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   }
 
   async #send(message: InstallSnapshot): Promise<void> {
-    const { clock, emit, engine, logger, signal, storage, transport } = this.#parts;
+    const { clock, engine, events, logger, network, signal, storage } = this.#parts;
     const { to: peer, snapshot } = message;
     if (this.#sending.has(peer)) return;
-    const open = transport();
+    const open = network.transport;
     const file = storage.openSnapshot(snapshot);
     if (open === null || O.isNone(file)) return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
     this.#sending.set(peer, snapshot);
@@ -105,7 +94,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (arrived) this.counters.snapshotsSent++;
     else this.counters.snapshotsFailed++;
     logger.log("info", "A snapshot was sent", { to: peer, index: snapshot.index, arrived, bytes, ms });
-    emit({ type: "SnapshotSent", to: peer, index: snapshot.index, arrived });
+    events.emit({ type: "SnapshotSent", to: peer, index: snapshot.index, arrived });
     engine.deliver({ type: "SnapshotStatus", peer, arrived });
   }
 
@@ -140,7 +129,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     this.#latest = O.some(snapshot);
     this.#offered = true;
     this.#removeOthers();
-    this.#parts.emit({ type: "SnapshotRestored", index: snapshot.index });
+    this.#parts.events.emit({ type: "SnapshotRestored", index: snapshot.index });
   }
 
   /** Withdraws the snapshot if a member is missing from its configuration, because that member would reject it. */
@@ -191,7 +180,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Must be called between batches. It captures the state before its first `await`. */
   async #makeNow(): Promise<Option<Snapshot>> {
-    const { applier, clock, emit, engine, logger, machine, signal, storage, system } = this.#parts;
+    const { applier, clock, engine, events, logger, machine, signal, storage, system } = this.#parts;
     const { index } = applier;
     const { configuration, log } = engine.node;
     // Below the compaction point the term is unknown, and a leader's snapshot is about to replace the state.
@@ -206,7 +195,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       const size = await writer.finish();
       this.counters.snapshotsMade++;
       logger.log("info", "A snapshot was made", { index, bytes: size, ms: Math.round(clock.now() - began) });
-      emit({ type: "SnapshotMade", index, size });
+      events.emit({ type: "SnapshotMade", index, size });
       if (O.isNone(this.#latest) || this.#latest.value.index < index) this.#latest = O.some(snapshot);
       this.#removeOthers();
       return this.#offer(snapshot);
@@ -257,22 +246,11 @@ function abandon(writer: SnapshotWriter | null): void {
 // to its durable index. That is cheap, so with the default limits it also happens early, for entries that every member
 // has applied.
 
-export interface CompactionParts<Command, Reply, Query, Answer> {
-  readonly engine: Engine;
+interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
-  /** Returns the applied index. */
-  readonly applied: () => number;
-  /** Whether the state machine awaits a repair. */
-  readonly isSuspended: () => boolean;
+  readonly applier: ApplyProgress;
+  readonly probes: PeerProbes;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
-  readonly limits: CompactionLimits;
-  /** The bytes to retain for watchers when compacting early. `Infinity` disables early compaction. */
-  readonly historyBytes: number;
-  /** Returns the lowest applied index that the other members have reported. */
-  readonly appliedByPeers: () => number;
-  readonly emit: (event: NodeEvent) => void;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 /**
@@ -310,10 +288,10 @@ export class Compaction<Command, Reply, Query, Answer> {
    * Compacts if a threshold is reached. Also call it periodically, because a snapshot transfer can postpone compaction.
    */
   compactIfDue(): void {
-    const { applied, engine, limits, machine, snapshots } = this.#parts;
+    const { applier, engine, settings: { compaction: limits }, machine, snapshots } = this.#parts;
     const index = Math.max(engine.node.log.snapshot.index, this.#compacted);
-    if (applied() - index < limits.entries && this.#bytes < limits.bytes) return this.#compactEarly(index);
-    if (this.#parts.isSuspended() || this.#compactableIndex(applied()) <= index) return;
+    if (applier.index - index < limits.entries && this.#bytes < limits.bytes) return this.#compactEarly(index);
+    if (this.#parts.applier.corruption !== null || this.#compactableIndex(applier.index) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
     if (snapshots.isReady) this.compact().catch((error) => snapshots.failed(error));
   }
@@ -324,7 +302,7 @@ export class Compaction<Command, Reply, Query, Answer> {
   async compact(): Promise<number> {
     const { clock, engine, machine, snapshots } = this.#parts;
     let covered = engine.node.log.snapshot.index;
-    if (this.#parts.isSuspended()) return covered;
+    if (this.#parts.applier.corruption !== null) return covered;
     if (machine.durability !== undefined) covered = await machine.durability.sync();
     else {
       const made = await snapshots.make();
@@ -338,18 +316,19 @@ export class Compaction<Command, Reply, Query, Answer> {
 
   /** The log is held in memory, so it should fill its limit only while a member lags. */
   #compactEarly(compacted: number): void {
-    const { applied, appliedByPeers, engine, historyBytes, isSuspended, machine: { durability } } = this.#parts;
-    if (durability === undefined || this.#bytes < 2 * historyBytes || isSuspended()) return;
-    const retained = Math.ceil((applied() - compacted) * historyBytes / this.#bytes);
+    const { applier, engine, machine: { durability }, probes, settings: { historyBytes } } = this.#parts;
+    if (durability === undefined || this.#bytes < 2 * historyBytes || applier.corruption !== null) return;
+    const retained = Math.ceil((applier.index - compacted) * historyBytes / this.#bytes);
     const covered = Math.min(durability.durable(), engine.node.applied);
-    const to = Math.min(covered, appliedByPeers(), applied() - retained);
+    const peers = engine.node.configuration.members.filter((id) => id !== engine.node.id);
+    const to = Math.min(covered, ...peers.map((id) => probes.reportOf(id)?.applied ?? 0), applier.index - retained);
     if (to - compacted >= retained) this.#discard(to, covered);
   }
 
   #compactDurable(durable: number): void {
-    const { applied, limits, logger, machine } = this.#parts;
+    const { applier, settings: { compaction: limits }, logger, machine } = this.#parts;
     this.#compactTo(durable);
-    const isBehind = applied() - durable >= limits.entries / 2 || this.#bytes >= limits.bytes;
+    const isBehind = applier.index - durable >= limits.entries / 2 || this.#bytes >= limits.bytes;
     if (!isBehind || this.#isSyncing || machine.durability === undefined) return;
     this.#isSyncing = true;
     machine.durability.sync().then(
@@ -374,7 +353,7 @@ export class Compaction<Command, Reply, Query, Answer> {
 
   /** Discards the entries up to `to`. The state is durable up to `covered`. */
   #discard(to: number, covered: number): void {
-    const { emit, engine, snapshots } = this.#parts;
+    const { engine, events, snapshots } = this.#parts;
     const { log, configuration } = engine.node;
     const id = log.idAt(covered);
     // The reducer compacts only up to a snapshot, so report the durable state as one, although it cannot be sent.
@@ -383,12 +362,12 @@ export class Compaction<Command, Reply, Query, Answer> {
     snapshots.compactedTo(to);
     this.#compacted = to;
     this.#bytes = this.#bytesAfter(to);
-    emit({ type: "Compacted", index: to });
+    events.emit({ type: "Compacted", index: to });
   }
 
   /** Returns the highest index that may be compacted, given that the state is durable up to `covered`. */
   #compactableIndex(covered: number): number {
-    const { engine, limits, snapshots } = this.#parts;
+    const { engine, settings: { compaction: limits }, snapshots } = this.#parts;
     let to = covered - this.#retainedEntries();
     if (this.#bytes >= TRANSFER_SLACK.bytes * limits.bytes) return to;
     for (const { index } of snapshots.sending) {
@@ -400,17 +379,17 @@ export class Compaction<Command, Reply, Query, Answer> {
 
   /** Retains at most half of the byte limit, assuming entries of average size. */
   #retainedEntries(): number {
-    const { applied, engine, limits } = this.#parts;
-    const entries = applied() - Math.max(engine.node.log.snapshot.index, this.#compacted);
+    const { applier, engine, settings: { compaction: limits } } = this.#parts;
+    const entries = applier.index - Math.max(engine.node.log.snapshot.index, this.#compacted);
     return 2 * this.#bytes < limits.bytes
       ? limits.keep
       : Math.min(limits.keep, Math.floor(entries * limits.bytes / this.#bytes / 2));
   }
 
   #bytesAfter(compacted: number): number {
-    const { applied, engine: { node: { log } } } = this.#parts;
+    const { applier, engine: { node: { log } } } = this.#parts;
     let bytes = 0;
-    for (let index = compacted + 1; index <= applied(); index++) bytes += log.at(index).data.length;
+    for (let index = compacted + 1; index <= applier.index; index++) bytes += log.at(index).data.length;
     return bytes;
   }
 }

@@ -12,6 +12,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Options } from "../../../core/options.ts";
+import type { Outbox } from "../../../core/outbox.ts";
 import { start, type StartError } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
 import { orThrow, reasonOf } from "../problem.ts";
@@ -25,13 +26,12 @@ import {
   StorageFailure,
 } from "../storage/storage.ts";
 import type { LocalNode } from "../transport/transport.ts";
-import type { StartedNode } from "./assemble.ts";
-import { identify, loadMetadata, type NodeMetadata, saveMetadata, withRecord, withStart } from "./metadata.ts";
+import { NodeHandle } from "./api.ts";
 import { SUPPORTED_VERSION } from "./cluster_record.ts";
-import { EventLoop } from "./event_loop.ts";
 import { REPLACE_NODE_ADVICE, StartFailure } from "./failures.ts";
+import { identify, loadMetadata, type NodeMetadata, saveMetadata, withRecord, withStart } from "./metadata.ts";
+import { type RecoveredNode, RunningNode } from "./node.ts";
 import type { RaftNode } from "./raft_node.ts";
-import { RunningNode } from "./running_node.ts";
 import {
   checkSettings,
   type CompleteSettings,
@@ -138,10 +138,8 @@ function startOn<Command, Reply, Query, Answer>(
       // Entries lost to corruption are not a rollback, because the node still votes as if it had them.
       const last = Math.max(node.log.last.index, storage.found.lost?.index ?? 0);
       const start = { metadata: withRecord(metadata, system.cluster, applied), last };
-      const { clock, recorder = null } = settings;
-      recorder?.begin(node, outbox);
-      const engine = new EventLoop(node, clock, recorder);
-      return run({ settings, identity, storage, system, applied, start, engine, outbox });
+      settings.recorder?.begin(node, outbox);
+      return run({ settings, identity, storage, system, applied, start, node }, outbox);
     }),
   );
 }
@@ -215,12 +213,13 @@ function describeContradiction(error: StartError): string {
 
 /** Opens the transport and starts the event loop. */
 function run<Command, Reply, Query, Answer>(
-  started: StartedNode<Command, Reply, Query, Answer>,
+  recovered: RecoveredNode<Command, Reply, Query, Answer>,
+  outbox: Outbox,
 ): TaskEither<StartFailure, RaftNode<Command, Reply, Query, Answer>> {
-  const { identity, settings, start: { last, metadata: { starts } }, system } = started;
+  const { identity, settings, start: { last, metadata: { starts } }, system } = recovered;
   const { clock, logger, random, recorder, transport } = settings;
-  const running = new RunningNode(started);
-  const { cluster, joins } = running.parts;
+  const running = new RunningNode(recovered);
+  const { cluster, inbound, joins, network } = running;
   const { id, incarnation } = identity;
   const formerAddress = system.addresses.get(id);
   const local: LocalNode = {
@@ -231,20 +230,20 @@ function run<Command, Reply, Query, Answer>(
     profile: (to) => cluster.profile(to),
     refusedBy: (peer) => cluster.refusedBy(peer),
     probed: (payload) => joins.probed(payload),
-    met: (id, address) => running.met(id, address),
+    met: (id, address) => network.announced(id, address),
     address: O.fromNullable(settings.address ?? formerAddress),
     formerAddress,
     last,
     ...{ id, incarnation, starts, clock, random, logger },
   };
   return pipe(
-    () => transport.open(local, running.handler),
+    () => transport.open(local, inbound),
     TE.orElseFirst(() => async () => E.right(await recorder?.close())),
     TE.match(
       ({ message }) => E.left(new StartFailure({ type: "Transport", message })),
       (open) => {
-        running.run(open);
-        return E.right(running);
+        running.run(open, outbox);
+        return E.right(new NodeHandle(running));
       },
     ),
   );

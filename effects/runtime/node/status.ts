@@ -8,16 +8,16 @@ import { isLearner, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { leaderOf } from "./engine.ts";
-import type { SystemState } from "./system_state.ts";
+import type { RunningNode } from "./node.ts";
 import type { MemberStatus, Status } from "./raft_node.ts";
-import type { NodeParts } from "./wiring/parts.ts";
+import type { SystemState } from "./system_state.ts";
 
-export function statusOf<Command, Reply, Query, Answer>(parts: NodeParts<Command, Reply, Query, Answer>): Status {
-  const { applier, engine: { node }, health, identity, network: { transport }, proposals, reads, system } = parts;
+export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Command, Reply, Query, Answer>): Status {
+  const { applier, context: { identity, system }, health, network: { transport }, node, reads, writeQueue } = running;
   const peers = transport?.counters();
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = node.configuration;
   return {
-    ...parts.cluster.local.status(),
+    ...running.cluster.local.status(),
     id: identity.id,
     incarnation: identity.incarnation,
     address: transport?.address ?? "",
@@ -33,7 +33,7 @@ export function statusOf<Command, Reply, Query, Answer>(parts: NodeParts<Command
     snapshot: O.isSome(node.snapshot) ? node.snapshot.value.index : 0,
     ...withoutUndefined({
       time: system.time.now || undefined,
-      timeAheadMs: parts.time.aheadMs,
+      timeAheadMs: running.time.aheadMs,
       stalled: health.stalled ?? (applier.corruption === null ? undefined : "stateMachine"),
     }),
     configuration: { voters, votersOutgoing, learners, learnersNext, autoLeave },
@@ -41,26 +41,26 @@ export function statusOf<Command, Reply, Query, Answer>(parts: NodeParts<Command
       const known = memberStatus(id, node, system, peers?.get(id)?.connected ?? id === node.id);
       const report = id === node.id
         ? { applied: applier.index, priority: health.priority, stalled: health.stalled }
-        : parts.clocks.reportOf(id);
-      const contactMs = parts.clocks.lastContactMs(id);
+        : running.probes.reportOf(id);
+      const contactMs = running.probes.lastContactMs(id);
       const probed = withoutUndefined({
-        clockAheadMs: parts.clocks.aheadOf(id),
+        clockAheadMs: running.probes.aheadOf(id),
         lastContactMs: contactMs && Math.round(contactMs),
         applied: report?.applied,
         leaderPriority: report?.priority,
         stalled: report?.stalled ?? undefined,
       });
-      return { ...known, ...parts.cluster.versionsOf(id), ...probed, ...parts.clients.about(id) };
+      return { ...known, ...running.cluster.versionsOf(id), ...probed, ...running.clients.about(id) };
     }),
-    waiting: proposals.size + reads.size,
+    waiting: writeQueue.pendingCount + reads.size,
     counters: {
-      ...parts.engine.counters,
-      ...parts.persistence.counters,
-      ...parts.applier.counters,
-      ...parts.readRounds.counters,
-      ...parts.snapshots.counters,
-      ...parts.cluster.counters,
-      ...parts.peerHandler.counters,
+      ...running.counters,
+      ...running.persistence.counters,
+      ...running.applier.counters,
+      ...running.readRounds.counters,
+      ...running.snapshots.counters,
+      ...running.cluster.counters,
+      ...running.inbound.counters,
       transportViolations: transport?.violations() ?? 0,
     },
   };

@@ -8,6 +8,7 @@ import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.t
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { LogTime } from "../session/log_time.ts";
 import { type SessionLimits, Sessions } from "../session/sessions.ts";
+import type { SystemRecord } from "../session/system_record.ts";
 import { MAX_CHUNK_BYTES } from "../storage/snapshots/snapshot_format.ts";
 import { type Address, type SnapshotFile, type SnapshotWriter, StorageFailure } from "../storage/storage.ts";
 import { readAddresses, writeAddresses } from "../wire/addresses.ts";
@@ -22,7 +23,7 @@ import {
   updateRecord,
   writeUpdate,
 } from "./cluster_record.ts";
-import type { StateMachine, SystemRecord } from "./state_machine.ts";
+import type { StateMachine } from "./state_machine.ts";
 
 /** The system state as of the last applied entry. */
 export class SystemState {

@@ -8,12 +8,11 @@
  * @module
  */
 import type { Cancel, Clock } from "../clock/clock.ts";
-import type { Journal } from "../diagnosis/journal.ts";
 import type { Random } from "../random/random.ts";
-import type { Engine } from "./engine.ts";
+import type { Engine, NodeContext } from "./engine.ts";
 
 export interface TickerParts {
-  readonly engine: Engine;
+  readonly engine: Pick<Engine, "node" | "deliver">;
   readonly clock: Clock;
   readonly random: Random;
   readonly tickMs: number;
@@ -66,36 +65,28 @@ export class Ticker {
 // Detects process pauses (SIGSTOP, a suspended VM, a blocked thread), so that they are logged and not blamed on the
 // disk.
 
-export interface PauseDetectorParts {
-  readonly clock: Pick<Clock, "now">;
-  readonly journal: Pick<Journal, "add">;
-  readonly leads: () => boolean;
-  /** Shorter gaps are not treated as pauses. */
-  readonly limitMs: number;
-}
-
 export class PauseDetector {
-  readonly #parts: PauseDetectorParts;
+  readonly #parts: NodeContext;
   #lastSampleAt = Infinity;
   #pausedMs = 0;
   /** Whether the node was leader before the pause. Afterwards, a message may depose it before the next tick. */
   #wasLeader = false;
 
-  constructor(parts: PauseDetectorParts) {
+  constructor(parts: NodeContext) {
     this.#parts = parts;
   }
 
   /** Monotonic time excluding pauses. Must be called on every tick, since a gap between calls counts as a pause. */
   awakeMs(): number {
-    const { clock, journal, leads, limitMs } = this.#parts;
+    const { clock, engine, journal, settings: { electionMs, tickMs } } = this.#parts;
     const now = clock.now();
     const ms = now - this.#lastSampleAt;
     this.#lastSampleAt = now;
-    if (ms > limitMs) {
+    if (ms > Math.max(electionMs / 2, 2 * tickMs)) {
       this.#pausedMs += ms;
       journal.add({ type: "StoodStill", leader: this.#wasLeader }, ms);
     }
-    this.#wasLeader = leads();
+    this.#wasLeader = engine.node.role === "leader";
     return now - this.#pausedMs;
   }
 }

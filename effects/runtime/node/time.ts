@@ -9,26 +9,23 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, isConfChange, NO_BYTES, type Proposal, proposal } from "../../../core/entry.ts";
 import { majority } from "../../../core/quorum.ts";
-import { type Clock, dateOf } from "../clock/clock.ts";
-import type { Journal } from "../diagnosis/journal.ts";
-import type { Logger } from "../logging/logger.ts";
-import type { LogTime } from "../session/log_time.ts";
+import { dateOf } from "../clock/clock.ts";
+import { limitRepeats } from "../logging/repeats.ts";
+import { retentionOf } from "../session/sessions.ts";
 import { isStamped, type Retention, writeStamp } from "../session/stamp.ts";
-import type { AppendResult, Engine } from "./engine.ts";
+import type { ClusterGuard } from "./admission.ts";
+import type { ApplyProgress } from "./apply.ts";
+import { RECORD_VERSION } from "./cluster_record.ts";
+import type { AppendResult, NodeContext } from "./engine.ts";
 import type { PeerProbes } from "./peer_probes.ts";
 import type { WhyRejected } from "./raft_node.ts";
+import type { StateMachine } from "./state_machine.ts";
 
 // ---- The cluster clock ----
-// A node's estimate of the current log time (`policy/time.ts`), and its warnings about wrong clocks.
+// A node's estimate of the current log time, and its warnings about wrong clocks.
 
-export interface ClusterClockParts {
-  readonly engine: Pick<Engine, "node">;
-  readonly clock: Clock;
-  readonly probes: Pick<PeerProbes, "voterDates">;
-  readonly logTime: Pick<LogTime, "now" | "resets">;
-  readonly journal: Pick<Journal, "recordOngoing">;
-  /** Must limit repeated lines. */
-  readonly logger: Logger;
+interface ClusterClockParts extends NodeContext {
+  readonly probes: PeerProbes;
 }
 
 /** The smallest error of the local clock that is logged. */
@@ -45,7 +42,7 @@ export class ClusterClock {
   #highest = { time: 0, at: 0, resets: 0 };
 
   constructor(parts: ClusterClockParts) {
-    this.#parts = parts;
+    this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
   }
 
   /** False after a start, until a majority of the voters' clocks have been read. */
@@ -55,7 +52,7 @@ export class ClusterClock {
 
   /** The date according to a majority of the voters, or null while it is unknown. */
   date(): number | null {
-    const { clock, engine, logTime, probes } = this.#parts;
+    const { clock, engine, probes, system: { time: logTime } } = this.#parts;
     const now = clock.now();
     const date = majorityDate({
       voterCount: engine.node.configuration.voters.length,
@@ -70,7 +67,7 @@ export class ClusterClock {
 
   /** The log time that an entry appended now would get. */
   now(): number {
-    const { clock, logTime } = this.#parts;
+    const { clock, system: { time: logTime } } = this.#parts;
     const now = clock.now();
     const slewed = nextLogTime(0, this.#highest.time, now - this.#highest.at);
     // A timestamp is already old when it is applied, so it only counts if it is ahead of the running estimate.
@@ -147,18 +144,10 @@ export function nextLogTime(date: number, previous: number, elapsedMs: number): 
 //
 // A release that cannot decode a timestamp would stop, so each format is used only once every member supports it.
 
-export interface StampingParts {
-  readonly engine: Pick<Engine, "node">;
-  readonly time: Pick<ClusterClock, "date" | "isKnown" | "now">;
-  readonly logTime: Pick<LogTime, "now" | "resets">;
-  /** Whether every member can decode basic timestamps. */
-  readonly isUnderstood: () => boolean;
-  /** Whether every member can decode extended timestamps. */
-  readonly mayExtend: () => boolean;
-  /** The log time at which something next expires, or null. */
-  readonly due: () => number | null;
-  readonly append: (entry: Proposal) => Promise<AppendResult>;
-  readonly retention: Retention;
+interface StampingParts extends NodeContext {
+  readonly applier: ApplyProgress;
+  readonly cluster: ClusterGuard;
+  readonly time: ClusterClock;
 }
 
 /** The minimum distance between the timestamps of commands. Each starts a new apply batch, so more would slow catch-up. */
@@ -166,16 +155,18 @@ const RESOLUTION_MS = 10;
 
 export class Stamping {
   readonly #parts: StampingParts;
+  readonly #retention: Retention;
   /** The last timestamp that this node submitted. */
   #last = { time: 0, term: 0, resets: 0 };
 
   constructor(parts: StampingParts) {
     this.#parts = parts;
+    this.#retention = retentionOf(parts.settings.sessions, parts.settings.requestTimeoutMs);
   }
 
   /** Whether the log may contain timestamps. */
   get hasBegun(): boolean {
-    return this.#last.term > 0 || this.#parts.logTime.now > 0;
+    return this.#last.term > 0 || this.#parts.system.time.now > 0;
   }
 
   /** Until the time is known a leader must not append commands, whose TTLs would count from a stale timestamp. */
@@ -183,8 +174,9 @@ export class Stamping {
     return this.#parts.time.isKnown;
   }
 
+  /** Whether every member can decode extended timestamps, which a reset needs. */
   get canReset(): boolean {
-    return this.#parts.mayExtend();
+    return this.#parts.cluster.version >= RECORD_VERSION;
   }
 
   /** Returns `entries` with a timestamp on the first command, unless the previous timestamp is recent enough. */
@@ -192,7 +184,7 @@ export class Stamping {
     const now = this.#parts.time.now();
     if (now < this.#submitted() + RESOLUTION_MS) return entries;
     const at = entries.findIndex((entry) => !isConfChange(entry) && entry.data.length > 0);
-    if (at < 0 || isStamped(entries[at].data) || !(this.hasBegun || this.#parts.isUnderstood())) return entries;
+    if (at < 0 || isStamped(entries[at].data) || !(this.hasBegun || this.#parts.cluster.mayStamp())) return entries;
     return entries.with(at, this.#stamped(now, entries[at].data));
   }
 
@@ -207,38 +199,41 @@ export class Stamping {
   }
 
   tick(): void {
-    const { due, engine, logTime, time } = this.#parts;
+    const { applier, engine, system: { sessions, time: logTime }, time } = this.#parts;
     if (engine.node.role !== "leader" || !this.hasBegun || logTime.now < this.#submitted()) return;
-    const dueAt = due();
-    if (dueAt !== null && time.now() >= dueAt) this.#appendBare();
+    const dueAt = Math.min(sessions.due() ?? Infinity, applier.due() ?? Infinity);
+    if (time.now() >= dueAt) this.#appendBare();
   }
 
   /** Appends a timestamp that sets log time to the majority's date, even if that is earlier. */
   reset(): Promise<AppendResult> {
-    const { append, engine, logTime, mayExtend, retention, time } = this.#parts;
+    const { engine, system: { time: logTime }, time } = this.#parts;
     const date = time.date();
     if (engine.node.role !== "leader" || date === null) return Promise.resolve(E.left("NoLeader"));
-    if (!mayExtend()) return Promise.resolve(E.left("InvalidRequest"));
-    return append(proposal(writeStamp({ time: date, resets: logTime.resets + 1, ...retention }, NO_BYTES)));
+    if (!this.canReset) return Promise.resolve(E.left("InvalidRequest"));
+    const stamp = writeStamp({ time: date, resets: logTime.resets + 1, ...this.#retention }, NO_BYTES);
+    return new Promise((resolve) => engine.append([proposal(stamp)], resolve));
   }
 
   /** The last timestamp submitted by this leader that will take effect, or 0. */
   #submitted(): number {
     const { resets, term, time } = this.#last;
-    return term === this.#parts.engine.node.term && resets === this.#parts.logTime.resets ? time : 0;
+    return term === this.#parts.engine.node.term && resets === this.#parts.system.time.resets ? time : 0;
   }
 
   #appendBare(): void {
-    const { append, engine: { node }, time } = this.#parts;
-    if (node.role === "leader" && O.isNone(node.own.transfer)) void append(this.#stamped(time.now(), NO_BYTES));
+    const { engine, time } = this.#parts;
+    if (engine.node.role !== "leader" || O.isSome(engine.node.own.transfer)) return;
+    engine.append([this.#stamped(time.now(), NO_BYTES)], (result) => void (E.isLeft(result) && this.rejected()));
   }
 
   #stamped(time: number, data: Bytes): Proposal {
-    const { engine, logTime: { resets }, mayExtend, retention } = this.#parts;
+    const { engine, system: { time: { resets } } } = this.#parts;
+    const retention = this.#retention;
     this.#last = { time, term: engine.node.term, resets };
     return proposal(
       writeStamp(
-        resets > 0 || mayExtend() ? { time, resets, ...retention } : { time, rememberMs: retention.rememberMs },
+        resets > 0 || this.canReset ? { time, resets, ...retention } : { time, rememberMs: retention.rememberMs },
         data,
       ),
     );
@@ -252,14 +247,11 @@ export class Stamping {
 // deadline has passed. The leader then commits a timestamp before it answers. Filtering by the reader's clock would not
 // be linearizable: a later read on a node with a slower clock could see the value again.
 
-export interface ExpiryBarrierParts {
-  readonly engine: Pick<Engine, "node">;
-  readonly time: Pick<ClusterClock, "isKnown" | "now">;
-  readonly stamping: Pick<Stamping, "advanceTo">;
-  /** The index and log time of the last applied entry. */
-  readonly applier: { readonly index: number; readonly time: number };
-  /** The state machine's next deadline. Null for a state machine in which nothing expires. */
-  readonly due: (() => number | null) | null;
+interface ExpiryBarrierParts extends NodeContext {
+  readonly applier: ApplyProgress;
+  readonly machine: Pick<StateMachine<never, never>, "due">;
+  readonly stamping: Stamping;
+  readonly time: ClusterClock;
 }
 
 /** A confirmed read index that is not yet known to cover everything that expired by `time`. */
@@ -282,8 +274,8 @@ export class ExpiryBarrier {
 
   /** The log time that a read starting now must observe: 0 if any will do, null while the time is unknown. */
   requiredTime(): number | null {
-    const { applier, due, engine, time } = this.#parts;
-    if (due === null) return 0;
+    const { applier, engine, machine, time } = this.#parts;
+    if (machine.due === undefined) return 0;
     if (!time.isKnown) return null;
     const now = time.now();
     return applier.index >= engine.node.commit && this.#covers(now) ? 0 : now;
@@ -323,9 +315,9 @@ export class ExpiryBarrier {
   }
 
   #covers(time: number): boolean {
-    const { applier, due } = this.#parts;
+    const { applier } = this.#parts;
     if (applier.time === 0 || applier.time >= time) return true; // nothing expires before the first timestamp
-    if (this.#due.index !== applier.index) this.#due = { index: applier.index, at: due?.() ?? Infinity };
+    if (this.#due.index !== applier.index) this.#due = { index: applier.index, at: applier.due() ?? Infinity };
     return !(this.#due.at <= time); // NaN means no deadline
   }
 }

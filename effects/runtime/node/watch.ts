@@ -13,11 +13,11 @@ import type { Logger } from "../logging/logger.ts";
 import { Problem } from "../problem.ts";
 import { LogTime } from "../session/log_time.ts";
 import type { SnapshotFile } from "../storage/storage.ts";
+import type { ChangeHistory } from "./change_history.ts";
 import type { WatchEvent, WatchOptions } from "./raft_node.ts";
 import type { Reads } from "./reads.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
 import { readRecords } from "./system_state.ts";
-import type { ChangeHistory } from "./change_history.ts";
 
 export interface WatchParts<Command, Reply, Query, Answer> extends StallMonitorParts {
   readonly history: ChangeHistory<Command, Reply>;

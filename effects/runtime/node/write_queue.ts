@@ -7,38 +7,27 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, EMPTY_PROPOSAL, type Proposal, proposal } from "../../../core/entry.ts";
 import type { Clock } from "../clock/clock.ts";
+import { turnTime } from "../clock/turn_time.ts";
 import { reasonOf } from "../problem.ts";
 import { decodeEnvelope, encodeEnvelope } from "../session/envelope.ts";
-import type { NodeTracer, ProposalTrace } from "../telemetry/trace.ts";
-import { deadlineOf } from "./engine.ts";
+import type { ProposalTrace } from "../telemetry/trace.ts";
 import type { EntryOutcome } from "./apply_batch.ts";
-import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "./raft_node.ts";
-import { Waiter, type Waiting } from "./requests.ts";
-import type { Codec, CommandMerging } from "./state_machine.ts";
+import { deadlineOf, type NodeContext } from "./engine.ts";
+import type { ProposeError, RequestOptions, WhyRejected } from "./raft_node.ts";
+import { type Requests, Waiter, type Waiting } from "./requests.ts";
+import type { Codec, CommandMerging, StateMachine } from "./state_machine.ts";
 
 /** Derives a client's result from an entry's outcome. */
 export type ReplyOf<Reply, A> = (outcome: EntryOutcome<Reply>) => Either<ProposeError, A>;
 
-export interface ProposalQueueParts<Command, Reply> {
-  readonly clock: Pick<Clock, "now">;
-  /** Called for each admitted proposal. */
-  readonly wake: () => void;
-  /** Validates and encodes a command. */
-  readonly encode: (command: Command) => Either<ProposeError, Bytes>;
-  readonly merging?: CommandMerging<Command, Reply>;
-  readonly rejected: (reason: WhyRejected) => ProposalRejected;
-  /** Called with every error returned to a client. */
-  readonly failed?: (error: ProposeError) => void;
-  readonly tracer?: NodeTracer;
-  /** The maximum number of unsettled proposals, queued or submitted. */
-  readonly maxPending: number;
-  /** The maximum total size of queued proposals. */
-  readonly maxBytes: number;
-  readonly timeoutMs: () => number;
+interface WriteQueueParts<Command, Reply> extends NodeContext {
+  readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "merging">;
+  readonly requests: Requests;
 }
 
-export class ProposalQueue<Command, Reply> {
-  readonly #parts: ProposalQueueParts<Command, Reply>;
+export class WriteQueue<Command, Reply> {
+  readonly #parts: WriteQueueParts<Command, Reply>;
+  readonly #clock: Pick<Clock, "now">;
   readonly #merger: Merger<Command, Reply> | null;
   #entries: PendingProposal<Reply>[] = [];
   #bytes = 0;
@@ -47,11 +36,13 @@ export class ProposalQueue<Command, Reply> {
   #isClosed = false;
   readonly #settled = (): void => void this.#pendingCount--;
 
-  constructor(parts: ProposalQueueParts<Command, Reply>) {
-    const { merging } = this.#parts = parts;
+  constructor(parts: WriteQueueParts<Command, Reply>) {
+    this.#parts = parts;
+    this.#clock = turnTime(parts.clock);
+    const { merging } = parts.machine;
     this.#merger = merging === undefined ? null : new Merger({
       merging,
-      encode: (command) => this.#encode(command),
+      encode: (command) => this.#envelope(command),
       emit: (data, waiter) => void this.#push(proposal(data), waiter),
     });
   }
@@ -65,22 +56,30 @@ export class ProposalQueue<Command, Reply> {
     return this.#entries.length === 0 && (this.#merger?.isEmpty ?? true);
   }
 
+  /** Encodes a command, checking that it decodes again and fits the size limit. */
+  encode(command: Command): Either<ProposeError, Bytes> {
+    const { machine, requests: { rejected }, settings } = this.#parts;
+    const encoded = encodeAndVerify(machine.codec.command, command);
+    if (E.isLeft(encoded)) return E.left(rejected("InvalidRequest", encoded.left));
+    return encoded.right.length > settings.mostCommandBytes ? E.left(rejected("TooLarge")) : encoded;
+  }
+
   /** Queues a command, to be merged with its neighbors if the state machine allows it. */
   addCommand(
     command: Command,
     options: RequestOptions,
     replyOf: ReplyOf<Reply, Reply>,
   ): Promise<Either<ProposeError, Reply>> {
-    const { failed, merging, rejected, tracer } = this.#parts;
+    const { machine: { merging }, requests: { rejected, writeFailed }, settings: { tracer } } = this.#parts;
     const [merger, key] = [this.#merger, options.idempotencyKey];
     // A trace follows one entry, so traced commands get their own.
     const bytes = key === undefined && tracer === undefined ? merging?.sizeOf(command) ?? null : null;
     if (merger === null || bytes === null) {
-      const data = this.#encode(command, key);
+      const data = this.#envelope(command, key);
       return E.isLeft(data) ? Promise.resolve(data) : this.add(proposal(data.right), options, replyOf);
     }
     if (options.signal?.aborted) return Promise.resolve(E.left(rejected("Aborted")));
-    const waiter = this.#waiter(options, replyOf, failed);
+    const waiter = this.#waiter(options, replyOf, writeFailed);
     waiter.abortWith(options, () => merger.holds(waiter) ? rejected("Aborted") : { type: "Timeout" });
     if (this.#admit(waiter, bytes)) merger.add(command, bytes, waiter);
     return waiter.answered;
@@ -88,9 +87,9 @@ export class ProposalQueue<Command, Reply> {
 
   /** Queues an encoded entry. */
   add<A>(entry: Proposal, options: RequestOptions, replyOf: ReplyOf<Reply, A>): Promise<Either<ProposeError, A>> {
-    const { failed, rejected, tracer } = this.#parts;
+    const { requests: { rejected, writeFailed }, settings: { tracer } } = this.#parts;
     // Configuration changes do not count as failed client writes.
-    const waiter = this.#waiter(options, replyOf, entry.type === "normal" ? failed : undefined);
+    const waiter = this.#waiter(options, replyOf, entry.type === "normal" ? writeFailed : undefined);
     let pending: PendingProposal<Reply> | null = null;
     waiter.abortWith(options, () => pending !== null && pending.term > 0 ? { type: "Timeout" } : rejected("Aborted"));
     if (!this.#admit(waiter, entry.data.length)) return waiter.answered;
@@ -120,7 +119,9 @@ export class ProposalQueue<Command, Reply> {
   /** Rejects the proposals whose deadline is at or before `now`. */
   expire(now: number, reason: WhyRejected): void {
     this.#merger?.seal();
-    for (const { waiter } of this.#entries) if (waiter.deadline <= now) waiter.reject(this.#parts.rejected(reason));
+    for (const { waiter } of this.#entries) {
+      if (waiter.deadline <= now) waiter.reject(this.#parts.requests.rejected(reason));
+    }
     this.#replace(this.#entries.filter(({ waiter }) => waiter.waits));
   }
 
@@ -134,23 +135,25 @@ export class ProposalQueue<Command, Reply> {
     replyOf: ReplyOf<Reply, A>,
     failed?: (error: ProposeError) => void,
   ): Waiter<EntryOutcome<Reply>, A> {
-    return new Waiter(deadlineOf(this.#parts.clock, options, this.#parts.timeoutMs()), replyOf, failed);
+    return new Waiter(deadlineOf(this.#clock, options, this.#parts.requests.timeoutMs), replyOf, failed);
   }
 
   /** Counts a new proposal, or rejects it and returns false. */
   #admit<A>(waiter: Waiter<EntryOutcome<Reply>, A>, bytes: number): boolean {
-    const { maxBytes, maxPending, rejected, wake } = this.#parts;
+    const { engine, requests: { rejected }, settings: { maxQueuedBytes, mostWaiting } } = this.#parts;
     if (this.#isClosed) waiter.reject(rejected("Aborted"));
-    else if (this.#pendingCount >= maxPending || this.#bytes + bytes > maxBytes) waiter.reject(rejected("Overloaded"));
+    else if (this.#pendingCount >= mostWaiting || this.#bytes + bytes > maxQueuedBytes) {
+      waiter.reject(rejected("Overloaded"));
+    }
     if (!waiter.waits) return false;
     this.#pendingCount++;
     waiter.whenSettled(this.#settled);
-    wake();
+    engine.wake();
     return true;
   }
 
-  #encode(command: Command, key?: string): Either<ProposeError, Bytes> {
-    const encoded = this.#parts.encode(command);
+  #envelope(command: Command, key?: string): Either<ProposeError, Bytes> {
+    const encoded = this.encode(command);
     if (E.isLeft(encoded)) return encoded;
     return E.right(encodeEnvelope(
       key === undefined
@@ -206,7 +209,7 @@ const MAX_DEADLINE_SPREAD_MS = 50;
 /** The part of a waiter that a queued entry needs. */
 export type OutcomeWaiter<Reply> = Pick<Waiting<EntryOutcome<Reply>>, "deadline" | "waits" | "resolve" | "reject">;
 
-export interface MergerParts<Command, Reply> {
+interface MergerParts<Command, Reply> {
   readonly merging: CommandMerging<Command, Reply>;
   /** Encodes a command as the data of an entry. */
   readonly encode: (command: Command) => Either<ProposeError, Bytes>;
@@ -215,7 +218,7 @@ export interface MergerParts<Command, Reply> {
 }
 
 /** The run of mergeable commands at the end of the proposal queue. */
-export class Merger<Command, Reply> {
+class Merger<Command, Reply> {
   readonly #parts: MergerParts<Command, Reply>;
   #commands: Command[] = [];
   #waiters: OutcomeWaiter<Reply>[] = [];
@@ -312,7 +315,7 @@ class MergedWaiter<Reply> implements OutcomeWaiter<Reply> {
 // are decoded once before they are proposed.
 
 /** Encodes `command` and checks that it decodes. Returns the codec's error otherwise. */
-export function encodeAndVerify<Command>(codec: Codec<Command>, command: Command): Either<string, Bytes> {
+function encodeAndVerify<Command>(codec: Codec<Command>, command: Command): Either<string, Bytes> {
   try {
     const bytes = codec.encode(command);
     if (!(bytes instanceof Uint8Array)) return E.left("The codec's `encode` must return a Uint8Array.");

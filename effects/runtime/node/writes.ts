@@ -1,15 +1,20 @@
 /**
- * Submits queued proposals. This is the only place where writes are batched. While one batch is in flight (uncommitted on
- * a leader, or forwarded by a follower) the next one accumulates, so batches grow with the load and a lone write never
- * waits.
+ * The path of a write, from the queue (`write_queue.ts`) to its result.
  *
- * A proposal is first queued, where it can still be rejected safely, then submitted, then appended
- * (`appended_proposals.ts`).
+ * 1. **Submit** (`flush`). A leader appends the queued proposals as one batch. A follower forwards its batch to the
+ *    leader (`#forward`), which adds it to its own next batch (`receive`). While one batch is in flight the next one
+ *    accumulates, so batches grow with the load and a lone write never waits.
+ * 2. **Learn the position** (`#settle`). The reducer, or the leader's response, names the index and term of the batch.
+ *    If the leader never responds, the committed log reveals the position (`ForwardedProposals`).
+ * 3. **Get the result** (`applied`). The leader does not send results. Every node applies every entry, so the node that
+ *    holds the client's request takes the result from its own state machine (`AppendedProposals`).
+ *
+ * A proposal that was provably not appended, or was overwritten, is retried in order. Any other failure is reported as
+ * `Timeout` or `Unknown`, because the write may still take effect.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import {
@@ -22,35 +27,29 @@ import {
   type Proposal,
   proposal,
 } from "../../../core/entry.ts";
-import type { Ticket } from "../../../core/message.ts";
-import type { Appended, Rejected } from "../../../core/outbox.ts";
 import { equalBytes } from "../bytes.ts";
 import type { Cancel, Clock } from "../clock/clock.ts";
-import type { NodeTracer } from "../telemetry/trace.ts";
-import { type AppendResult, type Engine, leaderOf } from "./engine.ts";
-import type { Stamping } from "./time.ts";
+import { entryTagger } from "../session/envelope.ts";
+import type { ClusterGuard } from "./admission.ts";
 import type { EntryOutcome } from "./apply_batch.ts";
-import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "./raft_node.ts";
-import type { PendingProposal, ProposalQueue, ReplyOf } from "./write_queue.ts";
+import { RECORD_VERSION } from "./cluster_record.ts";
+import { type AppendResult, type Engine, leaderOf, type NodeContext } from "./engine.ts";
+import type { PeerClient } from "./peer_rpc.ts";
+import type { Persistence } from "./persistence.ts";
+import type { ProposeError, WhyRejected } from "./raft_node.ts";
+import type { Requests } from "./requests.ts";
+import type { StateMachine } from "./state_machine.ts";
+import type { Stamping } from "./time.ts";
+import { emptyIfUndecodable, type PendingProposal, type WriteQueue } from "./write_queue.ts";
 
-export interface ProposalParts<Reply> {
-  readonly engine: Engine;
-  readonly queue: Omit<ProposalQueue<never, Reply>, "addCommand">;
-  /** Sends proposals to a remote leader. None means no response: they may have been appended. */
-  readonly forward: (leader: NodeId, proposals: readonly Proposal[]) => Promise<Option<AppendResult>>;
-  /** Makes an entry's data unique in the log. Returns null while a member cannot read tags. */
-  readonly tag: (data: Bytes) => Bytes | null;
-  /** Whether the leader of `term` still leads well after `time`, which rules out a crash at that time. */
-  readonly hasOutlived: (term: number, time: number) => boolean;
-  readonly clock: Pick<Clock, "after" | "now">;
-  readonly ticket: () => Ticket;
-  readonly stamping: Pick<Stamping, "stamp" | "rejected">;
-  readonly rejected: (reason: WhyRejected) => ProposalRejected;
-
-  /** Whether this leader should keep accumulating its own clients' proposals for now. */
-  readonly holdBack: () => boolean;
-
-  readonly tracer?: NodeTracer;
+interface WritesParts<Command, Reply> extends NodeContext {
+  readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
+  readonly queue: WriteQueue<Command, Reply>;
+  readonly requests: Requests;
+  readonly cluster: ClusterGuard;
+  readonly persistence: Persistence;
+  readonly rpc: PeerClient;
+  readonly stamping: Stamping;
 }
 
 /** One node's share of a leader's batch. */
@@ -60,18 +59,18 @@ interface Submission {
   readonly report: (result: AppendResult) => void;
 }
 
-/** The proposals of this node's clients. */
-export class Proposals<Reply> {
-  readonly #parts: ProposalParts<Reply>;
+/** Submits this node's queued proposals and follows each one to its result. */
+export class Writes<Command, Reply> {
+  readonly #parts: WritesParts<Command, Reply>;
   readonly #appended: AppendedProposals<Reply>;
   readonly #window: BatchWindow;
+  /** Makes an entry's data unique in the log. */
+  readonly #tag: (data: Bytes) => Bytes;
 
   /** Followers' batches that wait to join this leader's next one. */
   readonly #received: Submission[] = [];
   /** Proposals rejected for a transient reason, to be retried on the next tick. */
   #retrying: PendingProposal<Reply>[] = [];
-  /** Callbacks for batches that the reducer has yet to append or reject. */
-  readonly #appendCallbacks = new Map<Ticket, (result: AppendResult) => void>();
   readonly #forwarded = new ForwardedProposals<Reply>();
 
   /** The latest proposal that may be in the newest leader's log. */
@@ -79,8 +78,9 @@ export class Proposals<Reply> {
 
   #closed = false;
 
-  constructor(parts: ProposalParts<Reply>) {
+  constructor(parts: WritesParts<Command, Reply>) {
     this.#parts = parts;
+    this.#tag = entryTagger(parts.identity.id, parts.rpc.run);
     this.#window = new BatchWindow(parts.engine, parts.clock);
     this.#appended = new AppendedProposals((replaced) => {
       this.#scheduleRetry(replaced, "Replaced");
@@ -88,39 +88,23 @@ export class Proposals<Reply> {
     });
   }
 
-  get size(): number {
-    return this.#parts.queue.pendingCount;
-  }
-
   /** Whether anything waits to be submitted. */
   get hasQueued(): boolean {
     return !this.#parts.queue.isEmpty || this.#received.length > 0;
   }
 
-  /** Proposes one normal entry. */
-  propose<A>(data: Bytes, options: RequestOptions, replyOf: ReplyOf<Reply, A>): Promise<Either<ProposeError, A>> {
-    return this.enqueue(proposal(data), options, replyOf);
-  }
-
-  enqueue<A>(entry: Proposal, options: RequestOptions, replyOf: ReplyOf<Reply, A>): Promise<Either<ProposeError, A>> {
-    return this.#parts.queue.add(entry, options, replyOf);
-  }
-
-  /** Appends the runtime's own entries on this leader, bypassing the queue. */
-  append(entries: readonly Proposal[]): Promise<AppendResult> {
-    return new Promise((resolve) => this.#appendHere(entries, resolve));
-  }
-
   /** Adds entries that a follower forwarded in `term` to this leader's next batch. */
-  receive(entries: readonly Proposal[], term: number): Promise<AppendResult> {
+  receive(forwarded: readonly Proposal[], term: number): Promise<AppendResult> {
+    if (!this.#mayAppendCommands()) return Promise.resolve(E.left("NoLeader"));
     if (this.#closed) return Promise.resolve(E.left("SteppedDown"));
+    const entries = forwarded.map((entry) => emptyIfUndecodable(this.#parts.machine.codec.command, entry));
     this.#parts.engine.wake();
     return new Promise((report) => this.#received.push({ entries, term, report }));
   }
 
   /** Submits the next batch, if a leader can take it. */
   flush(): void {
-    const { engine: { node }, holdBack, queue } = this.#parts;
+    const { engine: { node }, persistence, queue } = this.#parts;
     if (!this.hasQueued) return;
     if (node.role === "leader" && this.#window.isClosed()) return;
     const submissions = this.#received.splice(0);
@@ -128,7 +112,7 @@ export class Proposals<Reply> {
     if (leader !== null && leader !== node.id) {
       // Only one batch is in flight, so that batches cannot be reordered.
       if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable());
-    } else if (leader !== null && node.role === "leader" && !holdBack()) {
+    } else if (leader !== null && node.role === "leader" && !persistence.busy && this.#mayAppendCommands()) {
       const batch = queue.take(node.term);
       const report = (result: AppendResult): void => this.#settle(batch, O.some(result));
       if (batch.length > 0) {
@@ -138,20 +122,14 @@ export class Proposals<Reply> {
     this.#appendTogether(submissions, node.term);
   }
 
-  /** Handles the reducer's `Appended` effect. */
-  appended({ ticket, first }: Appended): void {
+  /** Call when the reducer has appended a batch, whoever submitted it. */
+  batchAppended(): void {
     this.#window.appended();
-    this.#report(ticket, E.right({ index: first, term: this.#parts.engine.node.term }));
-  }
-
-  /** Handles a `Rejected` effect. Returns whether its ticket belongs to a proposal. */
-  reject({ ticket, reason }: Rejected): boolean {
-    return O.isSome(ticket) && this.#report(ticket.value, E.left(reason));
   }
 
   /** Call with newly committed entries, before they are applied. */
   committed(entries: readonly Entry[]): void {
-    if (this.#parts.tracer !== undefined) this.#appended.committed(entries);
+    if (this.#parts.settings.tracer !== undefined) this.#appended.committed(entries);
     this.#settleFromLog(this.#forwarded.committed(entries));
     if (this.hasQueued && this.#parts.engine.node.role === "leader") this.#parts.engine.wake();
   }
@@ -195,7 +173,7 @@ export class Proposals<Reply> {
     for (const batch of this.#forwarded.batches) {
       for (const pending of batch) if (late(pending)) pending.waiter.reject({ type: "Timeout" });
     }
-    this.#settleFromLog(this.#forwarded.abandoned(this.#parts.hasOutlived));
+    this.#settleFromLog(this.#forwarded.abandoned((term, time) => this.#hasOutlived(term, time)));
   }
 
   /** Rejects queued proposals, and fails submitted ones with an unknown outcome. */
@@ -207,7 +185,19 @@ export class Proposals<Reply> {
     for (const { report } of this.#received.splice(0)) report(E.left("SteppedDown"));
     for (const { waiter } of this.#forwarded.batches.flat()) waiter.reject({ type: "Unknown", message });
     this.#appended.close(message);
-    for (const report of [...this.#appendCallbacks.values()]) report(E.left("Aborted"));
+  }
+
+  /** A new leader appends commands only once it knows the time and has raised the cluster version. */
+  #mayAppendCommands(): boolean {
+    return this.#parts.stamping.knowsTime && !this.#parts.cluster.isVersionDue;
+  }
+
+  /** Whether the leader of `term` still leads well after `time`, which rules out a crash at that time. */
+  #hasOutlived(term: number, time: number): boolean {
+    const { cluster, engine: { node }, settings } = this.#parts;
+    // A leader that has restarted is heard too, but it no longer resets the election timer.
+    return node.term === term && node.electionElapsed <= 1 && O.isSome(node.lead) &&
+      cluster.heardAt(node.lead.value) > time + settings.electionMs;
   }
 
   /** Retries go first to keep each client's writes in order, and proposals to an earlier leader may still need one. */
@@ -221,36 +211,21 @@ export class Proposals<Reply> {
     for (const { report, term } of submissions) if (term !== currentTerm) report(E.left("SteppedDown"));
     const current = submissions.filter(({ term }) => term === currentTerm);
     if (current.length === 0) return;
-    this.#appendHere(
-      current.length === 1 ? current[0].entries : current.flatMap(({ entries }) => entries),
-      (result) => {
-        let offset = 0;
-        for (const { entries, report } of current) {
-          report(E.isLeft(result) ? result : E.right({ index: result.right.index + offset, term: result.right.term }));
-          offset += entries.length;
-        }
-      },
-    );
-  }
-
-  #appendHere(entries: readonly Proposal[], report: (result: AppendResult) => void): void {
-    const ticket = this.#parts.ticket();
-    this.#appendCallbacks.set(ticket, report);
-    this.#parts.engine.deliver({ type: "Propose", ticket, entries: this.#parts.stamping.stamp(entries) });
-  }
-
-  #report(ticket: Ticket, result: AppendResult): boolean {
-    const report = this.#appendCallbacks.get(ticket);
-    if (report === undefined) return false;
-    this.#appendCallbacks.delete(ticket);
-    if (E.isLeft(result)) this.#parts.stamping.rejected();
-    report(result);
-    return true;
+    const { engine, stamping } = this.#parts;
+    const all = current.length === 1 ? current[0].entries : current.flatMap(({ entries }) => entries);
+    engine.append(stamping.stamp(all), (result) => {
+      if (E.isLeft(result)) stamping.rejected();
+      let offset = 0;
+      for (const { entries, report } of current) {
+        report(E.isLeft(result) ? result : E.right({ index: result.right.index + offset, term: result.right.term }));
+        offset += entries.length;
+      }
+    });
   }
 
   /** Rejects configuration changes, because only the leader that validated one may append it. */
   #takeForwardable(): Batch<Reply> {
-    const { engine, queue, rejected } = this.#parts;
+    const { engine, queue, requests: { rejected } } = this.#parts;
     const taken = queue.take(engine.node.term, MAX_FORWARDED_BYTES);
     for (const { proposal, waiter } of taken) if (isConfChange(proposal)) waiter.reject(rejected("SteppedDown"));
     return taken.filter(({ proposal }) => !isConfChange(proposal));
@@ -258,13 +233,13 @@ export class Proposals<Reply> {
 
   async #forward(leader: NodeId, batch: readonly PendingProposal<Reply>[]): Promise<void> {
     if (batch.length === 0) return;
-    const { clock, engine, forward, tag, tracer } = this.#parts;
+    const { clock, engine, rpc, settings: { tracer }, system } = this.#parts;
     const entries = batch.map((pending) => pending.proposal);
-    const tagged = tag(entries[0].data);
+    const tagged = system.cluster.version >= RECORD_VERSION ? this.#tag(entries[0].data) : null;
     if (tagged !== null) entries[0] = proposal(tagged);
     this.#forwarded.add(batch, leader, tagged);
     if (tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
-    const result = await forward(leader, entries);
+    const result = await rpc.ask(leader, { type: "Propose", term: engine.node.term, proposals: entries });
     if (O.isNone(result)) return this.#settleFromLog(this.#forwarded.unanswered(batch, clock.now()));
     if (!this.#forwarded.delete(batch)) return; // already settled from the log
     this.#settle(batch, result);
@@ -312,7 +287,7 @@ export class Proposals<Reply> {
     const others = [this.#lastAppended, ...this.#forwarded.batches.map(([first]) => first)];
     const latestInFlight = Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
     for (const pending of batch) {
-      if (!isRetryable || pending.order < latestInFlight) pending.waiter.reject(this.#parts.rejected(reason));
+      if (!isRetryable || pending.order < latestInFlight) pending.waiter.reject(this.#parts.requests.rejected(reason));
       else if (pending.waiter.waits) {
         pending.term = 0;
         this.#retrying.push(pending);
@@ -342,7 +317,7 @@ const RETRYABLE: ReadonlySet<WhyRejected> = new Set([
 /** Batches overlap if a commit takes longer, so that a slow network or disk delays a write by at most this much. */
 const MAX_WAIT_MS = 5;
 
-export class BatchWindow {
+class BatchWindow {
   readonly #engine: Pick<Engine, "node" | "wake">;
   readonly #clock: Pick<Clock, "after" | "now">;
   /** The last index and the end of the wait for the previous batch. */

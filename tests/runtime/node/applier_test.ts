@@ -1,18 +1,19 @@
-/** Applying a long backlog must not starve the event loop. */
 import { assert } from "@std/assert";
 import { entryAt, proposal } from "../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../core/options.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
-import type { Engine } from "../../../effects/runtime/node/engine.ts";
 import { Applier } from "../../../effects/runtime/node/apply.ts";
+import type { Engine } from "../../../effects/runtime/node/engine.ts";
 import { SystemState } from "../../../effects/runtime/node/system_state.ts";
 import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
 import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";
 import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { Counter } from "./counter.ts";
+
+/** Applying a long backlog must not starve the event loop. */
 
 /** Each entry is applied as its own batch. */
 const ENTRIES = 100;
@@ -54,12 +55,11 @@ async function applyBacklog(machine: Counter): Promise<void> {
   let now = 0;
   const clock: Clock = { ...systemClock, now: () => now += 5 };
   const storage = right(await memoryStorage().open());
-  const engine: Engine = {
+  const engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop"> = {
     node: right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1])),
     deliver: () => {},
     step: () => {},
     wake: () => {},
-    runNow: () => {},
     stop: (reason) => {
       throw new Error(JSON.stringify(reason));
     },

@@ -1,53 +1,46 @@
-/** When the event loop schedules a turn. */
+/** When a node schedules a turn. */
 import { assertEquals } from "@std/assert";
-import { bootstrap, type Message, options } from "../../../core/mod.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { EventLoop } from "../../../effects/runtime/node/event_loop.ts";
-import { right } from "../../either.ts";
+import * as E from "fp-ts/lib/Either.js";
+import { type CounterNode, withCluster } from "./cluster.ts";
 
-const TICK: Message = { type: "Tick", random: 0.5 };
+const turnsOf = (node: CounterNode) => node.status().counters.turns;
 
-/** A running loop whose handler turns each client request into a message. */
-function running() {
-  const clock = new SimulatedClock();
-  const loop = new EventLoop(right(bootstrap({ id: 1, options: right(options({})) }, [1, 2, 3])), clock, null);
-  const requests: Message[] = [];
-  const duringFlush: (() => void)[] = [];
-  loop.begin({
-    submitRequests: () => requests.splice(0).forEach((request) => loop.deliver(request)),
-    hasRequests: () => requests.length > 0,
-    accepts: () => true,
-    runEffect: () => {},
-    refused: () => {},
-    flush: () => duringFlush.splice(0).forEach((work) => work()),
-    stop: () => {},
-  }, []);
-  const ask = (): void => {
-    requests.push(TICK);
-    loop.wake();
-  };
-  return { ask, clock, duringFlush, loop };
-}
+/** So long that no tick falls into a test. */
+const SLOW_TICKS = { heartbeatMs: 1_000, electionMs: 2_000 };
 
-Deno.test("a message delivered during a turn is stepped in that turn", async () => {
-  const { ask, clock, loop } = running();
-  ask();
-  await clock.advance(1);
-  assertEquals(loop.counters, { turns: 1, messages: 1, refused: 0 });
-});
+Deno.test("a message delivered during a turn is stepped in that turn", () =>
+  withCluster(1, SLOW_TICKS, async (cluster) => {
+    const node = await cluster.leader();
+    await cluster.clock.advance(100);
+    const before = node.status().counters;
+    // The turn that submits the read also delivers `ReadIndex`.
+    assertEquals(await cluster.waitFor(node.read(null)), E.right(0));
+    assertEquals([turnsOf(node) - before.turns, node.status().counters.messages - before.messages], [1, 1]);
+  }));
 
-Deno.test("a scheduled turn is skipped if a synchronous one ran first", async () => {
-  const { clock, loop } = running();
-  loop.deliver(TICK);
-  loop.runNow(() => loop.deliver(TICK));
-  await clock.advance(1);
-  assertEquals(loop.counters, { turns: 1, messages: 2, refused: 0 });
-});
+Deno.test("requests made together share their turns", () =>
+  withCluster(1, SLOW_TICKS, async (cluster) => {
+    const node = await cluster.leader();
+    const turnsFor = async (count: number) => {
+      await cluster.clock.advance(100);
+      const before = turnsOf(node);
+      await cluster.waitFor(Promise.all(Array.from({ length: count }, () => node.propose(1))));
+      return turnsOf(node) - before;
+    };
+    assertEquals(await turnsFor(50), await turnsFor(1));
+  }));
 
-Deno.test("a request made during a turn is submitted in the next", async () => {
-  const { ask, clock, duringFlush, loop } = running();
-  duringFlush.push(ask);
-  loop.deliver(TICK);
-  await clock.advance(1);
-  assertEquals(loop.counters, { turns: 2, messages: 2, refused: 0 });
-});
+Deno.test("a request made during a turn is submitted in the next, without waiting for a tick", () =>
+  withCluster(1, SLOW_TICKS, async (cluster) => {
+    const node = await cluster.leader();
+    await cluster.clock.advance(100);
+    const counter = cluster.counter(1);
+    const apply = counter.apply.bind(counter);
+    counter.apply = (batch) => {
+      if (batch.commands.includes(1)) void node.propose(10);
+      return apply(batch);
+    };
+    void node.propose(1);
+    await cluster.clock.advance(50);
+    assertEquals(counter.value, 11);
+  }));

@@ -15,7 +15,7 @@ function setUp(promiseOf3 = 100) {
   const time = { now: 0, suspendedMs: 0 };
   const engine = { node: leader(1, { term: 3 }) };
   const clock = { now: () => time.now, date: () => time.now + time.suspendedMs };
-  const lease = new Lease({ engine, clock, promiseMs: (id) => id === 2 ? 1_000 : promiseOf3 });
+  const lease = new Lease({ engine, clock, probes: { promiseMs: (id) => id === 2 ? 1_000 : promiseOf3 } });
   const acknowledge = (from: number, position: number): void =>
     lease.acknowledged({ type: "HeartbeatResponse", from, to: 1, term: 3, read: O.some(position) });
   lease.sent(heartbeat(2, 1));
@@ -84,10 +84,9 @@ describe("VoteGuard", () => {
     new VoteGuard({
       engine: { node: leader(2, { term: 3 }) },
       clock: { now: () => 0 },
-      promiseMs: 900,
-      inheritedPromiseMs,
-      inheritedPromiseEnded: () => {},
-      mayLead: () => mayLead,
+      settings: { electionMs: 1_000, electionTick: 10, tickMs: 100 },
+      local: { metadata: { electionMs: inheritedPromiseMs } as never, save: () => {} },
+      integrity: { mayLead },
     });
 
   it("blocks voting and campaigning after a heartbeat, except for a transfer", () => {

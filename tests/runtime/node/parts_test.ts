@@ -3,19 +3,21 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, proposal } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { ProposalQueue } from "../../../effects/runtime/node/write_queue.ts";
-import { Proposals } from "../../../effects/runtime/node/writes.ts";
-import { Waiter } from "../../../effects/runtime/node/requests.ts";
+import type { AppendResult } from "../../../effects/runtime/node/engine.ts";
 import { Events } from "../../../effects/runtime/node/events.ts";
 import {
   decodeRequest,
   decodeResponse,
   encodeRequest,
   encodeResponse,
-  type LeaderResponse,
+  type PeerRequest,
+  type PeerResult,
   SeenRequests,
 } from "../../../effects/runtime/node/peer_rpc.ts";
 import type { NodeEvent, ProposalRejected, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
+import { Waiter } from "../../../effects/runtime/node/requests.ts";
+import { WriteQueue } from "../../../effects/runtime/node/write_queue.ts";
+import { Writes } from "../../../effects/runtime/node/writes.ts";
 import { left } from "../../either.ts";
 import { leader } from "../../testing/invariants/history.ts";
 
@@ -84,36 +86,36 @@ Deno.test("a forwarded batch that arrives after a later one is dropped", () => {
 });
 
 Deno.test("a proposal that a later one has overtaken is rejected, not retried out of order", async () => {
-  let tickets = 0;
+  const reports: ((result: AppendResult) => void)[] = [];
   const rejected = (reason: WhyRejected): ProposalRejected => ({ type: "Rejected", reason, leader: O.none });
-  const limits = { maxPending: 10, maxBytes: 1_000, timeoutMs: () => 1_000 };
-  const proposals = new Proposals<string>({
-    engine: { node: leader(1), deliver: () => {}, step: () => {}, wake: () => {}, runNow: () => {}, stop: () => {} },
-    queue: new ProposalQueue<Bytes, string>({
-      clock: new SimulatedClock(),
+  // Only what a leader needs to submit its own clients' writes.
+  const parts = {
+    engine: {
+      node: leader(1),
       wake: () => {},
-      encode: E.right,
-      rejected,
-      ...limits,
-    }),
-    forward: () => Promise.resolve(O.none),
-    tag: () => null,
-    hasOutlived: () => false,
+      append: (_: unknown, report: typeof reports[0]) => reports.push(report),
+    },
     clock: new SimulatedClock(),
-    ticket: () => ++tickets,
-    stamping: { stamp: (entries) => entries, rejected: () => {} },
-    rejected,
-    holdBack: () => false,
-  });
+    identity: { id: 1 },
+    settings: { mostWaiting: 10, maxQueuedBytes: 1_000 },
+    machine: {},
+    requests: { rejected, timeoutMs: 1_000 },
+    rpc: { run: "0123456789abcdef" },
+    cluster: { isVersionDue: false },
+    persistence: { busy: false },
+    stamping: { knowsTime: true, stamp: (entries: unknown) => entries, rejected: () => {} },
+  };
+  const queue = new WriteQueue<Bytes, string>(parts as never);
+  const writes = new Writes<Bytes, string>({ ...parts, queue } as never);
   const settled: string[] = [];
   for (const name of ["first", "second"]) {
-    void proposals.propose(Uint8Array.of(1), {}, () => E.right(null)).then((answer) => {
+    void queue.add(proposal(Uint8Array.of(1)), {}, () => E.right(null)).then((answer) => {
       settled.push(`${name}: ${E.isLeft(answer) && answer.left.type}`);
     });
-    proposals.flush();
+    writes.flush();
   }
-  proposals.appended({ type: "Appended", ticket: 2, first: 1, count: 1 });
-  proposals.reject({ type: "Rejected", ticket: O.some(1), reason: "TransferInProgress" });
+  reports[1](E.right({ index: 1, term: parts.engine.node.term }));
+  reports[0](E.left("TransferInProgress"));
   for (let i = 0; i < 10; i++) await Promise.resolve();
   assertEquals(settled, ["first: Rejected"]);
 });
@@ -140,18 +142,15 @@ Deno.test("peer requests and responses round-trip, and corrupt ones are rejected
     left(decodeRequest(bytes.subarray(0, -1)));
     left(decodeRequest(Uint8Array.of(...bytes, 0)));
   }
-  const answers: E.Either<WhyRejected, LeaderResponse>[] = [
-    E.right({
-      index: 3,
-      term: 2,
-      report: { promiseMs: 0.5, priority: 2, isEligible: false, stalled: "disk", applied: 9 },
-    }),
-    E.right({ index: 3, term: 2 }),
-    E.left("NoLeader"),
-    E.left("InvalidChange"),
-  ];
-  for (const answer of answers) {
-    assertEquals(decodeResponse(encodeResponse(answer)), E.right(answer));
-  }
-  left(decodeResponse(Uint8Array.of(0, 99)));
+  const roundTrips = <T extends PeerRequest["type"]>(type: T, answer: PeerResult<T>) =>
+    assertEquals(decodeResponse(type, encodeResponse(type, answer)), E.right(answer));
+  const report = { promiseMs: 0.5, priority: 2, isEligible: false, stalled: "disk", applied: 9 } as const;
+  roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report }));
+  roundTrips("Date", E.right({ date: 3, durableIndex: 2 }));
+  roundTrips("Propose", E.right({ index: 3, term: 2 }));
+  roundTrips("Read", E.right(3));
+  roundTrips("Clients", E.right(null));
+  roundTrips("Read", E.left("NoLeader"));
+  roundTrips("Members", E.left("InvalidChange"));
+  left(decodeResponse("Read", Uint8Array.of(0, 99)));
 });

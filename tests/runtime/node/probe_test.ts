@@ -23,7 +23,7 @@ describe("a probe response", () => {
     assertGreater(stable, commit);
     for (const type of ["Date", "Probe"] as const) {
       const response = await handlers.get(1)?.request(2, encodeRequest({ run: type, counter: 1 }, { type }));
-      assertEquals(right(right(decodeResponse(response ?? NO_BYTES))).term, commit);
+      assertEquals(right(right(decodeResponse("Date", response ?? NO_BYTES))).durableIndex, commit);
     }
     await cluster.close();
   });

@@ -1,13 +1,13 @@
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { proposal } from "../../../core/entry.ts";
-import { decodeResponse, encodeRequest } from "../../../effects/runtime/node/peer_rpc.ts";
-import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
-import { jsonCodec } from "../../../effects/runtime/node/json_codec.ts";
-import { systemRandom } from "../../../effects/runtime/random/random.ts";
-import { right } from "../../either.ts";
 import * as t from "io-ts";
+import { proposal } from "../../../core/entry.ts";
+import { jsonCodec } from "../../../effects/runtime/node/json_codec.ts";
+import { decodeResponse, encodeRequest } from "../../../effects/runtime/node/peer_rpc.ts";
+import { systemRandom } from "../../../effects/runtime/random/random.ts";
+import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
+import { right } from "../../either.ts";
 import { Cluster } from "./cluster.ts";
 
 Deno.test("a forwarded proposal from another term is rejected", async () => {
@@ -38,7 +38,7 @@ Deno.test("a forwarded proposal from another term is rejected", async () => {
       proposals: [proposal(data)],
     });
     const answer = await cluster.waitFor(peer.request(1, request, new AbortController().signal));
-    return O.isSome(answer) ? decodeResponse(answer.value) : answer;
+    return O.isSome(answer) ? decodeResponse("Propose", answer.value) : answer;
   };
   assertEquals(await ask(1, term - 1), E.right(E.left("SteppedDown")));
   assertEquals(cluster.counter(1).added, []);

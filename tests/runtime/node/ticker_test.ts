@@ -1,9 +1,9 @@
 import { assertEquals } from "@std/assert";
+import { bootstrap, type Message, type Node, options, step } from "../../../core/mod.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import type { Engine } from "../../../effects/runtime/node/engine.ts";
 import { Ticker } from "../../../effects/runtime/node/ticker.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import { bootstrap, type Message, type Node, options, step } from "../../../core/mod.ts";
 import { right } from "../../either.ts";
 
 function nodeOf(role: "follower" | "leader"): Node {
@@ -21,12 +21,15 @@ function nodeOf(role: "follower" | "leader"): Node {
 }
 
 /** A stub engine that records the time of each tick. */
-function counting(clock: SimulatedClock, node: Node): { readonly engine: Engine; readonly ticks: number[] } {
+function counting(
+  clock: SimulatedClock,
+  node: Node,
+): { readonly engine: Pick<Engine, "node" | "deliver">; readonly ticks: number[] } {
   const ticks: number[] = [];
   const deliver = (message: Message): void => {
     if (message.type === "Tick") ticks.push(Math.round(clock.now()));
   };
-  return { engine: { node, deliver, step: deliver, wake: () => {}, runNow: () => {}, stop: () => {} }, ticks };
+  return { engine: { node, deliver }, ticks };
 }
 
 /** A clock that jumps, as after a pause of the process. */

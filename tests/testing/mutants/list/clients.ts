@@ -3,8 +3,8 @@
  *
  * @module
  */
-import type { Mutant } from "../mutant.ts";
 import { NETWORK, PARTITIONS, PARTITIONS_WITH_LEASES, SCRIPTS, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
+import type { Mutant } from "../mutant.ts";
 
 export const CLIENTS: readonly Mutant[] = [
   {
@@ -23,7 +23,7 @@ export const CLIENTS: readonly Mutant[] = [
     name: "reads-before-it-has-applied",
     area: "shell",
     file: "effects/runtime/node/reads.ts",
-    find: "this.#serveUpTo(this.#parts.applied());",
+    find: "this.#serveUpTo(this.#parts.applier.index);",
     replace: "this.#serveUpTo(Infinity);",
     description: "A read is answered before the state machine has applied the log up to the read index.",
     detector: PARTITIONS,

@@ -1,0 +1,320 @@
+/**
+ * Implements `RaftNode`, the application's handle on a running node. Writes and reads go straight to their queues.
+ * Administrative requests are routed to the leader here.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import type { ConfigurationIds } from "../../../core/configuration.ts";
+import { type NodeId, proposal } from "../../../core/entry.ts";
+import { dateOf } from "../clock/clock.ts";
+import { wait } from "../clock/wait.ts";
+import type { Journal } from "../diagnosis/journal.ts";
+import { reasonOf } from "../problem.ts";
+import { encodeEnvelope } from "../session/envelope.ts";
+import type { SnapshotFile } from "../storage/storage.ts";
+import { QueryTimeout } from "./apply.ts";
+import { ClientSession } from "./client_session.ts";
+import { RECORD_VERSION } from "./cluster_record.ts";
+import { deadlineOf } from "./engine.ts";
+import { configurationAfter, explainRejection, validateChanges } from "./membership.ts";
+import type { RunningNode } from "./node.ts";
+import type { PeerRequest, PeerResponses } from "./peer_rpc.ts";
+import type {
+  MemberChanges,
+  NodeEvent,
+  ProposalRejected,
+  ProposeError,
+  RaftNode,
+  ReadError,
+  ReadOptions,
+  RequestOptions,
+  Session,
+  Status,
+  StopReason,
+  WatchEvent,
+  WatchOptions,
+} from "./raft_node.ts";
+import { statusOf } from "./status.ts";
+import { watch } from "./watch.ts";
+
+/** How long a closing leader keeps serving after it has transferred leadership. */
+const MAX_DRAIN_MS = 100;
+
+export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Command, Reply, Query, Answer> {
+  readonly id: NodeId;
+  readonly stopped: Promise<StopReason>;
+  readonly #node: RunningNode<Command, Reply, Query, Answer>;
+
+  constructor(node: RunningNode<Command, Reply, Query, Answer>) {
+    this.id = node.context.identity.id;
+    this.stopped = node.stopped;
+    this.#node = node;
+  }
+
+  /** Read by `doctor` and the status page. It is not part of `RaftNode`. */
+  get journal(): Journal {
+    return this.#node.context.journal;
+  }
+
+  propose(command: Command, options: RequestOptions = {}): Promise<Either<ProposeError, Reply>> {
+    const { writeQueue, requests } = this.#node;
+    try {
+      return writeQueue.addCommand(command, options, requests.reply);
+    } catch (error) {
+      return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
+    }
+  }
+
+  read(query: Query, options: ReadOptions = {}): Promise<Either<ReadError, Answer>> {
+    const { reads, requests } = this.#node;
+    try {
+      if (options?.consistency === "stale") return Promise.resolve(this.#query(query, options));
+      return reads.whenReady(options, () => this.#query(query, options));
+    } catch (error) {
+      return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
+    }
+  }
+
+  barrier(options: Omit<ReadOptions, "consistency"> = {}): Promise<Either<ReadError, number>> {
+    const { applier, reads } = this.#node;
+    return this.#answered(
+      pipe(
+        () => reads.ready(options),
+        TE.filterOrElseW(
+          () => applier.corruption === null,
+          (): ReadError => ({ type: "Unknown", message: "This node's state is corrupt and awaits repair." }),
+        ),
+        TE.map(() => applier.index),
+      ),
+    );
+  }
+
+  openSession(options: RequestOptions = {}): Promise<Either<ProposeError, Session<Command, Reply>>> {
+    const { context, requests, settings, writeQueue } = this.#node;
+    const { clock, random, requestTimeoutMs, tickMs } = settings;
+    const open = (options: RequestOptions): Promise<Either<ProposeError, number>> =>
+      writeQueue.add(proposal(encodeEnvelope({ type: "Open", nonce: random.bytes(8) })), options, requests.session);
+    return pipe(
+      () => this.#answered(() => open(options)),
+      TE.map((id) =>
+        new ClientSession<Command, Reply>(id, {
+          clock,
+          stopping: context.signal,
+          retryMs: tickMs,
+          timeoutMs: requestTimeoutMs,
+          rejected: requests.rejected,
+          encode: (command) => writeQueue.encode(command),
+          open,
+          propose: (data, options) => writeQueue.add(proposal(data), options, requests.reply),
+        })
+      ),
+    )();
+  }
+
+  whileLeader<A>(
+    work: (signal: AbortSignal, fence: number) => Promise<A>,
+    options: { readonly signal?: AbortSignal } = {},
+  ): Promise<Either<ProposalRejected, A>> {
+    return this.#node.leaderWork.run(work, options.signal);
+  }
+
+  now(): number {
+    const { settings, time } = this.#node;
+    return time.isKnown ? time.now() : Math.max(time.now(), dateOf(settings.clock));
+  }
+
+  resetTime(options: RequestOptions = {}): Promise<Either<ProposeError, number>> {
+    return this.#answered(() => this.#resetTime(options)());
+  }
+
+  status(): Status {
+    return statusOf(this.#node);
+  }
+
+  events(): AsyncIterable<NodeEvent> {
+    return this.#node.context.events.listen();
+  }
+
+  watch(options: WatchOptions = {}): AsyncIterable<WatchEvent<Command, Reply>> {
+    const { cluster, context: { clock, logger, signal }, history, reads, snapshots } = this.#node;
+    const parts = { history, snapshots, reads, clock, cluster, logger, stopping: signal };
+    return watch(parts, options);
+  }
+
+  transferLeadership(to?: NodeId, options: RequestOptions = {}): Promise<Either<ProposeError, NodeId>> {
+    const target = O.fromNullable(to);
+    return this.#answered(pipe(
+      this.#findLeader(options),
+      TE.flatMap((leader) =>
+        leader === this.id
+          ? () => this.#node.transfers.transfer(target, options)
+          : this.#askLeader(leader, { type: "Transfer", to: target }, options)
+      ),
+    ));
+  }
+
+  changeMembers(changes: MemberChanges, options: RequestOptions = {}): Promise<Either<ProposeError, ConfigurationIds>> {
+    return this.#answered(this.#changeMembers(changes, options));
+  }
+
+  compact(): Promise<number> {
+    return this.#node.compaction.compact();
+  }
+
+  backup(options: RequestOptions = {}): Promise<Either<ReadError, SnapshotFile>> {
+    const { reads, snapshots } = this.#node;
+    return pipe(
+      () => this.#answered(() => reads.ready(options)),
+      TE.flatMap(() => async () =>
+        E.fromOption((): ReadError => ({
+          type: "Unknown",
+          message: "Cannot create a snapshot. See the log for the cause.",
+        }))(
+          await snapshots.file(),
+        )
+      ),
+    )();
+  }
+
+  async close({ handOver = true }: { readonly handOver?: boolean } = {}): Promise<void> {
+    const { context: { signal }, node, settings, transfers } = this.#node;
+    if (handOver && !signal.aborted && node.role === "leader" && node.configuration.voters.length > 1) {
+      await transfers.transfer(O.none, { timeoutMs: settings.electionMs });
+      // Requests forwarded during the transfer need an answer, or their outcome would be unknown.
+      await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, signal);
+    }
+    this.#node.stop({ type: "Closed" });
+    await this.stopped;
+  }
+
+  /** Queries the state machine, without allocating a promise if it answers synchronously. */
+  #query(query: Query, options: ReadOptions): Either<ReadError, Answer> | Promise<Either<ReadError, Answer>> {
+    const { applier, requests, settings: { clock, requestTimeoutMs, stateMachine } } = this.#node;
+    const failed = (error: unknown): Either<ReadError, never> =>
+      E.left(error instanceof QueryTimeout ? { type: "Timeout" } : requests.rejected("QueryFailed", reasonOf(error)));
+    try {
+      const answer = applier.isolated(
+        () => stateMachine.query(query, { time: applier.time }),
+        deadlineOf(clock, options, requestTimeoutMs),
+      );
+      return answer instanceof Promise ? answer.then(E.right<ReadError, Answer>, failed) : E.right(answer);
+    } catch (error) {
+      return failed(error);
+    }
+  }
+
+  /** Runs a request, converting an exception caused by invalid arguments into a rejection. */
+  async #answered<A>(ask: () => Promise<Either<ProposeError, A>>): Promise<Either<ProposeError, A>> {
+    try {
+      return await ask();
+    } catch (error) {
+      return E.left(this.#node.requests.rejected("InvalidRequest", reasonOf(error)));
+    }
+  }
+
+  // ---- Requests that only the leader can execute ----
+
+  /** Waits until a leader is known, which may be this node. Fails with `NoLeader` at the deadline. */
+  #findLeader(options: RequestOptions): TaskEither<ProposeError, NodeId> {
+    const { context: { clock, engine, signal }, requests, settings: { requestTimeoutMs, tickMs } } = this.#node;
+    return async () => {
+      const deadline = deadlineOf(clock, options, requestTimeoutMs);
+      while (O.isNone(engine.node.lead)) {
+        const gaveUp = signal.aborted || options.signal?.aborted || clock.now() >= deadline;
+        if (gaveUp) return E.left(requests.rejected("NoLeader"));
+        await wait(tickMs, clock, signal);
+      }
+      return E.right(engine.node.lead.value);
+    };
+  }
+
+  /** Sends a request to a remote leader, retrying until the deadline while it is unreachable. */
+  #askLeader<T extends PeerRequest["type"]>(
+    leader: NodeId,
+    request: PeerRequest & { readonly type: T },
+    options: RequestOptions,
+    { retryUnanswered = false }: { readonly retryUnanswered?: boolean } = {},
+  ): TaskEither<ProposeError, PeerResponses[T]> {
+    const { context: { clock, signal }, requests, rpc, settings: { requestTimeoutMs, tickMs } } = this.#node;
+    return async () => {
+      const deadline = deadlineOf(clock, options, requestTimeoutMs);
+      for (;;) {
+        const response = await rpc.ask<T>(leader, request, options);
+        const mayRetry = O.isNone(response)
+          ? retryUnanswered
+          : E.isLeft(response.value) && response.value.left === "NoLeader";
+        if (!mayRetry || clock.now() + tickMs >= deadline || options.signal?.aborted || signal.aborted) {
+          if (O.isNone(response)) return E.left({ type: "Unknown", message: "The leader did not answer." });
+          return pipe(response.value, E.mapLeft(requests.rejected));
+        }
+        await wait(tickMs, clock, signal);
+      }
+    };
+  }
+
+  #changeMembers(changes: MemberChanges, options: RequestOptions): TaskEither<ProposeError, ConfigurationIds> {
+    const { cluster, context: { engine }, membership, network, reads, requests } = this.#node;
+    const isRemoved = (id: NodeId): boolean => changes.remove?.includes(id) ?? false;
+    // A leader that is being removed transfers leadership first, which avoids waiting for an election.
+    const remainingLeader = (leader: NodeId): TaskEither<never, NodeId> =>
+      !isRemoved(leader) || engine.node.configuration.voters.every(isRemoved)
+        ? TE.right(leader)
+        : pipe(() => this.transferLeadership(undefined, options), TE.orElse(() => TE.right(leader)));
+    const forward = (leader: NodeId): TaskEither<ProposeError, ConfigurationIds> => {
+      // An older leader has no quorum check and cannot decode the flag.
+      const force = changes.force === true && cluster.versionOf(leader) >= RECORD_VERSION;
+      // The leader disconnects a node that it removes, so the response may be lost. A retry confirms the removal.
+      const retryUnanswered = isRemoved(this.id);
+      return pipe(
+        this.#askLeader(leader, { type: "Members", changes: { ...changes, force } }, options, { retryUnanswered }),
+        TE.flatMap(() =>
+          isRemoved(this.id)
+            ? TE.right(configurationAfter(engine.node.configuration, changes)) // a removed node receives no more entries
+            : pipe(() => reads.ready(options), TE.map((): ConfigurationIds => engine.node.configuration))
+        ),
+      );
+    };
+    return pipe(
+      TE.fromIO(() => validateChanges(changes, network.transport?.address ?? "", this.status().members)),
+      TE.flatMapEither((error) => error === null ? E.right(null) : E.left(requests.rejected("InvalidRequest", error))),
+      TE.flatMap(() => this.#findLeader(options)),
+      TE.flatMap(remainingLeader),
+      TE.flatMap((leader) => leader === this.id ? () => membership.change(changes, options) : forward(leader)),
+      TE.mapLeft((error) => explainRejection(error, engine.node.configuration, changes)),
+    );
+  }
+
+  /** Asks the leader to reset log time, and resolves with the new time once this node has applied the reset. */
+  #resetTime(options: RequestOptions): TaskEither<ProposeError, number> {
+    const { context: { clock, signal, system }, reads, requests, settings, stamping } = this.#node;
+    const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
+    const remaining = (): RequestOptions => ({ ...options, timeoutMs: deadline - clock.now() });
+    const submit = (leader: NodeId): TaskEither<ProposeError, unknown> =>
+      leader === this.id
+        ? pipe(() => stamping.reset(), TE.mapLeft(requests.rejected))
+        : this.#askLeader(leader, { type: "ResetTime" }, remaining());
+    const applied = (resetsBefore: number): TaskEither<ProposeError, number> => async () => {
+      while (system.time.resets === resetsBefore) {
+        if (clock.now() >= deadline || signal.aborted || options.signal?.aborted) return E.left({ type: "Timeout" });
+        await wait(settings.tickMs, clock, signal);
+      }
+      return E.right(system.time.now);
+    };
+    return pipe(
+      () => reads.ready(options),
+      TE.filterOrElseW(
+        () => stamping.canReset,
+        () => requests.rejected("InvalidRequest", "Upgrade every member before resetting log time."),
+      ),
+      TE.map(() => system.time.resets),
+      TE.tap(() => pipe(this.#findLeader(remaining()), TE.flatMap(submit))),
+      TE.flatMap(applied),
+    );
+  }
+}

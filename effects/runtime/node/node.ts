@@ -1,0 +1,517 @@
+/**
+ * A running node: the shell around the reducer. Read this file first.
+ *
+ * The node works in turns. A turn starts when a peer's messages arrive, a client makes a request, an fsync completes or
+ * the tick timer fires, and it has four stages, which this file shows in order:
+ *
+ * 1. **Receive.** Peer messages and queued client requests enter the inbox.
+ * 2. **Step.** Each message goes through the reducer, which returns the next state and a list of effects.
+ * 3. **Effects.** Each effect is passed to the component that executes it. At the end of the turn they are flushed
+ *    together, so all messages of a turn share one socket write per peer and one fsync.
+ * 4. **Tick.** Timeouts and periodic work.
+ *
+ * The constructor builds the components in dependency order: each one holds direct references to earlier components
+ * only. A component reaches the reducer through {@linkcode Engine}, which this class implements.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { ConfigurationIds } from "../../../core/configuration.ts";
+import type { EntryId, Proposal } from "../../../core/entry.ts";
+import type { Message, PeerMessage, Ticket } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import type { Effect, Outbox, Rejected, RoleChanged } from "../../../core/outbox.ts";
+import type { Snapshot } from "../../../core/snapshot.ts";
+import { step } from "../../../core/step.ts";
+import { Journal } from "../diagnosis/journal.ts";
+import { logObservation } from "../diagnosis/log_observation.ts";
+import type { Identity, OpenStorage } from "../storage/storage.ts";
+import type { OpenTransport } from "../transport/transport.ts";
+import { ClusterGuard, type Start } from "./admission.ts";
+import { Applier, type ApplyObserver } from "./apply.ts";
+import type { ApplyBatch, EntryOutcome } from "./apply_batch.ts";
+import { ChangeHistory } from "./change_history.ts";
+import { ClientDirectory } from "./client_directory.ts";
+import { Joins } from "./discovery.ts";
+import type { AppendResult, CloseConnection, Engine, NodeContext } from "./engine.ts";
+import { Events } from "./events.ts";
+import { describeStop, stopReason } from "./failures.ts";
+import { Inbound } from "./inbound.ts";
+import { Integrity, withoutOwnVotes } from "./integrity.ts";
+import { LeaderWork } from "./leader_work.ts";
+import { Health, SplitVote, Succession, Transfers } from "./leadership.ts";
+import { Lease, VoteGuard } from "./lease.ts";
+import { AddressChanges, Membership } from "./membership.ts";
+import { saveMetadata } from "./metadata.ts";
+import { PeerNetwork } from "./peer_network.ts";
+import { PeerProbes } from "./peer_probes.ts";
+import { PeerClient } from "./peer_rpc.ts";
+import { Persistence } from "./persistence.ts";
+import type { StopReason } from "./raft_node.ts";
+import { ReadRounds, Reads } from "./reads.ts";
+import { Requests } from "./requests.ts";
+import { SelfWatch } from "./self_watch.ts";
+import type { CompleteSettings } from "./settings.ts";
+import { Compaction, MachineSnapshots } from "./snapshots.ts";
+import type { SystemState } from "./system_state.ts";
+import { PauseDetector, Ticker } from "./ticker.ts";
+import { ClusterClock, ExpiryBarrier, Stamping } from "./time.ts";
+import { WriteQueue } from "./write_queue.ts";
+import { Writes } from "./writes.ts";
+
+/** A node whose storage is open and whose state machine is recovered. */
+export interface RecoveredNode<Command, Reply, Query, Answer> {
+  readonly settings: CompleteSettings<Command, Reply, Query, Answer>;
+  readonly identity: Identity;
+  readonly storage: OpenStorage;
+  readonly system: SystemState;
+  /** The applied index at startup. */
+  readonly applied: number;
+  readonly start: Start;
+  /** The reducer's initial state. */
+  readonly node: Node;
+}
+
+/** A message that waits to be stepped. Only messages from peers have a connection. */
+type Received =
+  | { readonly message: PeerMessage; readonly closeConnection: CloseConnection }
+  | { readonly message: Message; readonly closeConnection: null };
+
+/** How often one turn drains the inbox before it yields to other work. */
+const MAX_ROUNDS = 8;
+
+/** Owns the reducer's state and the components that execute its effects. It is idle until `run` is called. */
+export class RunningNode<Command, Reply, Query, Answer> implements Engine, ApplyObserver<Command, Reply> {
+  node: Node;
+  readonly settings: CompleteSettings<Command, Reply, Query, Answer>;
+  readonly context: NodeContext;
+  /** Resolves when every component has stopped. */
+  readonly stopped: Promise<StopReason>;
+  readonly counters = { turns: 0, messages: 0, refused: 0 };
+
+  readonly network: PeerNetwork;
+  readonly rpc: PeerClient;
+  readonly pauses: PauseDetector;
+  readonly persistence: Persistence;
+  readonly history: ChangeHistory<Command, Reply>;
+  readonly applier: Applier<Command, Reply, Query, Answer>;
+  readonly cluster: ClusterGuard;
+  readonly probes: PeerProbes;
+  readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
+  readonly compaction: Compaction<Command, Reply, Query, Answer>;
+  readonly integrity: Integrity;
+  readonly time: ClusterClock;
+  readonly stamping: Stamping;
+  readonly expiry: ExpiryBarrier;
+  readonly clients: ClientDirectory;
+  readonly requests: Requests;
+  readonly writeQueue: WriteQueue<Command, Reply>;
+  readonly writes: Writes<Command, Reply>;
+  readonly lease: Lease;
+  readonly voteGuard: VoteGuard;
+  readonly readRounds: ReadRounds;
+  readonly reads: Reads;
+  readonly leaderWork: LeaderWork;
+  readonly health: Health;
+  readonly succession: Succession;
+  readonly transfers: Transfers;
+  readonly splitVote: SplitVote;
+  readonly membership: Membership<Reply>;
+  readonly addressChanges: AddressChanges;
+  readonly joins: Joins;
+  readonly selfWatch: SelfWatch;
+  readonly inbound: Inbound;
+
+  readonly #stopping = new AbortController();
+  #resolveStopped: (reason: StopReason) => void = () => {};
+  /** Null until `run` is called. */
+  #ticker: Ticker | null = null;
+  #inbox: Received[] = [];
+  #lastTicket = 0;
+  /** Who waits for each `Propose` message that the reducer has yet to append or reject. */
+  readonly #appends = new Map<Ticket, (result: AppendResult) => void>();
+  /** The index up to which the stored log is compacted. */
+  #compacted: number;
+  #isScheduled = false;
+  #isInTurn = false;
+  /** Whether `wake` was called during the current turn. */
+  #isWoken = false;
+  /** Whether a message was stepped outside the inbox, so that its effects still need a flush. */
+  #isUnflushed = false;
+  #isStopped = false;
+
+  constructor(recovered: RecoveredNode<Command, Reply, Query, Answer>) {
+    const { applied, identity, node, settings, start, storage, system } = recovered;
+    const { clock, logger, meters, skipEntries: skip, stateMachine: machine, tickMs } = settings;
+    this.node = node;
+    this.settings = settings;
+    this.stopped = new Promise((resolve) => this.#resolveStopped = resolve);
+    this.#compacted = node.log.snapshot.index;
+    const journal = new Journal({ clock, tell: (observation) => logObservation(identity.id, observation, logger) });
+    const { crashes, starts, stoppedAt } = start.metadata;
+    const downMs = stoppedAt === null ? 0 : Math.max(0, journal.now - stoppedAt);
+    if (starts > 1) journal.add({ type: "Started", start: starts, crashes }, downMs);
+    const [events, signal] = [new Events(), this.#stopping.signal];
+    const context = { engine: this, settings, identity, storage, system, clock, logger, journal, events, signal };
+    this.context = context;
+
+    // Network and disk.
+    const network = this.network = new PeerNetwork(identity.id, system, clock, 3 * tickMs);
+    const rpc = this.rpc = new PeerClient({ ...context, network });
+    const pauses = this.pauses = new PauseDetector(context);
+    const persistence = this.persistence = new Persistence({ ...context, pauses });
+
+    // The state machine, and this node's place in the cluster.
+    this.history = new ChangeHistory(this, machine, { index: applied, time: system.time.now });
+    const applier = this.applier = new Applier(
+      { ...context, machine, meters, skip, slowMs: tickMs, observer: this },
+      applied,
+    );
+    const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
+    const probes = this.probes = new PeerProbes({ ...context, cluster, rpc });
+    const snapshots = this.snapshots = new MachineSnapshots({ ...context, applier, machine, network }, node.snapshot);
+    this.compaction = new Compaction({ ...context, applier, machine, probes, snapshots });
+    const integrity = this.integrity = new Integrity({ ...context, applier, cluster, machine, network, snapshots });
+
+    // Log time.
+    const time = this.time = new ClusterClock({ ...context, probes });
+    const stamping = this.stamping = new Stamping({ ...context, applier, cluster, time });
+    const expiry = this.expiry = new ExpiryBarrier({ ...context, applier, machine, stamping, time });
+
+    // Client requests.
+    const clients = this.clients = new ClientDirectory({ ...context, cluster, network, rpc });
+    const requests = this.requests = new Requests({ ...context, clients });
+    const queue = this.writeQueue = new WriteQueue({ ...context, machine, requests });
+    const writes = this.writes = new Writes({
+      ...context,
+      ...{ cluster, machine, persistence, queue, requests, rpc, stamping },
+    });
+    const lease = this.lease = new Lease({ ...context, probes });
+    const readRounds = this.readRounds = new ReadRounds({ ...context, applier, expiry, lease });
+    this.reads = new Reads({ ...context, applier, expiry, requests, rounds: readRounds, rpc });
+
+    // Leadership.
+    const voteGuard = this.voteGuard = new VoteGuard({ ...context, integrity, local: cluster.local });
+    const leaderWork = this.leaderWork = new LeaderWork({ ...context, integrity, lease, readRounds, requests });
+    const health = this.health = new Health({ ...context, applier, integrity, pauses, persistence });
+    const succession = this.succession = new Succession({ ...context, health, leaderWork, lease, probes });
+    const transfers = this.transfers = new Transfers({ ...context, requests, succession });
+    this.splitVote = new SplitVote(this);
+
+    // Membership, diagnosis and incoming traffic.
+    const membership = this.membership = new Membership<Reply>({ ...context, cluster, queue, requests });
+    this.addressChanges = new AddressChanges({ ...context, membership, network, rpc });
+    this.joins = new Joins({ ...context, cluster, membership, network });
+    const selfWatch = this.selfWatch = new SelfWatch({ ...context, applier, network, probes, queue });
+    this.inbound = new Inbound({
+      ...context,
+      ...{ applier, clients, cluster, health, integrity, lease, membership, network, probes, readRounds, selfWatch },
+      ...{ stamping, transfers, voteGuard, writes },
+    });
+  }
+
+  /** Starts the ticks and runs the reducer's initial effects. */
+  run(transport: OpenTransport, outbox: Outbox): void {
+    const { address, clock, id, peers, random, tickMs } = this.settings;
+    this.network.open(transport);
+    for (const [peer, there] of peers) this.network.announced(peer, there);
+    if (address !== undefined) this.network.announced(id, address);
+    this.#ticker = new Ticker({ engine: this, clock, random, tickMs, onTick: () => this.#tick() });
+    for (const effect of outbox) this.#runEffect(effect);
+    this.wake();
+  }
+
+  // ---- 1. Receive ----
+
+  receive(messages: readonly PeerMessage[], closeConnection: CloseConnection): void {
+    for (const message of messages) this.#inbox.push({ message, closeConnection });
+    this.runNow();
+  }
+
+  deliver(message: Message): void {
+    this.#inbox.push({ message, closeConnection: null });
+    this.wake();
+  }
+
+  append(entries: readonly Proposal[], report?: (result: AppendResult) => void): void {
+    const ticket = this.ticket();
+    if (report !== undefined) this.#appends.set(ticket, report);
+    this.deliver({ type: "Propose", ticket, entries });
+  }
+
+  ticket(): Ticket {
+    return ++this.#lastTicket;
+  }
+
+  wake(): void {
+    this.#isWoken = true;
+    if (this.#isScheduled || this.#isInTurn || this.#isStopped) return;
+    this.#isScheduled = true;
+    this.settings.clock.soon(() => {
+      if (this.#isScheduled) this.runNow(); // a synchronous turn may have run in the meantime
+    });
+  }
+
+  // ---- 2. Step ----
+
+  runNow(begin: () => void = () => {}): void {
+    this.#isScheduled = false;
+    if (this.#isInTurn || this.#isStopped || this.#ticker === null) return begin();
+    this.#isInTurn = true;
+    this.#isWoken = this.#isUnflushed = false;
+    this.counters.turns++;
+    try {
+      begin();
+      this.writes.flush();
+      this.reads.flush();
+      this.readRounds.flush();
+      // Effects can deliver further messages, which are stepped in the same turn.
+      for (let round = 0; round === 0 || (this.#inbox.length > 0 && round < MAX_ROUNDS); round++) {
+        const inbox = this.#inbox;
+        this.#inbox = [];
+        for (const { closeConnection, message } of inbox) {
+          if (closeConnection === null || this.inbound.accepts(message)) this.#step(message, closeConnection);
+          if (this.#isStopped) return;
+        }
+        this.#flushEffects();
+      }
+    } catch (error) {
+      this.stop(stopReason(error, "Failed"));
+    } finally {
+      this.#isInTurn = false;
+    }
+    const hasRequests = this.writes.hasQueued || this.reads.hasQueued || this.readRounds.hasQueued;
+    if (this.#inbox.length > 0 || this.#isUnflushed || (this.#isWoken && hasRequests)) this.wake();
+  }
+
+  step(message: Message): void {
+    this.#step(message, null);
+    this.#isUnflushed = true;
+    this.wake();
+  }
+
+  /** The only place where a running node calls the reducer. */
+  #step(message: Message, closeConnection: CloseConnection | null): void {
+    const [after, outbox] = step(this.node, message);
+    this.node = after;
+    this.counters.messages++;
+    this.settings.recorder?.folded(message, after, outbox);
+    for (const effect of outbox) {
+      if (effect.type !== "Refused") this.#runEffect(effect);
+      else {
+        this.counters.refused++;
+        const { type: reason } = effect.reason;
+        this.settings.logger.log("warn", "A message was refused", { message: message.type, reason });
+        closeConnection?.(`${message.type}: ${reason}`);
+      }
+    }
+  }
+
+  // ---- 3. Effects ----
+
+  #runEffect(effect: Effect): void {
+    switch (effect.type) {
+      case "Persist":
+        return this.persistence.add(this.integrity.mayLead ? effect : withoutOwnVotes(effect));
+      case "Send":
+        if (effect.message.type === "InstallSnapshot") return this.snapshots.send(effect.message);
+        this.lease.sent(effect.message);
+        return this.send(effect.message);
+      case "Apply":
+        this.writes.committed(effect.entries);
+        return this.applier.add(effect.entries);
+      case "RestoreSnapshot":
+        this.writes.skipped(effect.snapshot);
+        return this.applier.restore(effect.snapshot);
+      case "SnapshotWanted":
+        return this.snapshots.wanted();
+      case "ReadReady":
+        this.network.rounds.confirmed();
+        return this.readRounds.confirmed(effect);
+      case "Appended":
+        this.writes.batchAppended();
+        return this.#reportAppend(effect.ticket, E.right({ index: effect.first, term: this.node.term }));
+      case "Rejected":
+        return this.#rejected(effect);
+      case "RoleChanged":
+        return this.#roleChanged(effect);
+      case "Fault":
+        return this.stop({ type: "Fault", reason: effect.reason });
+      case "ForwardedReadReady": // followers ask for a read index outside the reducer (`reads.ts`)
+      case "Refused": // handled in `#step`, which knows the message
+        return;
+    }
+  }
+
+  send(message: PeerMessage): void {
+    if (this.cluster.allows(message)) this.network.send(message);
+  }
+
+  /** Ends a round of the turn by writing, sending and applying everything that its effects queued. */
+  #flushEffects(): void {
+    this.transfers.observe();
+    this.leaderWork.update(); // before a vote or `TimeoutNow` can leave the node
+    this.network.timing.endTurn(); // before the disk, so that the leader's fsync overlaps with replication
+    this.persistence.flush();
+    const { snapshot } = this.node.log;
+    if (snapshot.index !== this.#compacted) {
+      this.#compacted = snapshot.index;
+      this.context.storage.compact(snapshot); // after the turn's entries are written
+    }
+    this.applier.flush();
+    this.network.timing.endTurn();
+    this.readRounds.prepare();
+  }
+
+  /** Tickets are unique, so at most one of these recognizes the rejection. */
+  #rejected(rejected: Rejected): void {
+    if (O.isSome(rejected.ticket)) this.#reportAppend(rejected.ticket.value, E.left(rejected.reason));
+    this.readRounds.reject(rejected);
+    this.transfers.reject(rejected);
+  }
+
+  #reportAppend(ticket: Ticket, result: AppendResult): void {
+    const report = this.#appends.get(ticket);
+    this.#appends.delete(ticket);
+    report?.(result);
+  }
+
+  #roleChanged(changed: RoleChanged): void {
+    const { from, lead, reason, term, to } = changed;
+    const fields = { from, to, term, lead: O.toNullable(lead), reason: reason.type };
+    this.settings.logger.log("info", "The role, the term or the leader changed", fields);
+    this.selfWatch.roleChanged(changed);
+    this.context.events.emit(changed);
+    this.cluster.updateRecord();
+    this.writes.requeueRetries();
+    this.wake(); // submits requests that were waiting for a leader
+  }
+
+  // The applier executes `Apply` and `RestoreSnapshot`, possibly after the turn, and reports its progress here.
+
+  timeAdvancing(from: number, to: number): void {
+    this.integrity.check.timeAdvancing(from, to);
+  }
+
+  batchApplied(batch: ApplyBatch<Command, Reply>): void {
+    this.history.applied(batch);
+    this.integrity.check.batchApplied(batch);
+  }
+
+  applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
+    this.writes.applied(id, outcome);
+  }
+
+  appliedUpTo(index: number, bytes: number): void {
+    this.reads.applied(index);
+    this.history.appliedUpTo(index);
+    this.compaction.appliedMore(bytes);
+  }
+
+  reconfigured(configuration: ConfigurationIds, index: number): void {
+    const { events, system } = this.context;
+    this.network.updateAddresses();
+    this.cluster.recordChanged();
+    this.inbound.reconfigured();
+    this.snapshots.reconfigured();
+    if (system.changedMembership) events.emit({ type: "MembershipChanged", configuration, index });
+  }
+
+  restored(snapshot: Snapshot, isRepair: boolean): void {
+    this.integrity.restored(snapshot.index, isRepair);
+    this.writes.snapshotRestored(snapshot);
+    this.history.restored({ index: snapshot.index, time: this.applier.time });
+    this.compaction.restored();
+    this.snapshots.restored(snapshot);
+    this.network.updateAddresses();
+    this.cluster.recordChanged();
+  }
+
+  // ---- 4. Tick ----
+
+  /** The periodic work of the components. The ticker has already put the reducer's `Tick` into the inbox. */
+  #tick(): void {
+    try {
+      // Measurements come first, so that the decisions below use current values.
+      this.pauses.awakeMs();
+      this.persistence.tick();
+      this.health.tick();
+      this.probes.tick();
+      this.time.tick();
+
+      const now = this.settings.clock.now();
+      this.requests.noteLeader();
+      this.writes.expire(now);
+      this.reads.expire(now);
+      this.transfers.expire(now);
+      this.rpc.expire(now);
+
+      this.splitVote.tick();
+      this.voteGuard.tick();
+      this.stamping.tick();
+      this.expiry.poll();
+      this.transfers.startPlanned();
+      this.compaction.compactIfDue();
+      this.integrity.tick();
+
+      this.clients.tick();
+      void this.addressChanges.replicate();
+      void this.membership.promoteLearners();
+      this.cluster.tick();
+
+      this.selfWatch.tick();
+      this.requests.reportFailures();
+      this.context.journal.tick();
+    } catch (error) {
+      this.stop(stopReason(error, "Failed")); // an exception in a timer would end the whole process
+    }
+    this.runNow();
+  }
+
+  // ---- Stopping ----
+
+  stop(reason: StopReason): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    if (this.#ticker !== null) void this.#shutDown(reason).then(() => this.#resolveStopped(reason));
+  }
+
+  /** Stops client requests first and the storage last. */
+  async #shutDown(reason: StopReason): Promise<void> {
+    const { events, journal, logger, storage } = this.context;
+    this.#ticker?.stop();
+    this.network.timing.stop();
+    const why = reason.type === "Closed" ? undefined : reason.type === "Fault" ? describeStop(reason) : reason.message;
+    if (why !== undefined) {
+      logger.log("error", "The node stopped", { reason: reason.type, why });
+      journal.add({ type: "Stopped", why });
+    }
+    const message = `The node has stopped: ${describeStop(reason)}`;
+    this.requests.stopped(message);
+    this.transfers.close(message);
+    this.writes.close(message);
+    for (const ticket of [...this.#appends.keys()]) this.#reportAppend(ticket, E.left("Aborted"));
+    this.reads.close(message);
+    this.requests.reportFailures();
+    journal.close();
+    this.#stopping.abort();
+    await this.applier.stop();
+    await this.network.transport?.close();
+    await this.persistence.idle();
+    try {
+      const { metadata } = this.cluster.local;
+      if (reason.type === "Closed") saveMetadata(storage, { ...metadata, stoppedAt: journal.now });
+      if (reason.type === "Fault" && reason.reason.type === "CommitBeyondLog") {
+        saveMetadata(storage, { ...metadata, rolledBack: true });
+        await storage.sync();
+      }
+    } catch {
+      // No acknowledged write depends on this metadata, so a disk failure here is ignored.
+    }
+    await storage.close().catch(() => {});
+    await this.settings.recorder?.close(why);
+    events.emit({ type: "Stopped", reason });
+    events.end();
+  }
+}
