@@ -14,7 +14,7 @@ import type { Leader } from "./node.ts";
 import { acknowledged, active, advances, canBumpCommit, type Progress, rejected } from "./progress.ts";
 import { releaseHeldReads } from "./read_index.ts";
 import { Replication } from "./replicate.ts";
-import { timeoutNow } from "./transfer.ts";
+import { sendTimeoutNow } from "./transfer.ts";
 
 /** Updates the peer's progress, advances the commit index and sends any entries that the peer still lacks. */
 export function stepAppendResponse(leader: Leader, message: AppendResponse): Handled {
@@ -43,7 +43,7 @@ export function stepAppendResponse(leader: Leader, message: AppendResponse): Han
   while (!own && replication.appendTo(position, false));
   const { transfer } = leader.own;
   if (O.isSome(transfer) && transfer.value.transferee === from && index === leader.log.lastIndex) {
-    replication.emit(timeoutNow(leader, from));
+    sendTimeoutNow(after, from, replication);
   }
   return replication.handled();
 }

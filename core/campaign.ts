@@ -11,10 +11,12 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "./configuration.ts";
 import { type Entry, isConfChange, type NodeId } from "./entry.ts";
 import { type Handled, noEffects, persistThen } from "./handled.ts";
+import { isPromised } from "./lease.ts";
 import type { PeerMessage } from "./message.ts";
 import type { Candidate, Follower, Node, PreCandidate } from "./node.ts";
-import { becomeCandidate, becomePreCandidate } from "./roles.ts";
+import { becomeCandidate, becomeFollower, becomePreCandidate } from "./roles.ts";
 import { send } from "./send.ts";
+import { durableEnd, type WhyUnsupported, whyUnsupported } from "./vote.ts";
 
 /** How a campaign starts: with a pre-vote, with an election, or with an election requested by the leader. */
 export type CampaignKind = "preVote" | "election" | "transfer";
@@ -24,7 +26,12 @@ export type WhyNot =
   | { readonly type: "AlreadyLeader" }
   | { readonly type: "NotAVoter" }
   | { readonly type: "SnapshotPending"; readonly index: number }
-  | { readonly type: "UnappliedConfChange"; readonly index: number };
+  | { readonly type: "UnappliedConfChange"; readonly index: number }
+  | { readonly type: "Promised" }
+  | WhyBarred;
+
+/** Why the facts that the host has reported keep a node from becoming leader. */
+export type WhyBarred = { readonly type: "Corrupt" } | WhyUnsupported;
 
 /** Starts a campaign if the node is eligible, and otherwise does nothing. */
 export function stepCampaign(node: Node, kind: CampaignKind): Handled {
@@ -45,7 +52,7 @@ export function defaultCampaign(node: Node): CampaignKind {
 /** Turns `node` into a candidate or pre-candidate, or returns the reason why it is not eligible. */
 export function campaign(node: Node, kind: CampaignKind): Either<WhyNot, PreCandidate | Candidate> {
   return pipe(
-    checkEligible(node),
+    checkEligible(node, kind),
     E.map((eligible) => kind === "preVote" ? becomePreCandidate(eligible) : becomeCandidate(eligible)),
   );
 }
@@ -53,6 +60,27 @@ export function campaign(node: Node, kind: CampaignKind): Either<WhyNot, PreCand
 /** Whether `node` is a voter with no snapshot waiting to be written. */
 export function isPromotable(node: Node): boolean {
   return O.isNone(node.pendingSnapshot) && isVoter(node.configuration, node.id);
+}
+
+/** Whether the node's state is intact, and its log has every entry that it may have acknowledged. */
+export function isFit({ election: { lost, status } }: Node): boolean {
+  return !status.corrupt && O.isNone(lost);
+}
+
+/**
+ * Why the node must not become leader of `term`. The voters cannot enforce this: after losing its log, a node may fall
+ * back to an old configuration in which it is the only voter.
+ */
+export function whyBarred(node: Node, term: number): Option<WhyBarred> {
+  if (node.election.status.corrupt) return O.some({ type: "Corrupt" });
+  return whyUnsupported(node, term, durableEnd(node));
+}
+
+/** Ends a campaign that a new fact rules out. The votes that are still in flight then count for nothing. */
+export function withdrawIfBarred(node: Node): Node {
+  if (node.role === "follower" || node.role === "leader") return node;
+  const term = node.role === "preCandidate" ? node.term + 1 : node.term;
+  return O.isSome(whyBarred(node, term)) ? becomeFollower(node, node.term, O.none) : node;
 }
 
 /**
@@ -94,12 +122,15 @@ function otherVoters({ id, configuration }: Node): readonly NodeId[] {
   return configuration.members.filter((member) => member !== id && isVoter(configuration, member));
 }
 
-function checkEligible(node: Node): Either<WhyNot, Follower | PreCandidate | Candidate> {
+function checkEligible(node: Node, kind: CampaignKind): Either<WhyNot, Follower | PreCandidate | Candidate> {
   if (node.role === "leader") return E.left({ type: "AlreadyLeader" });
   if (!isVoter(node.configuration, node.id)) return E.left({ type: "NotAVoter" });
   if (O.isSome(node.pendingSnapshot)) {
     return E.left({ type: "SnapshotPending", index: node.pendingSnapshot.value.index });
   }
+  const barred = whyBarred(node, node.term + 1);
+  if (O.isSome(barred)) return E.left(barred.value);
+  if (kind !== "transfer" && isPromised(node)) return E.left({ type: "Promised" }); // a candidate votes for itself
   return pipe(
     unappliedConfChange(node),
     O.matchW(() => E.right(node), ({ index }) => E.left<WhyNot>({ type: "UnappliedConfChange", index })),

@@ -17,7 +17,7 @@ import { positionOf } from "./configuration.ts";
 import { appendNoop, dropPropose } from "./propose.ts";
 import { dropReadIndex } from "./read_index.ts";
 import { becomeCandidate, becomeFollower, becomeLeader } from "./roles.ts";
-import { tickElection } from "./timeout.ts";
+import { hastenSplitVote, tickElection } from "./timeout.ts";
 import { dropTransferLeader } from "./transfer.ts";
 import { recordVote, tally } from "./vote.ts";
 
@@ -68,7 +68,7 @@ function countVote(
   return pipe(
     tally(votes, candidate.configuration),
     O.match(
-      () => noEffects({ ...candidate, own: votes }),
+      () => noEffects(hastenSplitVote({ ...candidate, own: votes })),
       (outcome) => outcome === "won" ? win(candidate) : lose(candidate),
     ),
   );

@@ -39,7 +39,8 @@ export function draft(node: Node): Draft<Node> {
 
 /** Copies a leader, its leader-only state and its progress array. */
 export function draftLeader(leader: Leader): DraftLeader {
-  const { heartbeatElapsed, transfer, pendingConfIndex, uncommittedSize, reads, progress } = leader.own;
+  const { heartbeatElapsed, transfer, pendingConfIndex, uncommittedSize, reads, progress, lease, succession } =
+    leader.own;
   return draftAs("leader", leader, {
     heartbeatElapsed,
     transfer,
@@ -47,6 +48,8 @@ export function draftLeader(leader: Leader): DraftLeader {
     uncommittedSize,
     reads,
     progress: progress.slice(),
+    lease,
+    succession,
   });
 }
 
@@ -57,7 +60,7 @@ export function draftAs<Role extends RoleName, Own>(
   own: Own,
 ): Draft<Common> & { role: Role; own: Own } {
   const { id, options, configuration, snapshot, term, vote, lead, log, stable, pendingSnapshot, commit } = node;
-  const { applied, electionElapsed, timeout, heldReads } = node;
+  const { applied, electionElapsed, timeout, heldReads, election } = node;
   return {
     role,
     id,
@@ -75,6 +78,7 @@ export function draftAs<Role extends RoleName, Own>(
     electionElapsed,
     timeout,
     heldReads,
+    election,
     own,
   };
 }

@@ -6,11 +6,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import { type Draft, draft, draftLeader } from "./draft.ts";
 import { isWhole } from "./entry.ts";
+import { forgetRecovered } from "./facts.ts";
 import { fault, type Handled, noEffects, refuse } from "./handled.ts";
 import type { Log } from "./log.ts";
 import type { Applied, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
 import { proposeAutoLeave } from "./propose.ts";
+import { retryTimeoutNow } from "./transfer.ts";
 
 /** Advances `stable` after a write and all earlier writes have become durable. */
 export function stepPersisted(node: Node, message: Persisted): Handled {
@@ -23,13 +25,13 @@ export function stepPersisted(node: Node, message: Persisted): Handled {
   if (!stored && O.isNone(snapshot)) return noEffects(node);
   const after = draft(node);
   if (stored) after.stable = last.index;
-  if (O.isNone(snapshot)) return noEffects(after);
+  if (O.isNone(snapshot)) return noEffects(forgetRecovered(after));
   if (!isWhole(snapshot.value)) return refuse(node, { type: "NotAWholeNumber" });
   if (snapshot.value > node.commit) return outOfRange(node, snapshot.value);
   if (O.isSome(node.pendingSnapshot) && node.pendingSnapshot.value.index === snapshot.value) {
     after.pendingSnapshot = O.none;
   }
-  return applyTo(after, snapshot.value);
+  return applyTo(draft(forgetRecovered(after)), snapshot.value);
 }
 
 /** Advances the applied index. */
@@ -47,7 +49,7 @@ export function stepApplied(node: Node, message: Applied): Handled {
 
 function applyTo(after: Draft<Node>, index: number): Handled {
   after.applied = Math.max(after.applied, index);
-  return after.role === "leader" ? proposeAutoLeave(after) : noEffects(after);
+  return after.role === "leader" ? proposeAutoLeave(after) : retryTimeoutNow(after);
 }
 
 function payloadBetween(log: Log, from: number, to: number): number {

@@ -13,7 +13,7 @@ import type { Follower } from "./node.ts";
 import { forwardPropose } from "./propose.ts";
 import { forwardReadIndex, stepReadIndexResponse } from "./read_index.ts";
 import { tickElection } from "./timeout.ts";
-import { forwardTransferLeader } from "./transfer.ts";
+import { forwardTransferLeader, stepTimeoutNow } from "./transfer.ts";
 
 /** Handles a message of the follower's current term. */
 export function stepFollower(follower: Follower, message: RoleMessage): Handled {
@@ -28,8 +28,8 @@ export function stepFollower(follower: Follower, message: RoleMessage): Handled 
       return tickElection(follower, message);
     case "Campaign":
       return stepCampaign(follower, defaultCampaign(follower));
-    case "TimeoutNow": // the leader requested this election, so pre-vote is skipped
-      return stepCampaign(follower, "transfer");
+    case "TimeoutNow":
+      return stepTimeoutNow(follower, message);
     case "Propose":
     case "ForwardedPropose":
       return forwardPropose(follower, message);

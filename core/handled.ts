@@ -5,7 +5,7 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import { NO_ENTRIES } from "./entry.ts";
-import type { Acknowledgement, Message, Persisted } from "./message.ts";
+import type { Acknowledgement, Fact, Message, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
 import { type Effect, type FaultReason, NO_EFFECTS, type Outbox, type Persist, type RefusedReason } from "./outbox.ts";
 
@@ -18,7 +18,10 @@ type SharedType =
   | "ApplyConfChange"
   | "SnapshotAvailable"
   | "SnapshotUnavailable"
-  | "Compact";
+  | "Compact"
+  | "LeaseRead"
+  | "WitnessedRead"
+  | Fact["type"];
 
 /** The messages whose handling depends on the node's role. */
 export type RoleMessage = Exclude<Message, { readonly type: SharedType }>;

@@ -9,6 +9,7 @@ import { positionOf } from "./configuration.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
 import { isWhole } from "./entry.ts";
 import { fault, type Handled, noEffects, refuse, withEffect } from "./handled.ts";
+import { grantLease, renewPromise } from "./lease.ts";
 import type { Heartbeat, HeartbeatResponse } from "./message.ts";
 import type { Follower, Leader } from "./node.ts";
 import { resumed } from "./progress.ts";
@@ -26,7 +27,7 @@ export function stepHeartbeat(follower: Follower, message: Heartbeat): Handled {
     return fault(follower, { type: "CommitBeyondLog", commit, last: log.lastIndex });
   }
   return withEffect(
-    applyHeartbeat(follower, message),
+    renewPromise(applyHeartbeat(follower, message)),
     send(follower, { type: "HeartbeatResponse", from, to, term, read }),
   );
 }
@@ -56,9 +57,11 @@ export function stepHeartbeatResponse(leader: Leader, { from, read }: HeartbeatR
   after.own.progress[position] = alive;
   const replication = new Replication(after);
   if (behind) replication.appendTo(position, true);
-  if (asked && O.isSome(read) && !confirmReads(after, from, read.value, replication)) {
+  if (!asked) return replication.handled();
+  if (!confirmReads(after, from, read.value, replication)) {
     return refuse(leader, { type: "ReadNeverAsked", position: read.value });
   }
+  after.own.lease = grantLease(leader, from, read.value);
   return replication.handled();
 }
 

@@ -4,12 +4,9 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { stepAppendResponse } from "./append_response.ts";
-import { isVoter } from "./configuration.ts";
 import { draftLeader } from "./draft.ts";
-import type { NodeId } from "./entry.ts";
 import { type Handled, noEffects, type RoleMessage, withEffect } from "./handled.ts";
 import { beat, stepBeat, stepHeartbeatResponse } from "./heartbeat.ts";
 import type { Leader } from "./node.ts";
@@ -18,6 +15,7 @@ import { stepPropose } from "./propose.ts";
 import { voteResult } from "./quorum.ts";
 import { stepReadIndex } from "./read_index.ts";
 import { becomeFollower } from "./roles.ts";
+import { nominee, tickSuccession } from "./succession.ts";
 import { abortedTransfer, stepTransferLeader, timeoutNow } from "./transfer.ts";
 import { stepSnapshotStatus, stepUnreachable } from "./transport_report.ts";
 
@@ -32,7 +30,7 @@ export function stepLeader(leader: Leader, message: RoleMessage): Handled {
     case "HeartbeatResponse":
       return stepHeartbeatResponse(leader, message);
     case "Tick":
-      return tickLeader(leader);
+      return thenSuccession(tickLeader(leader));
     case "Beat":
       return stepBeat(leader);
     case "CheckQuorum":
@@ -84,6 +82,12 @@ function tickLeader(leader: Leader): Handled {
   return O.isNone(aborted) ? handled : [handled[0], [aborted.value, ...handled[1]]];
 }
 
+function thenSuccession([ticked, effects]: Handled): Handled {
+  if (ticked.role !== "leader" || ticked.options.autoTransfer !== true) return [ticked, effects];
+  const [after, more] = tickSuccession(ticked);
+  return [after, [...effects, ...more]];
+}
+
 // "A leader in Raft steps down if an election timeout elapses without a successful round of heartbeats to a majority of its
 // cluster" (thesis §6.2).
 function stepCheckQuorum(leader: Leader): Handled {
@@ -96,19 +100,9 @@ function stepCheckQuorum(leader: Leader): Handled {
 function stepDown(leader: Leader): Handled {
   const follower = becomeFollower(leader, leader.term, O.none);
   return pipe(
-    leader.options.nominateSuccessor === true ? successor(leader) : O.none,
+    leader.options.nominateSuccessor === true ? nominee(leader) : O.none,
     O.match(() => noEffects(follower), (to) => withEffect(follower, timeoutNow(leader, to))),
   );
-}
-
-// Every majority includes an inactive voter. The one with the longest replicated log is the most likely to win.
-function successor({ configuration, own: { progress } }: Leader): Option<NodeId> {
-  let best = -1;
-  progress.forEach(({ recentActive, match }, i) => {
-    if (recentActive || !isVoter(configuration, configuration.members[i])) return;
-    if (best < 0 || match > progress[best].match) best = i;
-  });
-  return best < 0 ? O.none : O.some(configuration.members[best]);
 }
 
 function isQuorumActive({ configuration, own: { progress } }: Leader): boolean {

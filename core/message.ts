@@ -241,6 +241,107 @@ export interface Compact extends Tagged<"Compact"> {
   readonly index: number;
 }
 
+/**
+ * Reports real time, which promises and leases need: ticks arrive in bursts after a pause, so counting them could end a
+ * promise early. Send it before each `Tick`. Rare reports only lengthen promises and shorten leases.
+ */
+export interface TimeElapsed extends Tagged<"TimeElapsed"> {
+  /** Milliseconds on a monotonic clock since the previous report, or since the node started. */
+  readonly ms: number;
+  /** Further milliseconds that may have passed while that clock was stopped. They shorten a lease, but no promise. */
+  readonly suspendedMs: number;
+}
+
+/** Reports that a promise from before the restart may outlast `promiseMs`. Send it before any peer message. */
+export interface PromiseInherited extends Tagged<"PromiseInherited"> {
+  /** The longest promise that the node may have made, in milliseconds. */
+  readonly ms: number;
+}
+
+/** Reports the host's condition. It holds until the next report. */
+export interface OwnStatus extends Tagged<"OwnStatus"> {
+  /** Whether the state machine is known to be corrupt. Such a node never becomes leader. */
+  readonly corrupt: boolean;
+  /** Whether the disk or the state machine has stopped making progress. Such a leader looks for a successor. */
+  readonly stalled: boolean;
+  /** A leader transfers leadership to a healthy voter with a higher priority. */
+  readonly priority: number;
+  /** Whether work on the host is waiting for a lease, or running under one. */
+  readonly needsLease: boolean;
+}
+
+/** Reports what the host knows about a peer. It holds until the next report. */
+export interface PeerStatus extends Tagged<"PeerStatus"> {
+  /** The peer. */
+  readonly peer: NodeId;
+  /** Whether the peer is reachable, and says that it is fit to lead. */
+  readonly healthy: boolean;
+  /** The peer's priority. */
+  readonly priority: number;
+  /** The peer's `promiseMs`. Report 0 as soon as the peer may have restarted with another value. */
+  readonly promiseMs: number;
+}
+
+/** Reports that a repair removed entries that the node may have acknowledged. Send it before any peer message. */
+export interface EntriesLost extends Tagged<"EntriesLost"> {
+  /** The end of the log before the repair. */
+  readonly last: EntryId;
+}
+
+/** Returns lost entries to the log. The host guarantees that the log held these same entries before. */
+export interface EntriesRecovered extends Tagged<"EntriesRecovered"> {
+  /** The position before the first entry. The message is ignored unless the log ends there. */
+  readonly previous: EntryId;
+  /** Consecutive entries after `previous`. */
+  readonly entries: readonly Entry[];
+}
+
+/** Reports that the cluster already has a log, so that nodes with empty logs must not elect each other. */
+export type ClusterFound = Tagged<"ClusterFound">;
+
+/**
+ * Reports that a peer was restored from a backup and starts in `term`. It would depose any leader of a term up to that
+ * one, so such campaigns wait until the peer has had time to campaign itself.
+ */
+export interface TermAnnounced extends Tagged<"TermAnnounced"> {
+  /** The peer's first term. */
+  readonly term: number;
+  /** How long to wait for the peer, in milliseconds. */
+  readonly ms: number;
+}
+
+/** Requests a read index under the leader's lease. Without an immediate `ReadReady`, fall back to `ReadIndex`. */
+export interface LeaseRead extends Tagged<"LeaseRead"> {
+  /** Echoed in `ReadReady`. */
+  readonly ticket: Ticket;
+  /** An upper bound for the milliseconds since the last `TimeElapsed`, measured after the read arrived. */
+  readonly elapsedMs: number;
+}
+
+/**
+ * Requests a read index for a follower that was still in `term` after its reads had started. Without an immediate
+ * `ReadReady`, fall back to `ReadIndex`.
+ */
+export interface WitnessedRead extends Tagged<"WitnessedRead"> {
+  /** Echoed in `ReadReady`. */
+  readonly ticket: Ticket;
+  /** The follower. */
+  readonly witness: NodeId;
+  /** The follower's term when it sent the request. */
+  readonly term: number;
+}
+
+/** A fact that the host observed and that the election rules depend on. */
+export type Fact =
+  | TimeElapsed
+  | PromiseInherited
+  | OwnStatus
+  | PeerStatus
+  | EntriesLost
+  | EntriesRecovered
+  | ClusterFound
+  | TermAnnounced;
+
 /** A message from the host to its node. */
 export type HostMessage =
   | Tick
@@ -258,7 +359,10 @@ export type HostMessage =
   | Applied
   | SnapshotAvailable
   | SnapshotUnavailable
-  | Compact;
+  | Compact
+  | LeaseRead
+  | WitnessedRead
+  | Fact;
 
 /** The input of the reducer. */
 export type Message = PeerMessage | HostMessage;

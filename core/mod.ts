@@ -3,12 +3,13 @@
  *
  * @module
  */
-export { campaign, type CampaignKind, isPromotable, type WhyNot } from "./campaign.ts";
+export { campaign, type CampaignKind, isPromotable, type WhyBarred, type WhyNot } from "./campaign.ts";
 export * from "./conf_change.ts";
 export * from "./conf_change_bytes.ts";
 export * from "./configuration.ts";
 export * from "./entry.ts";
 export * from "./inflights.ts";
+export { leaseMs } from "./lease.ts";
 export * from "./log.ts";
 export * from "./message.ts";
 export * from "./node.ts";
@@ -19,4 +20,13 @@ export * from "./quorum.ts";
 export * from "./snapshot.ts";
 export * from "./start.ts";
 export * from "./step.ts";
-export { checkVote, grantVote, tally, type WhyRefused } from "./vote.ts";
+export {
+  checkVote,
+  grantVote,
+  tally,
+  type WhyIgnored,
+  type WhyNoVote,
+  whyNoVote,
+  type WhyRefused,
+  type WhyUnsupported,
+} from "./vote.ts";

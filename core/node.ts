@@ -5,9 +5,9 @@
  */
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Configuration } from "./configuration.ts";
-import type { NodeId } from "./entry.ts";
+import type { EntryId, NodeId } from "./entry.ts";
 import type { Log } from "./log.ts";
-import type { ForwardedReadIndex, ReadIndex, Ticket } from "./message.ts";
+import type { ForwardedReadIndex, OwnStatus, PeerStatus, ReadIndex, Ticket } from "./message.ts";
 import type { Options } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -44,6 +44,28 @@ export interface Common {
   readonly timeout: Option<number>;
   /** Reads deferred until the leader commits an entry in its term (thesis §6.4). They survive a step-down. */
   readonly heldReads: readonly ReadRequest[];
+  /** What the optional election rules remember. It never changes unless they are on or the host reports a fact. */
+  readonly election: ElectionState;
+}
+
+/** The host's reports, and the node's obligations in elections. None of it is persisted. */
+export interface ElectionState {
+  /** The host's last report about itself. */
+  readonly status: Omit<OwnStatus, "type">;
+  /** The host's last report about each peer. */
+  readonly peers: readonly Omit<PeerStatus, "type">[];
+  /** The end of the log before a repair, until the durable log is as up to date again. */
+  readonly lost: Option<EntryId>;
+  /** Whether the cluster is known to have a log. */
+  readonly clusterExists: boolean;
+  /** The first term of a restored peer, while campaigns up to that term wait for it. */
+  readonly announced: Option<{ readonly term: number; readonly remainingMs: number }>;
+  /** What was left of the promise not to vote at the last `TimeElapsed`, in milliseconds. */
+  readonly promisedMs: number;
+  /** Whether the promise was renewed since then. The new promise counts from the next `TimeElapsed`. */
+  readonly isPromiseRenewed: boolean;
+  /** The sender and term of a `TimeoutNow` that waits for committed entries to be applied. */
+  readonly timeoutNow: Option<{ readonly from: NodeId; readonly term: number }>;
 }
 
 /** A node that responds to leaders and candidates (§5.2). */
@@ -92,7 +114,44 @@ export interface Leadership {
   readonly reads: Reads;
   /** Each member's replication progress, in the order of `configuration.members`. */
   readonly progress: readonly Progress[];
+  /** The followers' promises, with the option `promiseMs`. */
+  readonly lease: Lease;
+  /** The candidates for a transfer, with the option `autoTransfer`. */
+  readonly succession: Succession;
 }
+
+/** What a leader knows of its followers' promises (thesis §6.4.1). Ages are as of the last `TimeElapsed`. */
+export interface Lease {
+  /** Whether a `TimeoutNow` was sent in this term. */
+  readonly isRevoked: boolean;
+  /** Oldest first: heartbeats with a read position of at least `position` were sent at most `ageMs` ago. */
+  readonly rounds: readonly { readonly position: number; readonly ageMs: number }[];
+  /** Each follower's latest promise, which began at most `ageMs` ago. */
+  readonly grants: readonly { readonly from: NodeId; readonly ageMs: number; readonly promiseMs: number }[];
+}
+
+/** What a leader has observed about the other voters in its term. */
+export interface Succession {
+  /** The commit index at each tick of the last half election timeout. A voter that has the oldest is caught up. */
+  readonly commits: readonly number[];
+  /** The other voters. */
+  readonly voters: readonly Successor[];
+  /** The last automatic transfer. */
+  readonly attempt: Option<{ readonly to: NodeId; readonly reason: WhyTransfer; readonly ticksAgo: number }>;
+}
+
+/** A voter that could take over. */
+export interface Successor {
+  /** The voter. */
+  readonly id: NodeId;
+  /** For how many consecutive ticks it has been healthy and caught up. */
+  readonly healthyTicks: number;
+  /** The automatic transfers to it in this term. All of them failed, or the term would be over. */
+  readonly attempts: number;
+}
+
+/** Why a leader transfers leadership without a request. */
+export type WhyTransfer = "LeaderImpaired" | "LeaseRevoked" | "HigherPriority";
 
 /** The complete, immutable state of a Raft node. */
 export type Node = Follower | PreCandidate | Candidate | Leader;

@@ -50,6 +50,28 @@ export interface Options {
    * still receive its heartbeats and would otherwise wait for another election timeout. Default: false.
    */
   readonly nominateSuccessor?: boolean;
+  /**
+   * For how many milliseconds after a heartbeat or a restart the node neither votes nor campaigns. A leader's lease rests
+   * on these promises. The host must report time with `TimeElapsed`. Default: 0, which means no promises and no leases.
+   */
+  readonly promiseMs?: number;
+  /**
+   * Whether the election timer ignores its first tick, which may come at any moment after a reset. A timeout then lasts
+   * at least `electionTick` whole tick intervals. Default: false.
+   */
+  readonly wholeTicks?: boolean;
+  /** Whether a candidate that is denied a vote in the first election after a leader retries early. Default: false. */
+  readonly retrySplitVote?: boolean;
+  /**
+   * Whether a follower that cannot obey a `TimeoutNow` yet tries again as it applies the committed entries. Default:
+   * false.
+   */
+  readonly retryTimeoutNow?: boolean;
+  /**
+   * Whether a leader transfers leadership when it is impaired, needs a new term for a lease, or a voter has a higher
+   * priority. The host must report `OwnStatus` and `PeerStatus`. Default: false.
+   */
+  readonly autoTransfer?: boolean;
 }
 
 /** An invalid option. */
@@ -77,6 +99,29 @@ export const DEFAULT_OPTIONS: Required<Options> = {
   disableConfChangeValidation: false,
   stepDownOnRemoval: false,
   nominateSuccessor: false,
+  promiseMs: 0,
+  wholeTicks: false,
+  retrySplitVote: false,
+  retryTimeoutNow: false,
+  autoTransfer: false,
+};
+
+/**
+ * The rules that `startNode` runs with, at its default of 100 ms per tick. Proposal forwarding is off because a running
+ * node forwards proposals itself, in order to learn their outcome. It also limits sizes according to its memory.
+ */
+export const NODE_OPTIONS: Required<Options> = {
+  ...DEFAULT_OPTIONS,
+  checkQuorum: true,
+  preVote: true,
+  disableProposalForwarding: true,
+  stepDownOnRemoval: true,
+  nominateSuccessor: true,
+  promiseMs: 900,
+  wholeTicks: true,
+  retrySplitVote: true,
+  retryTimeoutNow: true,
+  autoTransfer: true,
 };
 
 /**
@@ -110,7 +155,8 @@ export function options(settings: Partial<Options> = {}): Either<OptionsError, O
   if (all.readOnlyOption === "leaseBased" && !all.checkQuorum) {
     return invalid("readOnlyOption", "safe unless checkQuorum is enabled");
   }
-  return E.right(all);
+  const { promiseMs = 0 } = all;
+  return Number.isFinite(promiseMs) && promiseMs >= 0 ? E.right(all) : invalid("promiseMs", "a non-negative number");
 }
 
 function isCount(n: number): boolean {

@@ -161,6 +161,8 @@ export type RefusedReason =
   | { readonly type: "NotAMember" }
   | { readonly type: "ReadNeverAsked"; readonly position: number }
   | { readonly type: "NothingToSend"; readonly to: NodeId }
+  | { readonly type: "PayloadNotBytes" }
+  | { readonly type: "NotADuration" }
   | { readonly type: "InvalidSnapshot"; readonly error: ConfChangeError };
 
 /** No correct sender produces this input. The node is unchanged. Count the refusal and close the connection. */

@@ -23,7 +23,7 @@ type Request = Propose | ForwardedPropose;
 /** Appends the proposals to the leader's log and replicates them (§5.3). */
 export function stepPropose(leader: Leader, request: Request): Handled {
   if (request.entries.length === 0) return refuse(leader, { type: "EmptyProposal" });
-  if (!hasBytePayloads(request.entries)) return refuse(leader, { type: "NotAWholeNumber" }); // their size is undefined
+  if (!hasBytePayloads(request.entries)) return refuse(leader, { type: "PayloadNotBytes" });
   if (positionOf(leader.configuration, leader.id) < 0) return withEffect(leader, rejection(request, "NotAMember"));
   if (O.isSome(leader.own.transfer)) return withEffect(leader, rejection(request, "TransferInProgress"));
   if (!request.entries.some(isConfChange)) return append(leader, request, request.entries, leader.own.pendingConfIndex);

@@ -2,19 +2,23 @@
  * Linearizable reads without writing to the log (§8, thesis §6.4): the leader notes its commit index, makes sure that it
  * still leads, and the read may be served once that index is applied.
  *
+ * A deposed leader may not know that it is deposed, so it needs one of three proofs: a round of heartbeats (`ReadIndex`),
+ * a lease (`LeaseRead`), or the request of a follower that completes its quorum (`WitnessedRead`).
+ *
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { hasCommittedInTerm } from "./commit.ts";
-import { isSingleton } from "./configuration.ts";
+import { isSingleton, isVoter } from "./configuration.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
 import type { NodeId } from "./entry.ts";
 import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
-import type { ReadIndexResponse } from "./message.ts";
+import { leaseMs } from "./lease.ts";
+import type { LeaseRead, ReadIndexResponse, Ticket, WitnessedRead } from "./message.ts";
 import type { Candidate, Follower, Leader, Node, PreCandidate, ReadAck, ReadRequest, Reads } from "./node.ts";
 import type { Effect } from "./outbox.ts";
-import { quorumMatch } from "./quorum.ts";
+import { quorumMatch, voteResult } from "./quorum.ts";
 import { Replication } from "./replicate.ts";
 import { send } from "./send.ts";
 
@@ -30,6 +34,38 @@ export function stepReadIndex(leader: Leader, request: ReadRequest): Handled {
   const replication = new Replication(after);
   serve(after, request, replication);
   return replication.handled();
+}
+
+/** Confirms a read at once if the node's lease is still running. */
+export function stepLeaseRead(node: Node, { elapsedMs, ticket }: LeaseRead): Handled {
+  if (!(elapsedMs >= 0)) return refuse(node, { type: "NotADuration" });
+  return confirmIf(leaseMs(node) > elapsedMs, node, ticket);
+}
+
+/**
+ * Confirms a read at once if the leader and the witness form a quorum in the leader's term, as they do among three
+ * voters. A later leader needs the vote of one of them, so none can have committed anything before the witness's reads
+ * started. This says nothing about reads on other nodes, which may have started later.
+ */
+export function stepWitnessedRead(node: Node, { term, ticket, witness }: WitnessedRead): Handled {
+  const { configuration, id } = node;
+  const votes = configuration.members.map((member) => member === id || member === witness);
+  return confirmIf(term === node.term && voteResult(configuration, votes) === "won", node, ticket);
+}
+
+/**
+ * Whether the node is a leader that knows the cluster's commit index. As in etcd, `ReadIndex` skips this check in a
+ * configuration with one voter, so a host must wait for it there.
+ */
+export function mayServeReads(node: Node): boolean {
+  const { configuration, id } = node;
+  return node.role === "leader" && hasCommittedInTerm(node) &&
+    (!isSingleton(configuration) || isVoter(configuration, id));
+}
+
+function confirmIf(isProven: boolean, node: Node, ticket: Ticket): Handled {
+  if (!isProven || !mayServeReads(node)) return noEffects(node);
+  return withEffect(node, { type: "ReadReady", ticket, index: node.commit });
 }
 
 /** Forwards a read request to the leader. */

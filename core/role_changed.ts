@@ -28,16 +28,17 @@ function reasonFor(before: Node, message: Message, after: Node): RoleChangeReaso
       return { type: "ElectionWon" };
     case "preCandidate":
     case "candidate":
-      return reasonToCampaign(message);
+      return reasonToCampaign(before, message);
     case "follower":
       return reasonToFollow(before, message, after.lead);
   }
 }
 
-function reasonToCampaign(message: Message): RoleChangeReason {
+function reasonToCampaign({ election: { timeoutNow } }: Node, message: Message): RoleChangeReason {
   if (message.type === "Campaign") return { type: "CampaignRequested" };
   if (message.type === "TimeoutNow") return { type: "TransferRequested", by: message.from };
   if (message.type === "RequestPreVoteResponse") return { type: "PreVoteWon" };
+  if (message.type !== "Tick" && O.isSome(timeoutNow)) return { type: "TransferRequested", by: timeoutNow.value.from };
   return { type: "ElectionTimeout" };
 }
 
@@ -46,7 +47,9 @@ function reasonToFollow(before: Node, message: Message, lead: Option<NodeId>): R
     return { type: "HigherTerm", from: message.from, message: message.type };
   }
   if (O.isSome(lead)) return { type: "LeaderFound", leader: lead.value };
-  if (message.type === "ForgetLeader") return { type: "LeaderForgotten" };
+  if (message.type === "ForgetLeader" || (message.type === "Tick" && before.role === "follower")) {
+    return { type: "LeaderForgotten" };
+  }
   if (message.type === "Tick" || message.type === "CheckQuorum") return { type: "QuorumInactive" };
   if (message.type === "ApplyConfChange") return { type: "RemovedFromConfiguration" };
   return { type: "ElectionLost" };

@@ -6,11 +6,17 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "./entry.ts";
-import type { Candidate, Follower, Leader, Node, PreCandidate, Reads, Votes } from "./node.ts";
+import type { Candidate, Follower, Leader, Lease, Node, PreCandidate, Reads, Succession, Votes } from "./node.ts";
 import { ownProgress, unknownProgress } from "./progress.ts";
 
 /** An empty read queue. */
 export const NO_READS: Reads = { confirmed: 0, pending: [], acks: [] };
+
+/** A new leader's lease. */
+export const NO_LEASE: Lease = { isRevoked: false, rounds: [], grants: [] };
+
+/** A new leader's knowledge of its successors. */
+export const NO_SUCCESSION: Succession = { commits: [], voters: [], attempt: O.none };
 
 /** Follows `lead` in `term` and resets the election timer. A new term clears the vote (§5.1). */
 export function becomeFollower(node: Node, term: number, lead: Option<NodeId>): Follower {
@@ -48,6 +54,8 @@ export function becomeLeader(node: Candidate): Leader {
     uncommittedSize: 0,
     reads: NO_READS,
     progress: members.map((member) => member === id ? ownProgress(lastIndex) : unknownProgress(lastIndex + 1)),
+    lease: NO_LEASE,
+    succession: NO_SUCCESSION,
   };
   return { ...node, role: "leader", own, lead: O.some(id), electionElapsed: 0, timeout: O.none };
 }

@@ -10,6 +10,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { type ConfChangeError, restoreConfiguration } from "./conf_change.ts";
 import { type ConfigurationIds, NO_MEMBERS } from "./configuration.ts";
 import { isWhole, type NodeId } from "./entry.ts";
+import { NO_FACTS } from "./facts.ts";
+import { makesPromises } from "./lease.ts";
 import { Log } from "./log.ts";
 import type { Follower, Node } from "./node.ts";
 import type { Options } from "./options.ts";
@@ -89,6 +91,8 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
     electionElapsed: 0,
     timeout: O.none,
     heldReads: [],
+    // The node may have promised just before it stopped. In term 0, no leader has counted its promise.
+    election: { ...NO_FACTS, isPromiseRenewed: stored.term > 0 && makesPromises(options) },
     own: null,
   };
   const apply: Effect = { type: "Apply", entries: log.slice(applied + 1, commit) };

@@ -7,15 +7,17 @@ import { stepCandidate } from "./candidate.ts";
 import { deriveEffects } from "./changes.ts";
 import { stepCompact, stepSnapshotAvailable, stepSnapshotUnavailable } from "./compact.ts";
 import { stepApplied, stepPersisted } from "./durable.ts";
+import { stepFact } from "./facts.ts";
 import { stepFollower } from "./follower.ts";
 import { isWhole } from "./entry.ts";
-import { type Handled, noEffects, refuse, type RoleMessage } from "./handled.ts";
+import { type Handled, refuse, type RoleMessage } from "./handled.ts";
 import { stepLeader } from "./leader.ts";
 import type { Message, PeerMessage } from "./message.ts";
 import type { Node } from "./node.ts";
 import type { Outbox } from "./outbox.ts";
+import { stepLeaseRead, stepWitnessedRead } from "./read_index.ts";
 import { stepApplyConfChange } from "./reconfigure.ts";
-import { adoptTerm, isLeased, stepStaleTerm } from "./term.ts";
+import { adoptTerm, stepStaleTerm } from "./term.ts";
 import { stepRequestPreVote, stepRequestVote } from "./vote.ts";
 
 /** The next node state and the effects for the host to execute. */
@@ -62,6 +64,19 @@ function dispatch(node: Node, message: Message): Handled {
       return stepSnapshotUnavailable(node);
     case "Compact":
       return stepCompact(node, message);
+    case "LeaseRead":
+      return stepLeaseRead(node, message);
+    case "WitnessedRead":
+      return stepWitnessedRead(node, message);
+    case "TimeElapsed":
+    case "PromiseInherited":
+    case "OwnStatus":
+    case "PeerStatus":
+    case "EntriesLost":
+    case "EntriesRecovered":
+    case "ClusterFound":
+    case "TermAnnounced":
+      return stepFact(node, message);
     default:
       return stepRole(node, message);
   }
@@ -82,10 +97,9 @@ function stepRole(node: Node, message: RoleMessage): Handled {
 function stepOtherTerm(node: Node, message: PeerMessage): Handled {
   if (message.term < node.term) return stepStaleTerm(node, message);
   if (!isWhole(message.term + 1)) return refuse(node, { type: "NotAWholeNumber" });
-  if (isLeased(node, message)) return noEffects(node);
-  // Pre-vote requests and grants carry a future term, which the node must not adopt (thesis §9.6).
+  if (message.type === "RequestVote") return stepRequestVote(node, message);
   if (message.type === "RequestPreVote") return stepRequestPreVote(node, message);
+  // A granted pre-vote carries a future term, which the node must not adopt (thesis §9.6).
   if (message.type === "RequestPreVoteResponse" && message.granted) return stepRole(node, message);
-  const current = adoptTerm(node, message);
-  return message.type === "RequestVote" ? stepRequestVote(current, message) : stepRole(current, message);
+  return stepRole(adoptTerm(node, message), message);
 }

@@ -3,14 +3,17 @@
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { campaign, stepCampaign } from "./campaign.ts";
 import { isLearner, positionOf } from "./configuration.ts";
-import { draftLeader } from "./draft.ts";
+import { type DraftLeader, draftLeader } from "./draft.ts";
 import type { NodeId } from "./entry.ts";
 import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
-import type { ForwardedTransferLeader, Ticket, TransferLeader } from "./message.ts";
-import type { Candidate, Follower, Leader, Node, PreCandidate } from "./node.ts";
+import { revokeLease } from "./lease.ts";
+import type { ForwardedTransferLeader, Ticket, TimeoutNow, TransferLeader } from "./message.ts";
+import type { Candidate, ElectionState, Follower, Leader, Node, PreCandidate, Transfer } from "./node.ts";
 import type { Effect, Rejected, RejectReason } from "./outbox.ts";
 import { Replication } from "./replicate.ts";
 import { send } from "./send.ts";
@@ -20,28 +23,59 @@ type Request = TransferLeader | ForwardedTransferLeader;
 /** Starts a leadership transfer, replacing any transfer to another node. */
 export function stepTransferLeader(leader: Leader, request: Request): Handled {
   const { transferee } = request;
-  const position = positionOf(leader.configuration, transferee);
-  if (position < 0) return reject(leader, request, "TransfereeUnknown");
+  if (positionOf(leader.configuration, transferee) < 0) return reject(leader, request, "TransfereeUnknown");
   if (isLearner(leader.configuration, transferee)) return reject(leader, request, "TransfereeIsLearner");
   if (O.isSome(leader.own.transfer) && leader.own.transfer.value.transferee === transferee) {
     return reject(leader, request, "AlreadyTransferring");
   }
+  const replaced = O.match(() => [], (rejected: Rejected) => [rejected])(abortedTransfer(leader, "TransferReplaced"));
+  const [after, effects] = transferee === leader.id
+    ? reject({ ...leader, own: { ...leader.own, transfer: O.none } }, request, "AlreadyLeader")
+    : startTransfer(leader, { transferee, ticket: ticketOf(request) });
+  return [after, [...replaced, ...effects]];
+}
+
+/** Asks the target to campaign if it is up to date, and otherwise sends it the missing entries first. */
+export function startTransfer(leader: Leader, transfer: Transfer): Handled {
+  const position = positionOf(leader.configuration, transfer.transferee);
   const after = draftLeader(leader);
   const replication = new Replication(after);
-  const replaced = abortedTransfer(leader, "TransferReplaced");
-  if (O.isSome(replaced)) replication.emit(replaced.value);
-  if (transferee === leader.id) {
-    after.own.transfer = O.none;
-    const refusal = rejection(request, "AlreadyLeader");
-    if (O.isSome(refusal)) replication.emit(refusal.value);
-    return replication.handled();
-  }
-  // The election timer doubles as the transfer's timeout.
-  after.electionElapsed = 0;
-  after.own.transfer = O.some({ transferee, ticket: ticketOf(request) });
-  if (leader.own.progress[position].match === leader.log.lastIndex) replication.emit(timeoutNow(leader, transferee));
-  else replication.appendTo(position, true);
+  after.electionElapsed = 0; // the election timer doubles as the transfer's timeout
+  after.own.transfer = O.some(transfer);
+  if (leader.own.progress[position].match === leader.log.lastIndex) {
+    sendTimeoutNow(after, transfer.transferee, replication);
+  } else replication.appendTo(position, true);
   return replication.handled();
+}
+
+/** Asks the up-to-date target of a transfer to campaign, which ends the leader's lease. */
+export function sendTimeoutNow(leader: DraftLeader, to: NodeId, replication: Replication): void {
+  leader.own.lease = revokeLease(leader);
+  replication.emit(timeoutNow(leader, to));
+}
+
+/**
+ * Campaigns at the leader's request, without a pre-vote. An unapplied configuration change prevents that, and the leader
+ * asks only once, so with `retryTimeoutNow` the request is kept until the committed entries are applied.
+ */
+export function stepTimeoutNow(follower: Follower, { from }: Pick<TimeoutNow, "from">): Handled {
+  const { applied, commit, options, term } = follower;
+  const mustWait = options.retryTimeoutNow === true && applied < commit && E.isLeft(campaign(follower, "transfer"));
+  if (mustWait) return noEffects(keepTimeoutNow(follower, O.some({ from, term })));
+  return stepCampaign(keepTimeoutNow(follower, O.none), "transfer");
+}
+
+/** Handles a kept `TimeoutNow` again, or drops it if its term is over. */
+export function retryTimeoutNow(node: Follower | PreCandidate | Candidate): Handled {
+  const kept = node.election.timeoutNow;
+  if (O.isNone(kept)) return noEffects(node);
+  return node.role === "follower" && kept.value.term === node.term
+    ? stepTimeoutNow(node, kept.value)
+    : noEffects(keepTimeoutNow(node, O.none));
+}
+
+function keepTimeoutNow(node: Node, timeoutNow: ElectionState["timeoutNow"]): Node {
+  return timeoutNow === node.election.timeoutNow ? node : { ...node, election: { ...node.election, timeoutNow } };
 }
 
 /** Forwards a transfer request to the leader. */
@@ -69,7 +103,7 @@ export function abortedTransfer({ own: { transfer } }: Leader, reason: RejectRea
   return O.some({ type: "Rejected", ticket: transfer.value.ticket, reason });
 }
 
-/** Asks an up-to-date transfer target to campaign. */
+/** The message that asks `to` to campaign at once. */
 export function timeoutNow(leader: Leader, to: NodeId): Effect {
   return send(leader, { type: "TimeoutNow", from: leader.id, to, term: leader.term });
 }

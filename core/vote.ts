@@ -1,5 +1,8 @@
 /**
- * Voting (§5.2, §5.4.1): the same in every role, because a higher term has already made the node a follower.
+ * Voting (§5.2, §5.4.1), which is the same in every role. Every reason for withholding a vote is in this file.
+ *
+ * A node first decides whether to consider a request at all. An ignored request changes nothing, not even the term, so
+ * it cannot disturb a working leader. The node then adopts the request's term, and grants or refuses its vote.
  *
  * @module
  */
@@ -9,11 +12,13 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Configuration } from "./configuration.ts";
-import { idOrNone, type NodeId, sameId } from "./entry.ts";
-import { ackWhenDurable, type Handled, refuse } from "./handled.ts";
+import { type EntryId, idOrNone, type NodeId, sameId } from "./entry.ts";
+import { ackWhenDurable, type Handled, noEffects, refuse } from "./handled.ts";
+import { isPromised } from "./lease.ts";
 import type { RequestPreVote, RequestVote } from "./message.ts";
 import type { Node, Votes } from "./node.ts";
 import { type VoteResult, voteResult } from "./quorum.ts";
+import { adoptTerm } from "./term.ts";
 
 /** Why a vote is refused. */
 export type WhyRefused =
@@ -21,20 +26,94 @@ export type WhyRefused =
   | { readonly type: "LeaderKnown"; readonly lead: NodeId }
   | { readonly type: "LogBehind" };
 
-/** Grants or refuses a vote. The response is sent once the vote is durable. */
+/** Why a node supports a candidate in no way, even if it is that candidate itself. */
+export type WhyUnsupported =
+  | { readonly type: "LacksLostEntries"; readonly lost: EntryId }
+  | { readonly type: "EmptyLog" }
+  | { readonly type: "HigherTermAnnounced"; readonly term: number };
+
+/** Why a vote request is ignored. */
+export type WhyIgnored =
+  | { readonly type: "LeaderActive"; readonly lead: NodeId }
+  | { readonly type: "Promised" }
+  | WhyUnsupported;
+
+/** Why a vote request gets no vote. */
+export type WhyNoVote = { readonly type: "StaleTerm"; readonly term: number } | WhyIgnored | WhyRefused;
+
+type Request = RequestVote | RequestPreVote;
+
+/** Ignores the request, or grants or refuses a vote. The response is sent once the vote is durable. */
 export function stepRequestVote(node: Node, request: RequestVote): Handled {
-  return pipe(
-    grantVote(node, request),
-    E.match(
-      () => respond(node, request, false),
-      (voter) => respond(voter, request, true),
-    ),
-  );
+  return unlessIgnored(node, request, (voter) =>
+    pipe(
+      grantVote(voter, request),
+      E.match(
+        () => respond(voter, request, false),
+        (voted) => respond(voted, request, true),
+      ),
+    ));
 }
 
 /** Reports whether the node would grant its vote, without changing any state (thesis §9.6). */
 export function stepRequestPreVote(node: Node, request: RequestPreVote): Handled {
-  return respond(node, request, E.isRight(checkVote(node, request)));
+  return unlessIgnored(node, request, (voter) => respond(voter, request, E.isRight(checkVote(voter, request))));
+}
+
+/** The reason why `step(node, request)` grants no vote, or none if it grants one. */
+export function whyNoVote(node: Node, request: RequestVote | RequestPreVote): Option<WhyNoVote> {
+  if (request.term !== 0 && request.term < node.term) return O.some({ type: "StaleTerm", term: node.term });
+  return pipe(
+    consider(node, request),
+    E.chainW((voter: Node) => checkVote(voter, request)),
+    E.match((why: WhyNoVote): Option<WhyNoVote> => O.some(why), () => O.none),
+  );
+}
+
+/** The reason against a candidate for `term` whose log ends at `last`, from the facts that the host has reported. */
+export function whyUnsupported({ election }: Node, term: number, last: EntryId): Option<WhyUnsupported> {
+  const { announced, clusterExists, lost } = election;
+  // The node may have acknowledged the lost entries, so a leader without them could lack a committed write.
+  if (O.isSome(lost) && !isAsUpToDate(last, lost.value)) return O.some({ type: "LacksLostEntries", lost: lost.value });
+  if (clusterExists && last.index === 0) return O.some({ type: "EmptyLog" });
+  if (O.isSome(announced) && term <= announced.value.term) {
+    return O.some({ type: "HigherTermAnnounced", term: announced.value.term });
+  }
+  return O.none;
+}
+
+/** Whether a log that ends at `last` is at least as up-to-date as one that ends at `other` (§5.4.1). */
+export function isAsUpToDate(last: EntryId, other: EntryId): boolean {
+  return last.term > other.term || (last.term === other.term && last.index >= other.index);
+}
+
+/** The end of the durable part of the node's log. */
+export function durableEnd({ log, stable }: Node): EntryId {
+  return { index: stable, term: log.termAt(stable) };
+}
+
+function unlessIgnored(node: Node, request: Request, answer: (voter: Node) => Handled): Handled {
+  return pipe(consider(node, request), E.match(() => noEffects(node), answer));
+}
+
+/** The node in the request's term, or the reason to ignore the request. A pre-vote changes no term (thesis §9.6). */
+function consider(node: Node, request: Request): Either<WhyIgnored, Node> {
+  const isNewTerm = request.type === "RequestVote" && request.term > node.term;
+  return pipe(
+    whyLoyal(node, request),
+    O.alt((): Option<WhyIgnored> => whyUnsupported(node, request.term, request.last)),
+    O.match((): Either<WhyIgnored, Node> => E.right(isNewTerm ? adoptTerm(node, request) : node), E.left),
+  );
+}
+
+/** The node's obligation to its leader (§6, thesis §4.2.3). In a transfer, the leader itself wants the election. */
+function whyLoyal(node: Node, request: Request): Option<WhyIgnored> {
+  if (request.transfer) return O.none;
+  const { electionElapsed, lead, options: { checkQuorum, electionTick } } = node;
+  if (checkQuorum && request.term > node.term && O.isSome(lead) && electionElapsed < electionTick) {
+    return O.some({ type: "LeaderActive", lead: lead.value });
+  }
+  return isPromised(node) ? O.some({ type: "Promised" }) : O.none;
 }
 
 /** Records a vote for the sender of `request` and resets the election timer, or returns the reason for refusing. */
@@ -67,7 +146,7 @@ export function tally(votes: Votes, configuration: Configuration): Option<"won" 
 const decided: (result: VoteResult) => Option<"won" | "lost"> = O.fromPredicate((result) => result !== "pending");
 
 /** The vote or known leader that rules out a vote for the sender in the requested term. */
-function priorCommitment(node: Node, request: RequestVote | RequestPreVote): Option<WhyRefused> {
+function priorCommitment(node: Node, request: Request): Option<WhyRefused> {
   const isForFutureTerm = request.type === "RequestPreVote" && request.term > node.term;
   if (isForFutureTerm || sameId(node.vote, idOrNone(request.from))) return O.none;
   return O.isSome(node.vote) ? votedForAnother(node.vote) : leaderKnown(node.lead);
@@ -76,12 +155,12 @@ function priorCommitment(node: Node, request: RequestVote | RequestPreVote): Opt
 const votedForAnother = O.map((vote: NodeId): WhyRefused => ({ type: "VotedForAnother", vote }));
 const leaderKnown = O.map((lead: NodeId): WhyRefused => ({ type: "LeaderKnown", lead }));
 
-function checkLog(node: Node, request: RequestVote | RequestPreVote): Either<WhyRefused, null> {
+function checkLog(node: Node, request: Request): Either<WhyRefused, null> {
   return node.log.isUpToDate(request.last) ? E.right(null) : E.left({ type: "LogBehind" });
 }
 
 // A grant carries the requested term: a pre-candidate would ignore a response with the voter's older term.
-function respond(node: Node, request: RequestVote | RequestPreVote, granted: boolean): Handled {
+function respond(node: Node, request: Request, granted: boolean): Handled {
   const type = request.type === "RequestVote" ? "RequestVoteResponse" : "RequestPreVoteResponse";
   const term = granted ? request.term : node.term;
   if (term === 0) return refuse(node, { type: "TermMissing" });

@@ -28,6 +28,8 @@ import type { ExpectedLog, ExpectedState } from "./expected.ts";
 import { toMessage } from "./message.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedOptions, RecordedProgress } from "./recorded_state.ts";
+import { NO_FACTS } from "../../../core/facts.ts";
+import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import type { RunCache } from "./run_cache.ts";
 
 /** Builds the node for a recorded state, or explains why the reducer's types cannot represent it. */
@@ -58,6 +60,7 @@ export function toNode(expected: ExpectedState, cache: RunCache): Either<string,
     electionElapsed: expected.electionElapsed,
     timeout: O.some(expected.timeout),
     heldReads: heldReads.right,
+    election: NO_FACTS,
   };
   switch (role) {
     case "follower":
@@ -91,6 +94,8 @@ function toLeader(common: Common, expected: ExpectedState, cache: RunCache): Eit
       heartbeatElapsed,
       transfer: leadTransferee === 0 ? O.none : O.some({ transferee: leadTransferee, ticket: O.none }),
       pendingConfIndex,
+      lease: NO_LEASE,
+      succession: NO_SUCCESSION,
       uncommittedSize,
       reads: {
         confirmed: readOnly.confirmed,

@@ -3,18 +3,16 @@
  *
  * @module
  */
-import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, RequestPreVote, RequestVote } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { RoleChanged, RoleChangeReason } from "../../../core/outbox.ts";
-import { checkVote } from "../../../core/vote.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { type Fate, MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
-import { describeVoteRefusal, many, position } from "../timeline/describe.ts";
+import { describeNoVote, position } from "../timeline/describe.ts";
 import { laterRun } from "./run_end.ts";
 import { unrecordedMembers } from "./unrecorded.ts";
 
@@ -295,7 +293,7 @@ function voteResponseOf(
     granted,
     isResponseLost,
     heard: response.received,
-    why: granted ? "" : whyVoteRefused(before, message),
+    why: granted ? "" : describeNoVote(before, message) ?? "",
   };
 }
 
@@ -307,27 +305,5 @@ function isVoteResponse(
 
 /** Why a voter ignores a vote request. */
 export function whyVoteIgnored(before: Node, message: RequestVote | RequestPreVote): string {
-  const { term, lead, electionElapsed, options } = before;
-  if (message.term < term) return `it is already in term ${term}`;
-  if (O.isSome(lead) && options.checkQuorum && !message.transfer && electionElapsed < options.electionTick) {
-    if (lead.value === before.id) return "it is the leader and recently heard from a majority";
-    return `it has heard from leader ${lead.value} ${
-      electionElapsed === 0 ? "just before" : `${many(electionElapsed, "tick")} before`
-    }, within the election timeout`;
-  }
-  return "it cannot answer";
-}
-
-/** Why a voter refuses its vote. */
-export function whyVoteRefused(before: Node, message: RequestVote | RequestPreVote): string {
-  if (message.term < before.term) return `it is already in term ${before.term}`;
-  const newTerm = message.term > before.term && message.type === "RequestVote";
-  const voter = newTerm ? { ...before, term: message.term, vote: O.none, lead: O.none } : before;
-  const vote = checkVote(voter, message);
-  if (E.isRight(vote)) return "";
-  if (vote.left.type === "VotedForAnother" && vote.left.vote === voter.id) return "it has voted for itself";
-  const why = describeVoteRefusal(vote.left);
-  return vote.left.type === "LogBehind"
-    ? `${why}: it ends at ${position(message.last)}, its own at ${position(before.log.last)}`
-    : why;
+  return describeNoVote(before, message) ?? "it cannot answer";
 }

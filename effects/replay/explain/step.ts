@@ -4,6 +4,8 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
+import { campaign } from "../../../core/campaign.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { changesOf, describeChanged, type Difference } from "../diff/difference.ts";
@@ -13,12 +15,14 @@ import {
   describeConfiguration,
   describeEffect,
   describeMessage,
+  describeNoVote,
+  describeObjection,
   describeReason,
   leaderInWords,
   position,
   roleInWords,
 } from "../timeline/describe.ts";
-import { whyVoteIgnored, whyVoteRefused } from "./elections.ts";
+import { whyVoteIgnored } from "./elections.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
 import { narrateProposalOrigin, narrateProposalOutcome } from "./describe_proposal.ts";
@@ -96,8 +100,16 @@ function narrateReasons({ message, outbox }: TimelineStep, before: Node, after: 
 function explainResponse(message: Message, before: Node, silent: boolean): string {
   if (message.type === "RequestVote" || message.type === "RequestPreVote") {
     if (silent) return `It ignores the request, because ${whyVoteIgnored(before, message)}.`;
-    const why = whyVoteRefused(before, message);
-    return why === "" ? "It grants its vote." : `It refuses its vote, because ${why}.`;
+    const why = describeNoVote(before, message);
+    return why === null ? "It grants its vote." : `It refuses its vote, because ${why}.`;
+  }
+  if (message.type === "TimeoutNow" && message.term === before.term && before.role === "follower") {
+    const begun = campaign(before, "transfer");
+    if (E.isLeft(begun)) return `It does not campaign now: ${describeObjection(begun.left)}.`;
+  }
+  if ((message.type === "LeaseRead" || message.type === "WitnessedRead") && silent) {
+    const proof = message.type === "LeaseRead" ? "a running lease" : "a quorum with the witness";
+    return `The read needs a round of heartbeats: the node is not an established leader with ${proof}.`;
   }
   if ("from" in message && message.term !== 0 && message.term < before.term) {
     return `The message is from term ${message.term}, which is stale: the node is in term ${before.term}.`;

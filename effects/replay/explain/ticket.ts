@@ -17,6 +17,8 @@ const MAX_LISTED = 20;
 const TICKETED_TYPES: ReadonlySet<number> = new Set([
   MESSAGE_TYPES.code("Propose"),
   MESSAGE_TYPES.code("ReadIndex"),
+  MESSAGE_TYPES.code("LeaseRead"),
+  MESSAGE_TYPES.code("WitnessedRead"),
   MESSAGE_TYPES.code("TransferLeader"),
 ]);
 

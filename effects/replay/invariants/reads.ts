@@ -5,7 +5,8 @@
  * index of any node when the read was requested, and at most the highest when it completes.
  *
  * Lease-based reads guarantee this only if clocks advance at similar rates, and a test may stop any clock. For them,
- * the lower bound is the requesting node's own commit index.
+ * the lower bound is the requesting node's own commit index. The same holds for a `WitnessedRead`, which was requested
+ * on a follower at an earlier, unknown time.
  *
  * @module
  */
@@ -42,6 +43,9 @@ export function readsAreLinearizable(
     stepped(step) {
       const { host, message, outbox } = step;
       if (message.type === "ReadIndex") ask(step, message);
+      if (message.type === "LeaseRead" || message.type === "WitnessedRead") {
+        floors.set(ticketKey(host, message.ticket), step.before.commit);
+      }
       committed.learn(step);
       for (let i = 0; i < outbox.length; i++) {
         const effect = outbox[i];

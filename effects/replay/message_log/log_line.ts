@@ -15,8 +15,8 @@ import { describeErrors } from "../recording/json_errors.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger } from "../recording/json_values.ts";
 import { isObject, optional, previewJson, required, struct } from "../recording/json_struct.ts";
 
-/** The version of the format that this program writes. */
-export const LOG_VERSION: Version = { major: 1, minor: 0 };
+/** The version of the format that this program writes. 1.1 added the optional election rules. */
+export const LOG_VERSION: Version = { major: 1, minor: 1 };
 
 /** An example header for error messages. */
 export const HEADER_EXAMPLE = '{"nodes":[1,2,3]}';
@@ -94,6 +94,11 @@ const options: JsonCodec<Options> = mapCodec(
     disableConfChangeValidation: optional(t.boolean, DEFAULT_OPTIONS.disableConfChangeValidation),
     stepDownOnRemoval: optional(t.boolean, DEFAULT_OPTIONS.stepDownOnRemoval),
     nominateSuccessor: optional(t.boolean, DEFAULT_OPTIONS.nominateSuccessor),
+    promiseMs: optional(anyNumber, DEFAULT_OPTIONS.promiseMs),
+    wholeTicks: optional(t.boolean, DEFAULT_OPTIONS.wholeTicks),
+    retrySplitVote: optional(t.boolean, DEFAULT_OPTIONS.retrySplitVote),
+    retryTimeoutNow: optional(t.boolean, DEFAULT_OPTIONS.retryTimeoutNow),
+    autoTransfer: optional(t.boolean, DEFAULT_OPTIONS.autoTransfer),
   }),
   (value): value is Options => isObject(value) && "electionTick" in value,
   (value) => E.mapLeft(({ message }: { readonly message: string }) => message)(complete(value)),

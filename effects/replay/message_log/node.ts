@@ -104,6 +104,7 @@ function withDefaults(value: Json, fresh: Json): unknown {
     ...value,
     options: within("options"),
     configuration: within("configuration"),
+    election: within("election"),
     log: log ?? fresh.log,
   };
 }

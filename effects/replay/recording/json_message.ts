@@ -60,6 +60,10 @@ const DEFAULTS_BY_NAME: Readonly<Record<string, Field<number> | Field<boolean>>>
   commit: optional(nonNegativeInteger, 0),
   ticket: optional(nonNegativeInteger, 0),
   transfer: optional(t.boolean, false),
+  corrupt: optional(t.boolean, false),
+  stalled: optional(t.boolean, false),
+  needsLease: optional(t.boolean, false),
+  priority: optional(nonNegativeInteger, 0),
 };
 
 export function messageCodecs(dialect: JsonDialect): MessageCodecs {

@@ -6,12 +6,14 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { type Configuration, configuration } from "../../../core/configuration.ts";
+import { NO_FACTS } from "../../../core/facts.ts";
 import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../../core/inflights.ts";
 import { Log } from "../../../core/log.ts";
-import type { Leadership, Node, ReadRequest, Vote } from "../../../core/node.ts";
+import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Vote } from "../../../core/node.ts";
 import { type Options, options as complete } from "../../../core/options.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Message } from "../../../core/message.ts";
+import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { message, RECORDING_CODECS } from "./json_message.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger, option } from "./json_values.ts";
@@ -33,7 +35,14 @@ const options: JsonCodec<Options> = mapCodec(
       disableConfChangeValidation: t.boolean,
       stepDownOnRemoval: t.boolean,
     }),
-    t.partial({ nominateSuccessor: t.boolean }),
+    t.partial({
+      nominateSuccessor: t.boolean,
+      promiseMs: anyNumber,
+      wholeTicks: t.boolean,
+      retrySplitVote: t.boolean,
+      retryTimeoutNow: t.boolean,
+      autoTransfer: t.boolean,
+    }),
   ]),
   (value): value is Options => isObjectWith(value, "electionTick"),
   (value) => E.mapLeft(({ message }: { readonly message: string }) => message)(complete(value)),
@@ -81,6 +90,47 @@ const progress: JsonCodec<Progress> = t.union([
 
 const votes: JsonCodec<readonly Vote[]> = t.readonlyArray(t.type({ from: nonNegativeInteger, granted: t.boolean }));
 
+const election: JsonCodec<ElectionState> = t.type({
+  status: t.type({ corrupt: t.boolean, stalled: t.boolean, priority: nonNegativeInteger, needsLease: t.boolean }),
+  peers: t.readonlyArray(
+    t.type({ peer: nonNegativeInteger, healthy: t.boolean, priority: nonNegativeInteger, promiseMs: anyNumber }),
+  ),
+  lost: option(RECORDING_CODECS.position),
+  clusterExists: t.boolean,
+  announced: option(t.type({ term: nonNegativeInteger, remainingMs: anyNumber })),
+  promisedMs: anyNumber,
+  isPromiseRenewed: t.boolean,
+  timeoutNow: option(t.type({ from: nonNegativeInteger, term: nonNegativeInteger })),
+});
+
+const lease: JsonCodec<Lease> = t.type({
+  isRevoked: t.boolean,
+  rounds: t.readonlyArray(t.type({ position: nonNegativeInteger, ageMs: anyNumber })),
+  grants: t.readonlyArray(t.type({ from: nonNegativeInteger, ageMs: anyNumber, promiseMs: anyNumber })),
+});
+
+const succession: JsonCodec<Succession> = t.type({
+  commits: t.readonlyArray(nonNegativeInteger),
+  voters: t.readonlyArray(
+    t.type({ id: nonNegativeInteger, healthyTicks: nonNegativeInteger, attempts: nonNegativeInteger }),
+  ),
+  attempt: option(t.type({
+    to: nonNegativeInteger,
+    reason: t.keyof({ LeaderImpaired: null, LeaseRevoked: null, HigherPriority: null }),
+    ticksAgo: nonNegativeInteger,
+  })),
+});
+
+/** A field that older formats lack. */
+function orElse<A>(codec: JsonCodec<A>, absent: A): JsonCodec<A> {
+  return new t.Type<A, unknown>(
+    codec.name,
+    codec.is,
+    (value, context) => value === undefined ? t.success(absent) : codec.validate(value, context),
+    codec.encode,
+  );
+}
+
 /** The codecs that differ between recordings and message logs. */
 export interface NodeParts {
   readonly log: JsonCodec<Log>;
@@ -106,6 +156,7 @@ export function nodeCodec({ log, message, snapshot }: NodeParts): JsonCodec<Node
     electionElapsed: nonNegativeInteger,
     timeout: option(nonNegativeInteger),
     heldReads: t.readonlyArray(request),
+    election: orElse(election, NO_FACTS),
   };
   const anyRole: JsonCodec<Node> = t.union([
     t.type({ role: t.literal("follower"), ...common, own: t.null }),
@@ -142,6 +193,8 @@ function leadershipCodec(request: JsonCodec<ReadRequest>): JsonCodec<Leadership>
       acks: t.readonlyArray(t.type({ from: nonNegativeInteger, position: nonNegativeInteger })),
     }),
     progress: t.readonlyArray(progress),
+    lease: orElse(lease, NO_LEASE),
+    succession: orElse(succession, NO_SUCCESSION),
   });
 }
 

@@ -14,8 +14,8 @@ import type { CutRecord, EndRecord, EntriesRecord, GapRecord, KeyframeRecord, Se
 import type { Hash } from "./hash.ts";
 import type { Version } from "../../runtime/wire/version.ts";
 
-/** The version that is written. 1.1 added text checksums and the final line. */
-export const JSON_VERSION: Version = { major: 1, minor: 2 };
+/** The version that is written. 1.1 added text checksums and the final line, and 1.3 the optional election rules. */
+export const JSON_VERSION: Version = { major: 1, minor: 3 };
 
 /** The first line. */
 export interface HeaderLine {

@@ -6,12 +6,13 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Configuration } from "../../../core/configuration.ts";
-import type { Leadership, Node, ReadRequest, Votes } from "../../../core/node.ts";
+import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Votes } from "../../../core/node.ts";
 import type { Options } from "../../../core/options.ts";
 import type { Inflights } from "../../../core/inflights.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { writeConfiguration } from "../../runtime/wire/configuration.ts";
+import { ELECTION, hasElectionState, LEASE, SUCCESSION } from "../../runtime/wire/election.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { writeOptions } from "../../runtime/wire/options.ts";
 import { writeSnapshot } from "../../runtime/wire/snapshot.ts";
@@ -50,6 +51,9 @@ export class StateDigest {
   );
   readonly #snapshot = new CachedHash((hasher, value: Snapshot) => this.#encoded(hasher, value, writeSnapshot));
   readonly #pending = new CachedHash((hasher, value: Snapshot) => this.#encoded(hasher, value, writeSnapshot));
+  readonly #election = new CachedHash((hasher, value: ElectionState) => this.#encoded(hasher, value, ELECTION.write));
+  readonly #lease = new CachedHash((hasher, value: Lease) => this.#encoded(hasher, value, LEASE.write));
+  readonly #succession = new CachedHash((hasher, value: Succession) => this.#encoded(hasher, value, SUCCESSION.write));
   readonly #progress: CachedHash<Progress>[] = [];
   readonly #hasher = new Hasher();
   #last: Node | null = null;
@@ -96,6 +100,11 @@ export class StateDigest {
     hasher.optional(node.timeout);
     hashRequests(hasher, node.heldReads);
     this.#own(hasher, node);
+    if (!hasElectionState(node)) return;
+    this.#election.addTo(hasher, node.election);
+    if (node.role !== "leader") return;
+    this.#lease.addTo(hasher, node.own.lease);
+    this.#succession.addTo(hasher, node.own.succession);
   }
 
   #own(hasher: Hasher, node: Node): void {

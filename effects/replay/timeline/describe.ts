@@ -9,9 +9,10 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { Message } from "../../../core/message.ts";
+import type { Message, OwnStatus, RequestPreVote, RequestVote } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
 import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
-import type { WhyRefused } from "../../../core/vote.ts";
+import { whyNoVote } from "../../../core/vote.ts";
 
 /** A position as index and term: `5/2`. */
 export function position({ index, term }: EntryId): string {
@@ -94,6 +95,27 @@ export function detailsOf(message: Message): string {
       return `of ${message.peer}: ${message.arrived ? "arrived" : "failed"}`;
     case "ApplyConfChange":
       return describeChange(message.change);
+    case "LeaseRead":
+      return `with ticket ${message.ticket}`;
+    case "WitnessedRead":
+      return `with ticket ${message.ticket} for ${message.witness} in term ${message.term}`;
+    case "TimeElapsed":
+      return milliseconds(message.ms) +
+        (message.suspendedMs > 0 ? `, and up to ${milliseconds(message.suspendedMs)} suspended` : "");
+    case "PromiseInherited":
+      return `for ${milliseconds(message.ms)}`;
+    case "OwnStatus":
+      return describeOwnStatus(message);
+    case "PeerStatus":
+      return `of ${message.peer}: ${message.healthy ? "healthy" : "not healthy"}, priority ${message.priority}, ` +
+        `promises ${milliseconds(message.promiseMs)}`;
+    case "EntriesLost":
+      return `up to ${position(message.last)}`;
+    case "EntriesRecovered":
+      return `[${positions(message.entries)}] after ${position(message.previous)}`;
+    case "TermAnnounced":
+      return `${message.term}, for ${milliseconds(message.ms)}`;
+    case "ClusterFound":
     case "TimeoutNow":
     case "ForwardedReadIndex":
     case "Tick":
@@ -104,6 +126,17 @@ export function detailsOf(message: Message): string {
     case "SnapshotUnavailable":
       return "";
   }
+}
+
+/** Describes a host's condition: `stalled, priority 2`. */
+export function describeOwnStatus({ corrupt, needsLease, priority, stalled }: Omit<OwnStatus, "type">): string {
+  const problems = [...corrupt ? ["corrupt"] : [], ...stalled ? ["stalled"] : []];
+  return `${problems.join(" and ") || "healthy"}, priority ${priority}${needsLease ? ", needs a lease" : ""}`;
+}
+
+/** Formats a duration: `1,200 ms`. */
+export function milliseconds(ms: number): string {
+  return `${Math.round(ms).toLocaleString("en")} ms`;
 }
 
 /** Describes a configuration change: `auto [addNode 4]`. */
@@ -189,7 +222,7 @@ export function describeReason(reason: RoleChangeReason): string {
     case "LeaderFound":
       return `it has heard from leader ${reason.leader}`;
     case "LeaderForgotten":
-      return "its host asked it to forget its leader";
+      return "its host asked it to forget its leader, or its election timer expired and it must not lead";
     case "QuorumInactive":
       return "no majority has answered it for an election timeout";
     case "RemovedFromConfiguration":
@@ -197,15 +230,38 @@ export function describeReason(reason: RoleChangeReason): string {
   }
 }
 
-/** Why a voter refuses. */
-export function describeVoteRefusal(why: WhyRefused): string {
-  switch (why.type) {
+/** Why `voter` refuses or ignores a vote request, as a clause. Null if it grants its vote. */
+export function describeNoVote(voter: Node, request: RequestVote | RequestPreVote): string | null {
+  const why = O.toNullable(whyNoVote(voter, request));
+  switch (why?.type) {
+    case undefined:
+      return null;
+    case "StaleTerm":
+      return `it is already in term ${why.term}`;
+    case "LeaderActive": {
+      if (why.lead === voter.id) return "it is the leader and recently heard from a majority";
+      const when = voter.electionElapsed === 0 ? "just" : many(voter.electionElapsed, "tick");
+      return `it has heard from leader ${why.lead} ${when} before, within the election timeout`;
+    }
+    case "Promised": {
+      const { election: { isPromiseRenewed, promisedMs }, options: { promiseMs = 0 } } = voter;
+      const left = milliseconds(Math.max(promisedMs, isPromiseRenewed ? promiseMs : 0));
+      return `it promised at its last heartbeat or restart not to vote for another ${left}, which protects leases`;
+    }
+    case "LacksLostEntries":
+      return `it lost log entries up to ${position(why.lost)} to corruption, and the candidate's log ends at ` +
+        position(request.last);
+    case "EmptyLog":
+      return "the candidate's log is empty, although the cluster already has a log";
+    case "HigherTermAnnounced":
+      return `it is waiting for a restored node that starts in term ${why.term} to campaign`;
     case "VotedForAnother":
-      return `it has voted for ${why.vote}`;
+      return `it has voted for ${why.vote === voter.id ? "itself" : why.vote}`;
     case "LeaderKnown":
       return `it knows of leader ${why.lead}`;
     case "LogBehind":
-      return "the candidate's log is behind its own";
+      return `the candidate's log is behind its own: it ends at ${position(request.last)}, its own at ` +
+        position(voter.log.last);
   }
 }
 

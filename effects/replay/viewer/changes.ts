@@ -4,10 +4,18 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
+import { isPromised } from "../../../core/lease.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Leader, Node, Votes } from "../../../core/node.ts";
 import type { Progress } from "../../../core/progress.ts";
-import { describeConfiguration, many, position, positions, roleInWords } from "../timeline/describe.ts";
+import {
+  describeConfiguration,
+  describeOwnStatus,
+  many,
+  position,
+  positions,
+  roleInWords,
+} from "../timeline/describe.ts";
 
 /** Labelled fields, each with a function that formats its value. */
 type Fields<Of> = readonly (readonly [name: string, value: (of: Of) => string | number])[];
@@ -26,6 +34,9 @@ const NODE_FIELDS: Fields<Node> = [
   ["election timer", ({ electionElapsed }) => many(electionElapsed, "tick")],
   ["election timeout", ({ timeout }) => O.isSome(timeout) ? many(timeout.value, "tick") : "not chosen yet"],
   ["reads that wait for the first commit of the term", ({ heldReads }) => heldReads.length],
+  ["promise not to vote", (node) => isPromised(node) ? "running" : "none"],
+  ["condition", ({ election }) => describeOwnStatus(election.status)],
+  ["entries lost up to", ({ election }) => orNone(O.map(position)(election.lost))],
 ];
 
 const LEADER_FIELDS: Fields<Leader["own"]> = [
@@ -34,6 +45,7 @@ const LEADER_FIELDS: Fields<Leader["own"]> = [
   ["not applied yet", ({ uncommittedSize }) => many(uncommittedSize, "byte")],
   ["pending reads", ({ reads }) => reads.pending.length],
   ["reads confirmed", ({ reads }) => reads.confirmed],
+  ["leases revoked for this term", ({ lease }) => lease.isRevoked ? "yes" : "no"],
 ];
 
 const PROGRESS_FIELDS: Fields<Progress> = [

@@ -13,7 +13,13 @@ import type { Progress } from "../../../core/progress.ts";
 import { describeEntry } from "../explain/describe_entry.ts";
 import { describeChanges } from "./changes.ts";
 import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
-import { describeConfiguration, describeEffect, describeMessage, describeReason } from "../timeline/describe.ts";
+import {
+  describeConfiguration,
+  describeEffect,
+  describeMessage,
+  describeNoVote,
+  describeReason,
+} from "../timeline/describe.ts";
 
 /** A described step and the cluster after it. It is plain data, so that the worker can post it to the page. */
 export interface StepDetails {
@@ -37,7 +43,7 @@ export interface StepDetails {
   readonly reason: string | null;
   /** One line per state change. */
   readonly changes: readonly string[];
-  /** One line per effect. */
+  /** One line per effect, after the reason for a withheld vote. */
   readonly effects: readonly string[];
   /** The outcomes of the messages that the step sent. */
   readonly deliveries: readonly SentMessageView[];
@@ -134,7 +140,7 @@ export function stepDetails(timeline: Timeline, number: number, entries: number)
     cause: step.cause,
     reason: reasonOf(step),
     changes: describeChanges(before, after),
-    effects: step.outbox.map(describeEffect),
+    effects: [...describeWithheldVote(before, step), ...step.outbox.map(describeEffect)],
     deliveries: step.deliveries.map((delivery) => sentMessageViews(step.node, delivery)),
     window,
     nodes: [...states.values()].map((node) => ({
@@ -142,6 +148,13 @@ export function stepDetails(timeline: Timeline, number: number, entries: number)
       running: isRunning(timeline, node.id, number),
     })),
   };
+}
+
+function describeWithheldVote(voter: Node, { message, outbox }: TimelineStep): readonly string[] {
+  const isRequest = message.type === "RequestVote" || message.type === "RequestPreVote";
+  const why = isRequest ? describeNoVote(voter, message) : null;
+  if (why === null) return [];
+  return [`${outbox.length === 0 ? "ignore the request" : "refuse the vote"}, because ${why}`];
 }
 
 /** The maximum number of entries described per message, and of characters per entry. */

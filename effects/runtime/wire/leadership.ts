@@ -12,7 +12,10 @@ import type { Reader } from "./reader.ts";
 /** A pending read request. Its context is a view of the input. */
 export const READ_REQUEST: Codec<ReadRequest> = { write: writeMessage, read: readRequest };
 
-export const LEADERSHIP: Codec<Leadership> = struct<Leadership>({
+/** The fields that `election.ts` does not encode. */
+type BasicLeadership = Omit<Leadership, "lease" | "succession">;
+
+export const LEADERSHIP: Codec<BasicLeadership> = struct<BasicLeadership>({
   heartbeatElapsed: VARINT,
   transfer: option(struct<Transfer>({ transferee: VARINT, ticket: OPTIONAL_VARINT })),
   pendingConfIndex: VARINT,

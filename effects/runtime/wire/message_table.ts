@@ -78,6 +78,16 @@ export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("message 
   SnapshotAvailable: 77,
   SnapshotUnavailable: 78,
   Compact: 79,
+  TimeElapsed: 80,
+  PromiseInherited: 81,
+  OwnStatus: 82,
+  PeerStatus: 83,
+  EntriesLost: 84,
+  EntriesRecovered: 85,
+  ClusterFound: 86,
+  TermAnnounced: 87,
+  LeaseRead: 88,
+  WitnessedRead: 89,
 });
 
 /** The non-header fields of each peer message. */
@@ -120,6 +130,16 @@ export const HOST_FIELDS: {
   SnapshotAvailable: { index: "whole", term: "whole", configuration: "configuration", data: "bytes" },
   SnapshotUnavailable: {},
   Compact: { index: "whole" },
+  TimeElapsed: { ms: "real", suspendedMs: "real" },
+  PromiseInherited: { ms: "real" },
+  OwnStatus: { corrupt: "boolean", stalled: "boolean", priority: "whole", needsLease: "boolean" },
+  PeerStatus: { peer: "node", healthy: "boolean", priority: "whole", promiseMs: "real" },
+  EntriesLost: { last: "position" },
+  EntriesRecovered: { previous: "position", entries: "entries" },
+  ClusterFound: {},
+  TermAnnounced: { term: "whole", ms: "real" },
+  LeaseRead: { ticket: "whole", elapsedMs: "real" },
+  WitnessedRead: { ticket: "whole", witness: "node", term: "whole" },
 };
 
 const FIELDS: Readonly<Record<MessageType, Readonly<Record<string, Kind>>>> = { ...PEER_FIELDS, ...HOST_FIELDS };

@@ -6,9 +6,12 @@
  */
 import { type Configuration, configuration } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
+import { NO_FACTS } from "../../../core/facts.ts";
 import type { Common, Node, Vote } from "../../../core/node.ts";
+import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import { BOOLEAN, type Codec, list, option, OPTIONAL_VARINT, struct, VARINT } from "./codec.ts";
 import { readConfiguration, writeConfiguration } from "./configuration.ts";
+import { ELECTION, hasElectionState, LEASE, SUCCESSION } from "./election.ts";
 import { LEADERSHIP, READ_REQUEST } from "./leadership.ts";
 import { readLog, writeLog } from "./log.ts";
 import { ROLE_NAMES } from "./names.ts";
@@ -19,7 +22,10 @@ import type { Writer } from "./writer.ts";
 
 const SNAPSHOT = option({ write: writeSnapshot, read: readSnapshot });
 
-const COMMON: Codec<Common> = struct<Common>({
+/** Added to the role's code if the state of the optional election rules is included. */
+const HAS_ELECTION_STATE = 0x80;
+
+const COMMON = struct<Omit<Common, "election">>({
   id: VARINT,
   options: { write: writeOptions, read: readOptions },
   configuration: { write: writeConfiguration, read: readCanonical },
@@ -40,8 +46,10 @@ const COMMON: Codec<Common> = struct<Common>({
 const VOTES: Codec<readonly Vote[]> = list(struct<Vote>({ from: VARINT, granted: BOOLEAN }));
 
 export function writeNode(writer: Writer, node: Node): void {
-  ROLE_NAMES.write(writer, node.role);
+  const isExtended = hasElectionState(node);
+  writer.u8(ROLE_NAMES.code(node.role) + (isExtended ? HAS_ELECTION_STATE : 0));
   COMMON.write(writer, node);
+  if (isExtended) ELECTION.write(writer, node.election);
   switch (node.role) {
     case "follower":
       return;
@@ -49,14 +57,20 @@ export function writeNode(writer: Writer, node: Node): void {
     case "candidate":
       return VOTES.write(writer, node.own);
     case "leader":
-      return LEADERSHIP.write(writer, node.own);
+      LEADERSHIP.write(writer, node.own);
+      if (!isExtended) return;
+      LEASE.write(writer, node.own.lease);
+      return SUCCESSION.write(writer, node.own.succession);
   }
 }
 
 /** Reads a node. Byte fields are views of the input. */
 export function readNode(reader: Reader): Node {
-  const role = ROLE_NAMES.read(reader);
-  const common = COMMON.read(reader);
+  const code = reader.u8();
+  const isExtended = code >= HAS_ELECTION_STATE;
+  const role = ROLE_NAMES.name(code % HAS_ELECTION_STATE);
+  if (role === undefined) throw reader.failure(`unknown role ${code}`);
+  const common = { ...COMMON.read(reader), election: isExtended ? ELECTION.read(reader) : NO_FACTS };
   switch (role) {
     case "follower":
       return { role, ...common, own: null };
@@ -64,7 +78,11 @@ export function readNode(reader: Reader): Node {
     case "candidate":
       return { role, ...common, own: VOTES.read(reader) };
     case "leader": {
-      const own = LEADERSHIP.read(reader);
+      const own = {
+        ...LEADERSHIP.read(reader),
+        lease: isExtended ? LEASE.read(reader) : NO_LEASE,
+        succession: isExtended ? SUCCESSION.read(reader) : NO_SUCCESSION,
+      };
       if (own.progress.length === common.configuration.members.length) return { role, ...common, own };
       throw reader.failure("the progress of a member is missing");
     }

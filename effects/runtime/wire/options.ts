@@ -11,9 +11,18 @@ import type { Writer } from "./writer.ts";
 
 const READ_ONLY_OPTIONS = new Enumeration<ReadOnlyOption>("read-only option", { safe: 0, leaseBased: 1 });
 
-/** Flags in the last byte. Older formats have only the lowest bit. */
-const STEP_DOWN_FLAG = 1;
-const NOMINATE_FLAG = 2;
+/** The options in the flag byte, from the lowest bit. The oldest format has only the first. */
+const FLAGS = [
+  "stepDownOnRemoval",
+  "nominateSuccessor",
+  "wholeTicks",
+  "retrySplitVote",
+  "retryTimeoutNow",
+  "autoTransfer",
+] as const;
+
+/** The next bit says that `promiseMs` follows. */
+const HAS_PROMISE = 1 << FLAGS.length;
 
 export function writeOptions(writer: Writer, options: Options): void {
   writer.varint(options.electionTick);
@@ -27,9 +36,9 @@ export function writeOptions(writer: Writer, options: Options): void {
   READ_ONLY_OPTIONS.write(writer, options.readOnlyOption);
   writer.boolean(options.disableProposalForwarding);
   writer.boolean(options.disableConfChangeValidation);
-  writer.u8(
-    (options.stepDownOnRemoval ? STEP_DOWN_FLAG : 0) | (options.nominateSuccessor === true ? NOMINATE_FLAG : 0),
-  );
+  const { promiseMs = 0 } = options;
+  writer.u8(FLAGS.reduce((bits, name, i) => options[name] ? bits | 1 << i : bits, promiseMs > 0 ? HAS_PROMISE : 0));
+  if (promiseMs > 0) writer.f64(promiseMs);
 }
 
 /** Reads and validates the options. */
@@ -47,14 +56,12 @@ export function readOptions(reader: Reader): Options {
     disableProposalForwarding: reader.boolean(),
     disableConfChangeValidation: reader.boolean(),
   };
-  const rules = reader.u8();
-  if (rules > (STEP_DOWN_FLAG | NOMINATE_FLAG)) {
-    throw reader.failure(`unknown option flags ${rules}`);
-  }
+  const bits = reader.u8();
+  if (bits >= 2 * HAS_PROMISE) throw reader.failure(`unknown option flags ${bits}`);
   const read = options({
     ...first,
-    stepDownOnRemoval: (rules & STEP_DOWN_FLAG) !== 0,
-    nominateSuccessor: (rules & NOMINATE_FLAG) !== 0,
+    ...Object.fromEntries(FLAGS.map((name, i) => [name, (bits & 1 << i) !== 0])),
+    promiseMs: (bits & HAS_PROMISE) === 0 ? 0 : reader.f64(),
   });
   if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);
   return read.right;

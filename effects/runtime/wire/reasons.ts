@@ -56,6 +56,8 @@ export const REFUSED_REASON: UnionCodec<RefusedReason> = union<RefusedReason>(
     ReadNeverAsked: 11,
     NothingToSend: 12,
     InvalidSnapshot: 13,
+    PayloadNotBytes: 14,
+    NotADuration: 15,
   }),
   {
     CommitBeyondLog: { commit: FLOAT64, last: FLOAT64 },
@@ -71,6 +73,8 @@ export const REFUSED_REASON: UnionCodec<RefusedReason> = union<RefusedReason>(
     NotAMember: {},
     ReadNeverAsked: { position: FLOAT64 },
     NothingToSend: { to: FLOAT64 },
+    PayloadNotBytes: {},
+    NotADuration: {},
     InvalidSnapshot: { error: CONF_CHANGE_ERRORS },
   },
 );

@@ -140,6 +140,28 @@ export function arbitraries(number: fc.Arbitrary<number>): Arbitraries {
     }),
     SnapshotUnavailable: record(host("SnapshotUnavailable")),
     Compact: record({ ...host("Compact"), index: number }),
+    LeaseRead: record({ ...host("LeaseRead"), ticket: number, elapsedMs: number }),
+    WitnessedRead: record({ ...host("WitnessedRead"), ticket: number, witness: number, term: number }),
+    TimeElapsed: record({ ...host("TimeElapsed"), ms: number, suspendedMs: number }),
+    PromiseInherited: record({ ...host("PromiseInherited"), ms: number }),
+    OwnStatus: record({
+      ...host("OwnStatus"),
+      corrupt: fc.boolean(),
+      stalled: fc.boolean(),
+      priority: number,
+      needsLease: fc.boolean(),
+    }),
+    PeerStatus: record({
+      ...host("PeerStatus"),
+      peer: number,
+      healthy: fc.boolean(),
+      priority: number,
+      promiseMs: number,
+    }),
+    EntriesLost: record({ ...host("EntriesLost"), last: entryId }),
+    EntriesRecovered: append.map(({ entries, prev }) => ({ type: "EntriesRecovered", previous: prev, entries })),
+    ClusterFound: record(host("ClusterFound")),
+    TermAnnounced: record({ ...host("TermAnnounced"), term: number, ms: number }),
   };
 }
 

@@ -20,7 +20,8 @@ const TYPES = Object.keys(MESSAGES) as readonly MessageType[];
 const HOST: readonly MessageType[] = [
   ...["Tick", "Campaign", "Beat", "CheckQuorum", "Propose", "ReadIndex", "TransferLeader", "ForgetLeader"] as const,
   ...["Unreachable", "SnapshotStatus", "ApplyConfChange", "Persisted", "Applied", "SnapshotAvailable"] as const,
-  ...["SnapshotUnavailable", "Compact"] as const,
+  ...["SnapshotUnavailable", "Compact", "LeaseRead", "WitnessedRead", "TimeElapsed", "PromiseInherited"] as const,
+  ...["OwnStatus", "PeerStatus", "EntriesLost", "EntriesRecovered", "ClusterFound", "TermAnnounced"] as const,
 ];
 
 Deno.test("A message round-trips:", async (t) => {
@@ -61,7 +62,7 @@ Deno.test("decodePeerMessage()", async (t) => {
       const message = assertRefusedFromPeer(Uint8Array.of(tag, 1, 2, 3, 0, 0));
       assertMatch(message, new RegExp(`unknown peer message type ${tag}`));
     }
-    assertMatch(assertRefused(Uint8Array.of(80), readMessage), /unknown host message type 80/);
+    assertMatch(assertRefused(Uint8Array.of(127), readMessage), /unknown host message type 127/);
   });
 
   await t.step("rejects empty input and trailing bytes", () => {

@@ -4,6 +4,8 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
+import { NO_FACTS } from "../../../core/facts.ts";
+import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import {
   addInflight,
   type ConfChange,
@@ -97,6 +99,16 @@ export const MESSAGES: { readonly [K in MessageType]: Extract<Message, { type: K
   SnapshotAvailable: { type: "SnapshotAvailable", ...SNAPSHOT },
   SnapshotUnavailable: { type: "SnapshotUnavailable" },
   Compact: { type: "Compact", index: 1000 },
+  LeaseRead: { type: "LeaseRead", ticket: 15, elapsedMs: 12.5 },
+  WitnessedRead: { type: "WitnessedRead", ticket: 16, witness: 2, term: 70 },
+  TimeElapsed: { type: "TimeElapsed", ms: 100.25, suspendedMs: 30 },
+  PromiseInherited: { type: "PromiseInherited", ms: 1000 },
+  OwnStatus: { type: "OwnStatus", corrupt: true, stalled: false, priority: 3, needsLease: true },
+  PeerStatus: { type: "PeerStatus", peer: 2, healthy: true, priority: 4, promiseMs: 900 },
+  EntriesLost: { type: "EntriesLost", last: { index: 1004, term: 70 } },
+  EntriesRecovered: { type: "EntriesRecovered", previous: { index: 1000, term: 69 }, entries: ENTRIES },
+  ClusterFound: { type: "ClusterFound" },
+  TermAnnounced: { type: "TermAnnounced", term: 90, ms: 2000 },
 };
 
 /** An effect of every type. */
@@ -160,6 +172,8 @@ export const REFUSED_REASONS: { readonly [K in RefusedReason["type"]]: Extract<R
   NotAMember: { type: "NotAMember" },
   ReadNeverAsked: { type: "ReadNeverAsked", position: -1 },
   NothingToSend: { type: "NothingToSend", to: 2 },
+  PayloadNotBytes: { type: "PayloadNotBytes" },
+  NotADuration: { type: "NotADuration" },
   InvalidSnapshot: { type: "InvalidSnapshot", error: "InvalidConfiguration" },
 };
 
@@ -189,6 +203,7 @@ const COMMON = {
   electionElapsed: 4,
   timeout: O.some(17),
   heldReads: [MESSAGES.ReadIndex, MESSAGES.ForwardedReadIndex],
+  election: NO_FACTS,
 } as const;
 
 const PEER = { match: 1000, next: 1001, sentCommit: 999, recentActive: true };
@@ -206,6 +221,8 @@ export const NODES: { readonly [K in RoleName]: Extract<Node, { role: K }> } = {
       transfer: O.some({ transferee: 3, ticket: O.some(14) }),
       pendingConfIndex: 1002,
       uncommittedSize: 205,
+      lease: NO_LEASE,
+      succession: NO_SUCCESSION,
       reads: {
         confirmed: 3,
         pending: [{ index: 1001, request: MESSAGES.ReadIndex }, { index: 1003, request: MESSAGES.ForwardedReadIndex }],

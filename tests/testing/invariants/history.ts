@@ -25,6 +25,8 @@ import {
   proposal,
   unknownProgress,
 } from "../../../core/mod.ts";
+import { NO_FACTS } from "../../../core/facts.ts";
+import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import { type Check, type HostView, Violation } from "../../../effects/testing/invariants/mod.ts";
 
 /** Fields that override those of a new node. */
@@ -117,6 +119,7 @@ export function follower(id: number, parts: NodeParts = {}): Follower {
     electionElapsed: 0,
     timeout: O.none,
     heldReads: [],
+    election: NO_FACTS,
     own: null,
     ...parts,
   };
@@ -137,6 +140,8 @@ export function leader(id: number, parts: NodeParts = {}, own: Partial<Leadershi
       pendingConfIndex: 0,
       uncommittedSize: 0,
       reads: { confirmed: 0, pending: [], acks: [] },
+      lease: NO_LEASE,
+      succession: NO_SUCCESSION,
       progress,
       ...own,
     },

@@ -32,6 +32,8 @@ function rare(reason: string, ...roles: readonly RoleName[]): ExemptRoles {
   return Object.fromEntries(roles.map((role) => [role, { never: false, reason }]));
 }
 
+const ALL_ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
+const AT_STARTUP = "only some starts report this, before the node has left the follower role";
 const NO_FORWARDING = "the runtime forwards client requests itself, outside the reducer";
 const REPLACED_BY_TICKS = "only tests send this message; running nodes use ticks";
 const LATE_RESPONSE = "a response arrives after the leader has stepped down and its election timeout has passed";
@@ -72,6 +74,16 @@ const EXEMPT_PAIRS: Readonly<Partial<Record<MessageType, ExemptRoles>>> = {
     "preCandidate",
     "candidate",
   ),
+  PromiseInherited: rare(AT_STARTUP, ...ALL_ROLES),
+  EntriesLost: rare(AT_STARTUP, ...ALL_ROLES),
+  EntriesRecovered: rare("a damaged log is repaired from a peer", ...ALL_ROLES),
+  ClusterFound: rare("an empty node meets a running cluster", ...ALL_ROLES),
+  TermAnnounced: rare("a peer was restored from a backup", ...ALL_ROLES),
+  TimeElapsed: rare("not reported yet", ...ALL_ROLES),
+  OwnStatus: rare("the node's condition changes", ...ALL_ROLES),
+  PeerStatus: rare("a peer's condition changes", ...ALL_ROLES),
+  LeaseRead: rare("only a leader with `leaseReads` asks", ...ALL_ROLES),
+  WitnessedRead: rare("only a leader asks", ...ALL_ROLES),
   ForgetLeader: unreachable("only tests send this message"),
   SnapshotStatus: rare(LATE_WORK, "follower", "preCandidate", "candidate"),
   ApplyConfChange: rare(LATE_WORK, "preCandidate", "candidate"),

@@ -79,6 +79,8 @@ export function hostMessageText(message: HostMessage): string {
       return `SnapshotAvailable ${idText(message)} ${configurationText(message.configuration)}`;
     case "Compact":
       return `Compact ${message.index}`;
+    default:
+      return JSON.stringify(message);
   }
 }
 

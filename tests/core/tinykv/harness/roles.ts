@@ -17,6 +17,7 @@ import {
   type Progress,
   unknownProgress,
 } from "../../../../core/mod.ts";
+import { NO_LEASE, NO_SUCCESSION } from "../../../../core/roles.ts";
 import type { Member } from "./member.ts";
 import { ack, heartbeat, heartbeatResponse, isAppend, voteResponse } from "./messages.ts";
 import { assertLead, assertRole } from "./views.ts";
@@ -103,6 +104,8 @@ export function asLeader(node: Node): Leader {
       pendingConfIndex: last,
       uncommittedSize: 0,
       reads: { confirmed: 0, pending: [], acks: [] },
+      lease: NO_LEASE,
+      succession: NO_SUCCESSION,
       progress: node.configuration.members.map((id): Progress =>
         id === node.id ? ownProgress(last) : unknownProgress(last + 1)
       ),
@@ -112,7 +115,7 @@ export function asLeader(node: Node): Leader {
 
 function common(node: Node): Common {
   const { id, options, configuration, snapshot, term, vote, lead, log, stable, pendingSnapshot, commit } = node;
-  const { applied, electionElapsed, timeout, heldReads } = node;
+  const { applied, electionElapsed, timeout, heldReads, election } = node;
   return {
     id,
     options,
@@ -129,5 +132,6 @@ function common(node: Node): Common {
     electionElapsed,
     timeout,
     heldReads,
+    election,
   };
 }

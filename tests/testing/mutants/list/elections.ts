@@ -224,8 +224,8 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "global-randomness",
     area: "protocol",
     file: "core/timeout.ts",
-    find: "  return electionTick + Math.floor(random * electionTick);",
-    replace: "  return electionTick + Math.floor(Math.random() * electionTick) + 0 * random;",
+    find: "  return minTimeout(options) + Math.floor(random * options.electionTick);",
+    replace: "  return minTimeout(options) + Math.floor(Math.random() * options.electionTick) + 0 * random;",
     description:
       "Election timeouts come from a global random source, so runs are not reproducible. Seen in a TinyKV solution.",
     detector: EACH_RUN_TWICE,

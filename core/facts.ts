@@ -1,0 +1,115 @@
+/**
+ * Records the facts that the host reports. The rules that use them are in `vote.ts`, `campaign.ts`, `lease.ts` and
+ * `succession.ts`.
+ *
+ * @module
+ */
+import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
+import { withdrawIfBarred } from "./campaign.ts";
+import { isWhole } from "./entry.ts";
+import { type Handled, noEffects, refuse } from "./handled.ts";
+import { ageLease, agePromise } from "./lease.ts";
+import type { EntriesRecovered, Fact, PeerStatus, TermAnnounced, TimeElapsed } from "./message.ts";
+import type { ElectionState, Node } from "./node.ts";
+import { durableEnd, isAsUpToDate } from "./vote.ts";
+
+/** The state before any report. With it, none of the rules that depend on facts has any effect. */
+export const NO_FACTS: ElectionState = {
+  status: { corrupt: false, stalled: false, priority: 0, needsLease: false },
+  peers: [],
+  lost: O.none,
+  clusterExists: false,
+  announced: O.none,
+  promisedMs: 0,
+  isPromiseRenewed: false,
+  timeoutNow: O.none,
+};
+
+/** Records a fact. A candidate that the fact rules out gives up its campaign. */
+export function stepFact(node: Node, fact: Fact): Handled {
+  if (!durationsIn(fact).every((ms) => Number.isFinite(ms) && ms >= 0)) return refuse(node, { type: "NotADuration" });
+  if (!integersIn(fact).every(isWhole)) return refuse(node, { type: "NotAWholeNumber" });
+  return fact.type === "EntriesRecovered" ? recover(node, fact) : noEffects(withdrawIfBarred(learn(node, fact)));
+}
+
+/** Forgets lost entries once the durable log is as up to date as the log that held them. */
+export function forgetRecovered(node: Node): Node {
+  const { election: { lost }, pendingSnapshot } = node;
+  const isRecovered = O.isSome(lost) && O.isNone(pendingSnapshot) && isAsUpToDate(durableEnd(node), lost.value);
+  return isRecovered ? remember(node, { lost: O.none }) : node;
+}
+
+function learn(node: Node, fact: Exclude<Fact, EntriesRecovered>): Node {
+  switch (fact.type) {
+    case "TimeElapsed":
+      return passTime(node, fact);
+    case "PromiseInherited":
+      return node.term === 0 ? node : remember(node, { promisedMs: Math.max(node.election.promisedMs, fact.ms) });
+    case "OwnStatus": {
+      const { corrupt, stalled, priority, needsLease } = fact;
+      return remember(node, { status: { corrupt, stalled, priority, needsLease } });
+    }
+    case "PeerStatus":
+      return remember(node, { peers: withPeer(node, fact) });
+    case "EntriesLost": {
+      const isKnown = O.isSome(node.election.lost) && isAsUpToDate(node.election.lost.value, fact.last);
+      return isKnown ? node : forgetRecovered(remember(node, { lost: O.some(fact.last) }));
+    }
+    case "ClusterFound":
+      return remember(node, { clusterExists: true });
+    case "TermAnnounced":
+      return announce(node, fact);
+  }
+}
+
+function remember(node: Node, changes: Partial<ElectionState>): Node {
+  return { ...node, election: { ...node.election, ...changes } };
+}
+
+function passTime(node: Node, { ms, suspendedMs }: TimeElapsed): Node {
+  const announced = pipe(
+    node.election.announced,
+    O.chain(({ term, remainingMs }) => remainingMs > ms ? O.some({ term, remainingMs: remainingMs - ms }) : O.none),
+  );
+  const election = { ...agePromise(node.election, node.options, ms), announced };
+  if (node.role !== "leader") return { ...node, election };
+  return { ...node, election, own: { ...node.own, lease: ageLease(node, ms + suspendedMs) } };
+}
+
+/** Replaces the report about one peer, and drops those about former members. */
+function withPeer(node: Node, { peer, healthy, priority, promiseMs }: PeerStatus): ElectionState["peers"] {
+  const { configuration: { members }, election: { peers } } = node;
+  const others = peers.filter((other) => other.peer !== peer && members.includes(other.peer));
+  return [...others, { peer, healthy, priority, promiseMs }].sort((a, b) => a.peer - b.peer);
+}
+
+function announce(node: Node, { term, ms }: TermAnnounced): Node {
+  const { announced } = node.election;
+  if (O.isSome(announced) && announced.value.term >= term) return node;
+  return remember(node, { announced: O.some({ term, remainingMs: ms }) });
+}
+
+/** Appends recovered entries, unless a leader has changed the log since the host fetched them. */
+function recover(node: Node, { previous, entries }: EntriesRecovered): Handled {
+  const { election: { lost }, log } = node;
+  const isAwaited = O.isSome(lost) && node.role !== "leader" && O.isNone(node.pendingSnapshot);
+  if (!isAwaited || previous.index !== log.lastIndex || previous.term !== log.last.term) return noEffects(node);
+  const isInOrder = entries.every(({ index, term }, i) =>
+    index === previous.index + 1 + i && term >= (i === 0 ? previous : entries[i - 1]).term && term <= node.term
+  );
+  return isInOrder ? noEffects({ ...node, log: log.append(entries) }) : refuse(node, { type: "EntriesOutOfOrder" });
+}
+
+function durationsIn(fact: Fact): readonly number[] {
+  if (fact.type === "TimeElapsed") return [fact.ms, fact.suspendedMs];
+  if (fact.type === "PeerStatus") return [fact.promiseMs];
+  return "ms" in fact ? [fact.ms] : [];
+}
+
+function integersIn(fact: Fact): readonly number[] {
+  if (fact.type === "EntriesLost") return [fact.last.index, fact.last.term];
+  if (fact.type === "PeerStatus") return [fact.peer, fact.priority];
+  if (fact.type === "OwnStatus") return [fact.priority];
+  return fact.type === "TermAnnounced" ? [fact.term] : [];
+}

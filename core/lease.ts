@@ -1,0 +1,110 @@
+/**
+ * Promises and leases (thesis §6.4.1), with the option `promiseMs`.
+ *
+ * A node that receives a heartbeat promises not to help elect another leader for a fixed time. The leader holds a lease
+ * while a quorum's promises are running. Each promise has the length that its own node reports, so nodes may use
+ * different timeouts.
+ *
+ * `checkQuorum` makes a similar rule, which is too weak for a lease: it counts ticks, which arrive in bursts after a
+ * pause, and it forgets the leader on a restart or in a new term.
+ *
+ * The reducer knows the time only as of the last `TimeElapsed`. Both sides therefore round in the safe direction: a
+ * promise counts from the report after the heartbeat arrived, and a lease from the report before it was sent.
+ *
+ * @module
+ */
+import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import { isSingleton, isVoter, positionOf } from "./configuration.ts";
+import type { NodeId } from "./entry.ts";
+import type { ElectionState, Follower, Leader, Lease, Node } from "./node.ts";
+import type { Options } from "./options.ts";
+import { quorumMatch } from "./quorum.ts";
+
+/** The largest tolerated difference between the rates of two clocks. */
+export const MAX_DRIFT = 0.1;
+
+/** Bounds the state if the host reports time very often. A response to an older round grants nothing. */
+const MAX_ROUNDS = 64;
+
+/** Whether promises and leases are on. */
+export function makesPromises({ promiseMs = 0 }: Options): boolean {
+  return promiseMs > 0;
+}
+
+/** Whether the node must neither vote nor campaign, except in a leadership transfer. */
+export function isPromised({ election }: Node): boolean {
+  return election.isPromiseRenewed || election.promisedMs > 0;
+}
+
+/** Renews the promise of a follower that responds to a heartbeat. */
+export function renewPromise(follower: Follower): Follower {
+  if (!makesPromises(follower.options) || follower.election.isPromiseRenewed) return follower;
+  return { ...follower, election: { ...follower.election, isPromiseRenewed: true } };
+}
+
+/** Counts `ms` off the promise, and starts one that was renewed during that time. */
+export function agePromise(election: ElectionState, { promiseMs = 0 }: Options, ms: number): ElectionState {
+  const promisedMs = Math.max(election.promisedMs - ms, election.isPromiseRenewed ? promiseMs : 0);
+  return { ...election, promisedMs, isPromiseRenewed: false };
+}
+
+/**
+ * For how many milliseconds after the last `TimeElapsed` no other node can be elected, or 0 if the node holds no lease.
+ * With a `share` below 1, only that part of each promise counts.
+ */
+export function leaseMs(node: Node, share = 1): number {
+  if (node.role !== "leader" || !makesPromises(node.options)) return 0;
+  if (O.isSome(node.own.transfer) || isLeaseRevoked(node)) return 0;
+  const remainingMs = (member: NodeId): number => {
+    if (member === node.id) return Infinity; // a leader steps down before it votes
+    const grant = node.own.lease.grants.find(({ from }) => from === member);
+    return grant === undefined ? 0 : grant.promiseMs * (1 - MAX_DRIFT) * share - grant.ageMs;
+  };
+  return quorumMatch(node.configuration, node.configuration.members.map((id) => ({ match: remainingMs(id) })));
+}
+
+/** Whether the leader can hold no more leases in this term. A sole voter needs nobody's promise. */
+export function isLeaseRevoked({ configuration, id, own }: Leader): boolean {
+  return own.lease.isRevoked && !(isSingleton(configuration) && isVoter(configuration, id));
+}
+
+/**
+ * Ends leases for the rest of the term. Promises do not hold against the receiver of a `TimeoutNow`, and it can be
+ * elected even after the transfer has timed out, because the message may only be delayed.
+ */
+export function revokeLease({ options, own: { lease } }: Leader): Lease {
+  return makesPromises(options) ? { ...lease, isRevoked: true } : lease;
+}
+
+/** Ages the rounds and grants by `ms`, and notes that later rounds are sent from now on. */
+export function ageLease({ options: { promiseMs = 0 }, own: { lease, reads } }: Leader, ms: number): Lease {
+  if (promiseMs === 0) return lease;
+  const aged = <A extends { readonly ageMs: number }>(items: readonly A[]): readonly A[] =>
+    items.map((item) => ({ ...item, ageMs: item.ageMs + ms })).filter(({ ageMs }) => ageMs < promiseMs);
+  const position = reads.confirmed + reads.pending.length + 1;
+  const sent = aged(lease.rounds).filter((round) => round.position < position);
+  return { ...lease, rounds: [...sent, { position, ageMs: 0 }].slice(-MAX_ROUNDS), grants: aged(lease.grants) };
+}
+
+/** Records the promise behind a heartbeat response. Only read rounds count, because their position dates them. */
+export function grantLease(leader: Leader, from: NodeId, position: number): Lease {
+  const { lease } = leader.own;
+  const known = lease.grants.find((grant) => grant.from === from);
+  return pipe(
+    O.fromNullable(lease.rounds.findLast((round) => round.position <= position)),
+    O.filter(({ ageMs }) => known === undefined || ageMs < known.ageMs),
+    O.chain(({ ageMs }) => pipe(promiseOf(leader, from), O.map((promiseMs: number) => ({ from, ageMs, promiseMs })))),
+    O.match(() => lease, (grant) => ({ ...lease, grants: [...lease.grants.filter((old) => old !== known), grant] })),
+  );
+}
+
+/** The length of a follower's promise, if the leader can rely on it. */
+function promiseOf({ configuration, election, options, own }: Leader, id: NodeId): Option<number> {
+  // Before its first acknowledgement, the follower could restart in term 0 and would not renew its promise.
+  if (own.progress[positionOf(configuration, id)].match === 0) return O.none;
+  const reportedMs = election.peers.find(({ peer }) => peer === id)?.promiseMs ?? 0;
+  // The cap makes a lease expire before the quorum check deposes the leader without notice.
+  return reportedMs > 0 ? O.some(Math.min(reportedMs, options.promiseMs ?? 0)) : O.none;
+}

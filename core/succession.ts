@@ -1,0 +1,120 @@
+/**
+ * When a leader gives up leadership on its own, and to whom: the options `autoTransfer` and `nominateSuccessor`.
+ *
+ * @module
+ */
+import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import { isFit } from "./campaign.ts";
+import { isVoter, positionOf } from "./configuration.ts";
+import type { NodeId } from "./entry.ts";
+import { type Handled, noEffects } from "./handled.ts";
+import { isLeaseRevoked } from "./lease.ts";
+import type { Leader, Succession, Successor, WhyTransfer } from "./node.ts";
+import { startTransfer } from "./transfer.ts";
+
+/** How many election timeouts a preferred voter must stay healthy, so that an unstable one does not cause churn. */
+const STABLE_TIMEOUTS = 5;
+
+/** The longest pause between two attempts, in election timeouts. */
+const MAX_BACKOFF: Readonly<Record<WhyTransfer, number>> = { LeaderImpaired: 4, LeaseRevoked: 4, HigherPriority: 256 };
+
+/** Another voter, with everything that ranks it. */
+interface Ranked extends Successor {
+  readonly isHealthy: boolean;
+  readonly priority: number;
+  readonly match: number;
+}
+
+/** Observes the other voters for one tick, and starts a transfer if one is due. */
+export function tickSuccession(before: Leader): Handled {
+  const leader = withSuccession(before, observe(before));
+  const reason = reasonToLeave(leader);
+  return pipe(
+    target(leader, reason),
+    O.filter((voter: Ranked) => O.isNone(leader.own.transfer) && hasBackedOff(leader, voter, reason)),
+    O.match(() => noEffects(leader), ({ id }) => attempt(leader, id, reason)),
+  );
+}
+
+/** The best target for a transfer, even if no voter is healthy. None if the leader is the only voter. */
+export function bestSuccessor(leader: Leader): Option<NodeId> {
+  return O.fromNullable(ranking(leader).at(0)?.id);
+}
+
+/**
+ * The voter that a leader without a quorum asks to campaign. Every majority includes an inactive voter, and the one with
+ * the longest replicated log is the most likely to win.
+ */
+export function nominee({ configuration, own: { progress } }: Leader): Option<NodeId> {
+  const inactive = configuration.members.map((id, i) => ({ id, ...progress[i] }))
+    .filter(({ id, recentActive }) => !recentActive && isVoter(configuration, id));
+  return O.fromNullable(inactive.toSorted((a, b) => b.match - a.match).at(0)?.id);
+}
+
+function reasonToLeave(leader: Leader): WhyTransfer {
+  const { needsLease, stalled } = leader.election.status;
+  if (stalled || !isFit(leader)) return "LeaderImpaired";
+  return needsLease && isLeaseRevoked(leader) ? "LeaseRevoked" : "HigherPriority";
+}
+
+/** The voter to transfer to. Without a healthy one, even an impaired leader is better than none. */
+function target(leader: Leader, reason: WhyTransfer): Option<Ranked> {
+  const isPreferred = ({ healthyTicks, priority }: Ranked): boolean =>
+    priority > leader.election.status.priority && healthyTicks > STABLE_TIMEOUTS * leader.options.electionTick;
+  return O.fromNullable(
+    ranking(leader).find((voter) => voter.isHealthy && (reason !== "HigherPriority" || isPreferred(voter))),
+  );
+}
+
+/** A failing transfer blocks writes for an election timeout, so attempts back off exponentially. */
+function hasBackedOff({ options, own: { succession } }: Leader, { attempts }: Ranked, reason: WhyTransfer): boolean {
+  const timeouts = Math.min(2 * 4 ** attempts, MAX_BACKOFF[reason]);
+  return O.isNone(succession.attempt) || succession.attempt.value.ticksAgo >= timeouts * options.electionTick;
+}
+
+function attempt(leader: Leader, to: NodeId, reason: WhyTransfer): Handled {
+  const { commits, voters } = leader.own.succession;
+  const succession = {
+    commits,
+    voters: voters.map((voter) => voter.id === to ? { ...voter, attempts: voter.attempts + 1 } : voter),
+    attempt: O.some({ to, reason, ticksAgo: 0 }),
+  };
+  return startTransfer(withSuccession(leader, succession), { transferee: to, ticket: O.none });
+}
+
+function observe(leader: Leader): Succession {
+  const { commit, options, own: { succession: { attempt, commits } } } = leader;
+  return {
+    commits: [...commits, commit].slice(-Math.ceil(options.electionTick / 2)),
+    voters: otherVoters(leader).map(({ attempts, healthyTicks, id, isHealthy }) => ({
+      id,
+      healthyTicks: isHealthy ? healthyTicks + 1 : 0,
+      attempts,
+    })),
+    attempt: O.isSome(attempt) ? O.some({ ...attempt.value, ticksAgo: attempt.value.ticksAgo + 1 }) : O.none,
+  };
+}
+
+/** The other voters: healthy ones first, then the least tried, the highest priority and the longest log. */
+function ranking(leader: Leader): readonly Ranked[] {
+  return otherVoters(leader).toSorted((a, b) =>
+    Number(b.isHealthy) - Number(a.isHealthy) || a.attempts - b.attempts ||
+    (a.isHealthy ? b.priority - a.priority : 0) || b.match - a.match
+  );
+}
+
+function otherVoters({ commit, configuration, election, id: self, own }: Leader): readonly Ranked[] {
+  const { commits, voters } = own.succession;
+  return configuration.voters.filter((id) => id !== self).map((id) => {
+    const { match } = own.progress[positionOf(configuration, id)];
+    const { healthy = false, priority = 0 } = election.peers.find(({ peer }) => peer === id) ?? {};
+    const { healthyTicks = 0, attempts = 0 } = voters.find((voter) => voter.id === id) ?? {};
+    return { id, healthyTicks, attempts, priority, match, isHealthy: healthy && match >= (commits.at(0) ?? commit) };
+  });
+}
+
+function withSuccession(leader: Leader, succession: Succession): Leader {
+  return { ...leader, own: { ...leader.own, succession } };
+}

@@ -1,0 +1,52 @@
+/**
+ * Encodes the state of the optional election rules. Recordings have it since format 1.3, and leave it out while it is
+ * empty, so that the states of older recordings keep their encoding and their hashes.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import type { ElectionState, Lease, Node, Succession, WhyTransfer } from "../../../core/node.ts";
+import { BOOLEAN, type Codec, FLOAT64, list, option, struct, VARINT } from "./codec.ts";
+import { readEntryId, writeEntryId } from "./entry.ts";
+import { Enumeration } from "./enumeration.ts";
+
+export const ELECTION: Codec<ElectionState> = struct<ElectionState>({
+  status: struct({ corrupt: BOOLEAN, stalled: BOOLEAN, priority: VARINT, needsLease: BOOLEAN }),
+  peers: list(struct({ peer: VARINT, healthy: BOOLEAN, priority: VARINT, promiseMs: FLOAT64 })),
+  lost: option({ write: writeEntryId, read: readEntryId }),
+  clusterExists: BOOLEAN,
+  announced: option(struct({ term: VARINT, remainingMs: FLOAT64 })),
+  promisedMs: FLOAT64,
+  isPromiseRenewed: BOOLEAN,
+  timeoutNow: option(struct({ from: VARINT, term: VARINT })),
+});
+
+export const LEASE: Codec<Lease> = struct<Lease>({
+  isRevoked: BOOLEAN,
+  rounds: list(struct({ position: VARINT, ageMs: FLOAT64 })),
+  grants: list(struct({ from: VARINT, ageMs: FLOAT64, promiseMs: FLOAT64 })),
+});
+
+const WHY_TRANSFER: Codec<WhyTransfer> = new Enumeration<WhyTransfer>("transfer reason", {
+  LeaderImpaired: 0,
+  LeaseRevoked: 1,
+  HigherPriority: 2,
+});
+
+export const SUCCESSION: Codec<Succession> = struct<Succession>({
+  commits: list(VARINT),
+  voters: list(struct({ id: VARINT, healthyTicks: VARINT, attempts: VARINT })),
+  attempt: option(struct({ to: VARINT, reason: WHY_TRANSFER, ticksAgo: VARINT })),
+});
+
+/** Whether the optional election rules have any state on `node`. */
+export function hasElectionState(node: Node): boolean {
+  const { announced, clusterExists, isPromiseRenewed, lost, peers, promisedMs, status, timeoutNow } = node.election;
+  if (peers.length > 0 || isPromiseRenewed || promisedMs > 0 || clusterExists) return true;
+  if (O.isSome(lost) || O.isSome(announced) || O.isSome(timeoutNow)) return true;
+  if (status.corrupt || status.stalled || status.priority > 0 || status.needsLease) return true;
+  if (node.role !== "leader") return false;
+  const { lease, succession } = node.own;
+  return lease.isRevoked || lease.rounds.length + lease.grants.length > 0 ||
+    succession.commits.length + succession.voters.length > 0 || O.isSome(succession.attempt);
+}
