@@ -8,8 +8,21 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { ProofLine } from "../safety/rules.ts";
 
-/** The origin of a message log: this library, TinyKV's eraftpb, etcd's raftpb, or etcd-io/raft's trace logger. */
-export type LogFormat = "raftfold" | "tinykv" | "etcd" | "etcd-trace";
+/**
+ * The origin of a message log. `tinykv`, `etcd` and `raft-rs` are those libraries' messages, and `figure-2` is any RPC
+ * with the paper's fields. The formats that end in `-log` are a library's default logging.
+ */
+export type LogFormat =
+  | "raftfold"
+  | "tinykv"
+  | "etcd"
+  | "etcd-trace"
+  | "etcd-transcript"
+  | "etcd-log"
+  | "raft-rs"
+  | "raft-rs-log"
+  | "hashicorp-log"
+  | "figure-2";
 
 /** The limit for a line of a foreign log, and for a JSON object that spans several lines. */
 export const MAX_LINE_CHARS: number = 1 << 24;
@@ -34,6 +47,8 @@ export interface LogEvent {
     | { readonly sent: PeerMessage; readonly isDropped?: true }
     /** The node reported its own state, as in "became leader at term 2". */
     | { readonly status: NodeStatus }
+    /** The node reported a difficulty. Only hints use it. */
+    | { readonly remark: Remark }
     /** The node started or restarted in an unknown state, a message is unreadable, or the next Go test begins. */
     | { readonly marker: "start" | "restart" | "unreadable" | "newCluster" };
 }
@@ -56,6 +71,17 @@ export interface NodeStatus {
   /** Why the role changed, as a clause such as "its quorum is not active". */
   readonly reason?: string;
 }
+
+/** Why a node refuses a vote: its log is newer, it has voted, it has a leader, or the candidate is not a voter. */
+export type RefusalReason = "log" | "voted" | "leader" | "membership";
+
+/** A difficulty that a node reports, or the end of one. */
+export type Remark =
+  | { readonly type: "refusedVote"; readonly peer: NodeId; readonly why: RefusalReason }
+  /** A request to `peer` failed, or replication to it resumed. */
+  | { readonly type: "unreachable" | "reachable"; readonly peer: NodeId }
+  /** The leader stepped down for lack of a quorum, the log lacks acknowledged entries, or the disk or CPU is slow. */
+  | { readonly type: "lostQuorum" | "lostEntries" | "slow" };
 
 /** Reads one file, line by line. Both methods may throw a `RecordingError`. The fields are final after `finish`. */
 export interface EventReader {

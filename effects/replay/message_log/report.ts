@@ -48,6 +48,12 @@ const FORMAT_NAMES: Readonly<Record<LogFormat, string>> = {
   "tinykv": "TinyKV eraftpb",
   "etcd": "etcd raftpb",
   "etcd-trace": "etcd-io/raft trace",
+  "etcd-transcript": "etcd-io/raft test transcript",
+  "etcd-log": "etcd's default log",
+  "raft-rs": "raft-rs",
+  "raft-rs-log": "raft-rs's default log",
+  "hashicorp-log": "hashicorp/raft's default log",
+  "figure-2": "Figure 2 RPCs",
 };
 
 /** Later violations usually follow from the first, so only a few are shown. */
