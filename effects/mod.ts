@@ -29,8 +29,13 @@ export * from "./runtime/logging/mod.ts";
 export { SESSION_LIMITS, type SessionLimits } from "./runtime/session/sessions.ts";
 
 // Clients.
-export { type ClientHandler, clientHandler, type ClientHandlerOptions } from "./runtime/client/client_handler.ts";
-export type { AccessOptions, TokenSource } from "./runtime/client/access.ts";
+export {
+  type AccessOptions,
+  type ClientHandler,
+  clientHandler,
+  type ClientHandlerOptions,
+  type TokenSource,
+} from "./runtime/client/client_handler.ts";
 export type { ClientCodec } from "./runtime/client/client_codec.ts";
 export type { ServedNode } from "./runtime/client/endpoints.ts";
 export type { RequestLimits } from "./runtime/http/limits.ts";

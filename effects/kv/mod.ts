@@ -4,10 +4,8 @@
  * @module
  */
 export { type HttpLimits, type HttpServer, httpServer, type HttpServerOptions, type KvNode } from "./http/mod.ts";
-export type { Described, Distribution, Labels, Metric, Sample } from "../runtime/telemetry/metric.ts";
-export type { Histogram } from "../runtime/telemetry/histogram.ts";
-export type { Traceparent } from "../runtime/telemetry/traceparent.ts";
-export type { Span, Tracer } from "../runtime/telemetry/tracer.ts";
+export type { Described, Distribution, Histogram, Labels, Metric, Sample } from "../runtime/telemetry/metric.ts";
+export type { Span, Traceparent, Tracer } from "../runtime/telemetry/tracer.ts";
 export {
   type InfoSections,
   type RespCounters,

@@ -3,10 +3,11 @@
  *
  * @module
  */
+import type { Command } from "commander";
 import { type AnyCommand, command } from "../command.ts";
-import { benchOptions } from "./bench_options.ts";
+import type { Output } from "../terminal/output.ts";
 import { benchClusterOptions } from "./bench_cluster_options.ts";
-import { addChildCommands } from "./child_commands.ts";
+import { benchOptions } from "./bench_options.ts";
 import { exploreOptions } from "./explore_options.ts";
 import { failoverOptions } from "./failover_options.ts";
 import { incidentsOptions } from "./incidents_options.ts";
@@ -48,7 +49,7 @@ export const incidentsCommand = command({
   load: async () => (await import("./incidents.ts")).incidents,
 });
 
-export const benchClusterCommand = command({
+const benchClusterCommand = command({
   name: "bench-cluster",
   summary: "measure a cluster on this machine",
   description:
@@ -65,7 +66,7 @@ export const benchClusterCommand = command({
   load: async () => (await import("./bench_cluster.ts")).benchCluster,
 });
 
-export const benchCommand = command({
+const benchCommand = command({
   name: "bench",
   summary: "measure the reducer on one workload",
   description:
@@ -123,3 +124,24 @@ export const testingCommands: readonly AnyCommand[] = [
   exploreCommand,
   { name: "child commands", addTo: addChildCommands },
 ];
+
+// ---- Child commands ----
+// Hidden commands that the testing commands run in child processes. As part of the CLI, they also exist in bundles and compiled
+// executables, where a separate script would be missing.
+
+/** Adds `bench-tuned`, for `bench --bundled`, `serve-library`, for `bench-cluster`, and `serve-with-faults`, for `incidents`. */
+function addChildCommands(program: Command, output: Output): void {
+  program.command("bench-tuned <workload> <operations>", { hidden: true })
+    .action(async (workload: string, operations: string) => {
+      await (await import("./bench.ts")).benchTuned(workload, Number(operations), output);
+    });
+  program.command("serve-library [options...]", { hidden: true }).allowUnknownOption()
+    .action(async (options: readonly string[]) => {
+      await (await import("../../testing/bench/library_target.ts")).serveLibraryNode(options);
+    });
+  program.command("serve-with-faults [options...]", { hidden: true }).allowUnknownOption()
+    .action(async (options: readonly string[]) => {
+      await import("../../testing/incidents/faulty_machine.ts");
+      await program.parseAsync(["serve", ...options], { from: "user" });
+    });
+}

@@ -3,24 +3,26 @@
  *
  * @module
  */
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { type Random, systemRandom } from "../../runtime/random/random.ts";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Problem } from "../../runtime/problem.ts";
+import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { encodeHistory } from "../../testing/history/history.ts";
+import type { Verdict } from "../../testing/history/linearizable.ts";
+import { OPERATION_NAMES } from "../../testing/history/operation.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../../testing/processes/cluster.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import type { Cluster } from "../../testing/trials/cluster.ts";
 import { CLUSTER_FAULTS } from "../../testing/trials/faults.ts";
-import { hasPassed, type TrialReport } from "../../testing/trials/report.ts";
+import { hasPassed, type OutcomeCounts, type TrialReport } from "../../testing/trials/report.ts";
 import { runTrial, type TrialOptions } from "../../testing/trials/trial.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { commandLine, unlessDefault } from "./repro_command.ts";
-import { describeReport } from "./torture_report.ts";
+import { faultRows, formatCount, table } from "./table.ts";
 import { LEGACY_FAULT_NAMES, type TortureOptions } from "./torture_options.ts";
 
 /** A cluster that is closed when the trial is over. */
@@ -150,4 +152,34 @@ function describe(
     `The history of this round is in ${file}; the data and the logs of the nodes are in ${folder}.`,
     `To repeat it: ${repeat}`,
   ];
+}
+
+// ---- Torture report ----
+// Formats the result of `torture` as a table.
+
+export function describeReport(report: TrialReport): readonly string[] {
+  const { seed, nodes, clients, rounds, elapsedMs, verdict, failures } = report;
+  const seconds = elapsedMs / 1000;
+  const total = OPERATION_NAMES.reduce((sum, name) => sum + report.operations[name].ok, 0);
+  const rows: readonly (readonly [string, string])[] = [
+    ["run", `seed ${seed}, ${nodes} nodes, ${clients} clients, ${rounds} rounds in ${seconds.toFixed(0)} s`],
+    ...faultRows(report.faults),
+    ...OPERATION_NAMES.map((name) => [name, describeOutcomes(report.operations[name])] as const),
+    ["rate", `${formatCount(total / Math.max(seconds, 0.001))} successful operations/s`],
+    ["leader", `elected within ${formatCount(report.leaderAfterMs)} ms of healing`],
+    ["linearizable", `${VERDICT_LABELS[verdict]}: ${formatCount(report.keys)} single-key histories`],
+    ["acknowledged", `${formatCount(report.acknowledged)} writes checked for durability`],
+    ["result", failures.length === 0 && verdict === "Linearizable" ? "passed" : "failed"],
+  ];
+  return table(rows, 14);
+}
+
+const VERDICT_LABELS: Readonly<Record<Verdict["type"], string>> = {
+  Linearizable: "yes",
+  NotLinearizable: "no",
+  GaveUp: "unknown",
+};
+
+function describeOutcomes({ ok, failed, unknown }: OutcomeCounts): string {
+  return `${formatCount(ok)} answered, ${formatCount(failed)} rejected, ${formatCount(unknown)} unknown`;
 }

@@ -3,8 +3,7 @@
  *
  * @module
  */
-import type { Clock } from "../../runtime/clock/clock.ts";
-import { TimeSlice } from "../../runtime/clock/time_slice.ts";
+import { type Clock, TimeSlice } from "../../runtime/clock/clock.ts";
 
 /** A point at which work may pause, or a promise that must settle before it continues. */
 export type Step = undefined | Promise<unknown>;

@@ -3,8 +3,7 @@
  *
  * @module
  */
-import { Histogram } from "../../runtime/telemetry/histogram.ts";
-import type { Metric } from "../../runtime/telemetry/metric.ts";
+import { Histogram, type Metric } from "../../runtime/telemetry/metric.ts";
 import type { Admission } from "../../runtime/http/admission.ts";
 import type { EventStreams } from "../../runtime/http/event_stream.ts";
 import type { LargeReplies } from "../../runtime/http/large_replies.ts";

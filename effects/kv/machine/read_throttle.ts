@@ -4,8 +4,7 @@
  *
  * @module
  */
-import type { Clock } from "../../runtime/clock/clock.ts";
-import { turnTime } from "../../runtime/clock/turn_time.ts";
+import { type Clock, turnTime } from "../../runtime/clock/clock.ts";
 
 /** The time budget for back-to-back reads. */
 const BURST_MS = 4;

@@ -5,8 +5,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Clock } from "../../runtime/clock/clock.ts";
-import { turnTime } from "../../runtime/clock/turn_time.ts";
+import { type Clock, turnTime } from "../../runtime/clock/clock.ts";
 import { RECORD_VERSION } from "../../runtime/node/cluster_record.ts";
 import { UNKNOWN_CURSOR } from "../commands/scan.ts";
 import { loadRequest, NO_SCRIPT } from "../commands/scripts.ts";

@@ -4,8 +4,7 @@
  * @module
  */
 import type { Meters } from "../../runtime/node/settings.ts";
-import { Histogram } from "../../runtime/telemetry/histogram.ts";
-import type { Metric } from "../../runtime/telemetry/metric.ts";
+import { Histogram, type Metric } from "../../runtime/telemetry/metric.ts";
 export class NodeHistograms implements Meters {
   readonly #syncs = new Histogram();
   readonly #applies = new Histogram();

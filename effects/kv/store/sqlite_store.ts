@@ -16,8 +16,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
-import { wait } from "../../runtime/clock/wait.ts";
+import { type Clock, systemClock, wait } from "../../runtime/clock/clock.ts";
 import {
   type Durability,
   type Restored,

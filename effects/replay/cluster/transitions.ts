@@ -7,10 +7,17 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
-import type { Machine } from "../../runtime/host/applied_state.ts";
-import type { DurableState } from "../../runtime/host/durable_state.ts";
-import { drainHost, type Host, type HostStep, isForPeer, runEffects } from "../../runtime/host/host.ts";
-import { makeSnapshot, startHost } from "../../runtime/host/start_host.ts";
+import {
+  drainHost,
+  type DurableState,
+  type Host,
+  type HostStep,
+  isForPeer,
+  type Machine,
+  makeSnapshot,
+  runEffects,
+  startHost,
+} from "../../runtime/host/host.ts";
 import { seededRandom } from "../../runtime/random/random.ts";
 import type { ClusterEvent } from "./history.ts";
 import { linkKey, type Packet, type State } from "./state.ts";

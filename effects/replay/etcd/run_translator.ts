@@ -8,13 +8,14 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { type Message, type Node, type NodeId, step } from "../../../core/mod.ts";
+import { type EntryId, type Message, NO_BYTES, type Node, type NodeId, step } from "../../../core/mod.ts";
 import { Disagreement, type Place, type PlacedRecord, RecordingError } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../run/run.ts";
 import { recordsOf } from "../run/write_run.ts";
+import { findRefusal } from "./compare_outbox.ts";
 import type { HeaderLine, Line, LoadLine, PokeLine, TransitionLine } from "./recorded.ts";
+import type { RecordedDelta } from "./recorded_state.ts";
 import { RunCache } from "./run_cache.ts";
-import { storageReports } from "./storage_reports.ts";
 import { type LineResult, TrackedNode } from "./tracked_node.ts";
 
 /** The recording of one node in a run. */
@@ -197,4 +198,39 @@ function disagreementError(
   const [{ expected, field, got }] = differences;
   const values = `recorded ${JSON.stringify(expected)}, got ${JSON.stringify(got)}`;
   return new Disagreement(place, `the reducer disagrees with the recording: "${field}": ${values}`);
+}
+
+// ---- Storage reports ----
+// Translates storage changes to host messages. etcd's hosts snapshot and compact without notifying the library, whereas
+// the reducer must be notified.
+
+/** The host messages that apply `change` to get from `before` to `after`; null if anything besides storage changed. */
+function storageReports(change: RecordedDelta, before: Node, after: Node): readonly Message[] | null {
+  const { log: { snapshot: cut, ...entries } = {}, snapshot: _, ...others } = change;
+  if (Object.keys({ ...entries, ...others }).length > 0) return null;
+  const messages = [...cut === undefined ? [] : compaction(cut, after), snapshotReport(after)];
+  return isAccepted(before, messages) ? messages : null;
+}
+
+function snapshotReport({ snapshot }: Node): Message {
+  return O.isSome(snapshot) ? { type: "SnapshotAvailable", ...snapshot.value } : { type: "SnapshotUnavailable" };
+}
+
+/** The reducer compacts only up to an available snapshot, so supply a placeholder if etcd's storage has none. */
+function compaction({ index, term }: EntryId, after: Node): readonly Message[] {
+  const { configuration, snapshot } = after;
+  const isCovered = O.isSome(snapshot) && snapshot.value.index >= index;
+  return [
+    isCovered ? snapshotReport(after) : { type: "SnapshotAvailable", index, term, configuration, data: NO_BYTES },
+    { type: "Compact", index },
+  ];
+}
+
+function isAccepted(before: Node, messages: readonly Message[]): boolean {
+  let node = before;
+  return messages.every((message) => {
+    const [after, outbox] = step(node, message);
+    node = after;
+    return findRefusal(outbox) === undefined;
+  });
 }

@@ -17,14 +17,12 @@ import {
   step as coreStep,
 } from "../../../core/mod.ts";
 import { compareConfState, compareOutbox, comparePanic, findRefusal } from "./compare_outbox.ts";
-import { compareNode } from "./compare_node.ts";
-import { compareReady } from "./compare_ready.ts";
+import { compareInit, compareNode } from "./compare_node.ts";
+import { compareReady, PendingReady } from "./pending_ready.ts";
 import { Differences } from "./difference.ts";
 import { toConfChange } from "./entries.ts";
 import { findExclusion, type Rule, RULES } from "./exclusions.ts";
 import { applyDelta, type ExpectedState, initialExpectedState } from "./expected.ts";
-import { PendingReady } from "./pending_ready.ts";
-import { compareInit } from "./compare_init.ts";
 import { toMessages, type Unrepresentable } from "./message.ts";
 import type { LoadLine, PokeLine, ReadyLine, RecordedRawNode, RunKind, TransitionLine } from "./recorded.ts";
 import type { RecordedDelta } from "./recorded_state.ts";

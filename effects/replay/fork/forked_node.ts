@@ -12,10 +12,18 @@ import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox, Persist } from "../../../core/outbox.ts";
 import { toBase64 } from "../../runtime/bytes.ts";
-import type { DurableState } from "../../runtime/host/durable_state.ts";
-import { apply, flush, type Host, isForPeer, runEffects } from "../../runtime/host/host.ts";
-import { makeSnapshot, startHost } from "../../runtime/host/start_host.ts";
-import { idsOf, type Work } from "../../runtime/host/applied_state.ts";
+import {
+  apply,
+  type DurableState,
+  flush,
+  type Host,
+  idsOf,
+  isForPeer,
+  makeSnapshot,
+  runEffects,
+  startHost,
+  type Work,
+} from "../../runtime/host/host.ts";
 import { encode, writeMessage } from "../../runtime/wire/mod.ts";
 import { differencesOf } from "../diff/difference.ts";
 import type { Reducer } from "../run/run.ts";

@@ -4,16 +4,18 @@
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
+import type { Bytes } from "../../../core/entry.ts";
 import { formatEventId } from "../http/event_id.ts";
+import type { ServerEvent } from "../http/event_stream.ts";
 import type { Logger } from "../logging/logger.ts";
-import { abortable } from "../node/watch.ts";
 import type { WatchEvent, WatchOptions } from "../node/raft_node.ts";
+import { abortable } from "../node/watch.ts";
 import { openEventStream } from "./attempt.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import type { ClientRejected } from "./client_error.ts";
 import { NodeSelector, type NodeUrls } from "./node_urls.ts";
 import { backOff, type SenderParts } from "./retrying_sender.ts";
-import { readEvents } from "./read_events.ts";
+import { MEMBERS_FIELD } from "./routing_hints.ts";
 import { positionOf, WatchDecoder } from "./watch_codec.ts";
 
 /** An event from a client's `watch`. `Rejected` reports an error and ends the watch. */
@@ -186,4 +188,49 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
 function decodeError(why: string): ClientRejected {
   const message = `Cannot decode a watch event: ${why}. The client and the nodes must use the same codec.`;
   return { type: "Rejected", reason: "NotServed", message };
+}
+
+// ---- Read events ----
+// Parses server-sent events in the form that nodes write.
+
+type ReceivedEvent = ServerEvent & { readonly members?: string };
+
+/** Yields the events in `body` until `signal` aborts. A keep-alive comment yields an event without data. */
+export async function* readEvents(
+  body: ReadableStream<Bytes>,
+  signal: AbortSignal,
+): AsyncGenerator<ReceivedEvent, void, void> {
+  const reader = body.getReader();
+  const cancel = (): void => void reader.cancel().catch(() => {}); // the stream may already have failed
+  signal.addEventListener("abort", cancel);
+  if (signal.aborted) cancel();
+  const decoder = new TextDecoder();
+  let text = "";
+  try {
+    for (let next = await reader.read(); !next.done; next = await reader.read()) {
+      const searched = Math.max(0, text.length - 1);
+      text += decoder.decode(next.value, { stream: true });
+      let begin = 0;
+      for (let end = text.indexOf("\n\n", searched); end >= 0; end = text.indexOf("\n\n", begin)) {
+        yield parseEvent(text.slice(begin, end));
+        begin = end + 2;
+      }
+      text = text.slice(begin);
+    }
+  } finally {
+    signal.removeEventListener("abort", cancel);
+    cancel();
+  }
+}
+
+function parseEvent(block: string): ReceivedEvent {
+  let id: string | undefined;
+  let members: string | undefined;
+  const data: string[] = [];
+  for (const line of block.split("\n")) {
+    if (line.startsWith("id: ")) id = line.slice(4);
+    else if (line.startsWith(MEMBERS_FIELD)) members = line.slice(MEMBERS_FIELD.length);
+    else if (line.startsWith("data: ")) data.push(line.slice(6));
+  }
+  return { id, members, data: data.length === 0 ? undefined : data.join("\n") };
 }

@@ -8,8 +8,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import type { Clock } from "../clock/clock.ts";
-import { after, now } from "../clock/timer.ts";
+import { after, type Clock, now, wait } from "../clock/clock.ts";
 import { bearer } from "../http/bearer.ts";
 import { errorLogger } from "../logging/error_logger.ts";
 import type { Logger } from "../logging/logger.ts";
@@ -24,7 +23,6 @@ import type { ClientError } from "./client_error.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls } from "./node_urls.ts";
 import { RetryingSender, type SenderParts } from "./retrying_sender.ts";
-import { wait } from "../clock/wait.ts";
 
 /** Options of {@linkcode connect}. */
 export interface ClientOptions<Command, Reply, Query = never, Answer = never> {

@@ -6,8 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Clock } from "../clock/clock.ts";
-import { wait } from "../clock/wait.ts";
+import { type Clock, wait } from "../clock/clock.ts";
 import type { Random } from "../random/random.ts";
 import { attempt, type Failure, type Fetch, type NodeRequest } from "./attempt.ts";
 import type { ClientError } from "./client_error.ts";

@@ -4,7 +4,32 @@
  * @module
  */
 import { setImmediate } from "node:timers";
-import { after, now } from "./timer.ts";
+
+// ---- Timer ----
+// Clock functions that work in every runtime, including browsers.
+
+/** Monotonic time in milliseconds. */
+export function now(): number {
+  return performance.now();
+}
+
+/** `setTimeout` fires immediately for longer delays. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+
+/** Calls `callback` after `ms` milliseconds. Negative delays count as 0, and very long ones use several timers. */
+export function after(ms: number, callback: () => void): () => void {
+  let left = ms > 0 ? ms : 0;
+  let timer: ReturnType<typeof setTimeout>;
+  const schedule = (): void => {
+    const part = Math.min(left, MAX_TIMEOUT_MS);
+    left -= part;
+    timer = setTimeout(left > 0 ? schedule : callback, part);
+  };
+  schedule();
+  return () => clearTimeout(timer);
+}
+
+// ---- Clock ----
 
 /** Cancels a timer. Does nothing if the timer has fired or was already canceled. */
 export type Cancel = () => void;
@@ -39,3 +64,72 @@ export const systemClock: Clock = {
   soon: (callback) => void setImmediate(callback),
   date: () => Date.now(),
 };
+
+// ---- Wait ----
+// An abortable delay.
+
+/** Resolves after `ms` milliseconds, or when `signal` aborts. */
+export function wait(ms: number, clock: Pick<Clock, "after">, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const done = () => {
+      cancel();
+      signal?.removeEventListener("abort", done);
+      resolve();
+    };
+    const cancel = clock.after(ms, done);
+    if (signal?.aborted) done();
+    else signal?.addEventListener("abort", done);
+  });
+}
+
+// ---- Turn time ----
+// Caches the time for a burst of requests. Reading the clock takes about 0.1 µs, and a whole request only a few.
+
+/** Returns a clock whose reading is reused until the microtasks already queued have run. */
+export function turnTime(clock: Pick<Clock, "now">): Pick<Clock, "now"> {
+  let time: number | null = null;
+  const forget = (): void => void (time = null);
+  return {
+    now() {
+      if (time === null) {
+        time = clock.now();
+        queueMicrotask(forget);
+      }
+      return time;
+    },
+  };
+}
+
+// ---- Time slice ----
+// Time slicing for long work, which shares its thread with heartbeats and client requests.
+
+/** How long work may hold the thread before it yields, in milliseconds. */
+const SLICE_MS = 8;
+
+/** Tracks how long a task has held the thread. Between steps, call `if (slice.isOver) await slice.pause()`. */
+export class TimeSlice {
+  readonly #clock: Pick<Clock, "now" | "after">;
+  #startedAt: number;
+
+  constructor(clock: Pick<Clock, "now" | "after">) {
+    this.#clock = clock;
+    this.#startedAt = clock.now();
+  }
+
+  /** Whether the task should yield before its next step. */
+  get isOver(): boolean {
+    return this.#clock.now() - this.#startedAt >= SLICE_MS;
+  }
+
+  /** Yields to other work, then starts a new slice. */
+  async pause(): Promise<void> {
+    // `soon` is not enough: while immediates are pending, Deno polls sockets only every 61 turns.
+    await wait(1, this.#clock);
+    this.restart();
+  }
+
+  /** Starts a new slice, for a task that has yielded in some other way. */
+  restart(): void {
+    this.#startedAt = this.#clock.now();
+  }
+}

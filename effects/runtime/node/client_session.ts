@@ -6,8 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Clock } from "../clock/clock.ts";
-import { wait } from "../clock/wait.ts";
+import { type Clock, wait } from "../clock/clock.ts";
 import { encodeEnvelope } from "../session/envelope.ts";
 import { deadlineOf } from "./engine.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, Session, WhyRejected } from "./raft_node.ts";

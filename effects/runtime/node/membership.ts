@@ -12,7 +12,7 @@ import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import { type ConfigurationIds, isJoint, isVoter, NO_MEMBERS, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Leader } from "../../../core/node.ts";
-import { wait } from "../clock/wait.ts";
+import { wait } from "../clock/clock.ts";
 import type { Address, Incarnation } from "../storage/storage.ts";
 import { parseAddress, parseReachable } from "../transport/address.ts";
 import type { ClusterGuard } from "./admission.ts";

@@ -9,7 +9,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { type EntryId, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { wait } from "../clock/wait.ts";
+import { wait } from "../clock/clock.ts";
 import { isCorruption } from "../storage/health.ts";
 import { type SnapshotFile, type SnapshotWriter, StorageFailure } from "../storage/storage.ts";
 import type { Applier, ApplyProgress } from "./apply.ts";

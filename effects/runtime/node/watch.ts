@@ -6,9 +6,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Clock } from "../clock/clock.ts";
-import { TimeSlice } from "../clock/time_slice.ts";
-import { wait } from "../clock/wait.ts";
+import { type Clock, TimeSlice, wait } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
 import { Problem } from "../problem.ts";
 import { LogTime } from "../session/log_time.ts";

@@ -6,8 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, EMPTY_PROPOSAL, type Proposal, proposal } from "../../../core/entry.ts";
-import type { Clock } from "../clock/clock.ts";
-import { turnTime } from "../clock/turn_time.ts";
+import { type Clock, turnTime } from "../clock/clock.ts";
 import { reasonOf } from "../problem.ts";
 import { decodeEnvelope, encodeEnvelope } from "../session/envelope.ts";
 import type { ProposalTrace } from "../telemetry/trace.ts";

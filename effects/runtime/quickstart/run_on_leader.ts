@@ -5,8 +5,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import { NO_BYTES } from "../../../core/entry.ts";
-import { systemClock } from "../clock/clock.ts";
-import { wait } from "../clock/wait.ts";
+import { systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/error_logger.ts";
 import type { Codec, StateMachine } from "../node/state_machine.ts";
 import { reasonOf } from "../problem.ts";

@@ -6,8 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";
-import type { Clock } from "../clock/clock.ts";
-import { wait } from "../clock/wait.ts";
+import { type Clock, wait } from "../clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "../node/raft_node.ts";
 import { Problem } from "../problem.ts";

@@ -27,8 +27,7 @@ import {
 } from "@opentelemetry/api";
 import type { NodeId } from "../../../core/entry.ts";
 import type { NodeTracer, ProposalTrace } from "./trace.ts";
-import { parseTraceparent, type Traceparent } from "./traceparent.ts";
-import type { Span, Tracer } from "./tracer.ts";
+import { parseTraceparent, type Span, type Traceparent, type Tracer } from "./tracer.ts";
 
 /** Options of {@linkcode openTelemetryTracer}. */
 export interface OpenTelemetryOptions {

@@ -11,6 +11,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import {
+  type Entry,
   type Fault,
   Log,
   type Message,
@@ -27,7 +28,6 @@ import {
   start,
   step,
 } from "../../../core/mod.ts";
-import { RollingHash } from "./rolling_hash.ts";
 
 const APPLIED_EVERY = 32;
 const RENEWED_EVERY = 64;
@@ -138,7 +138,7 @@ class Queue<Item> {
 }
 
 /** One node with its disk and its state machine. */
-export class Member {
+class Member {
   node: Node;
   readonly machine: RollingHash;
   readonly #compacts: boolean;
@@ -236,4 +236,42 @@ function startNode(id: NodeId, voters: readonly NodeId[], options: Options): Nod
   });
   if (E.isLeft(started)) throw new Error(`Cannot start node ${id}: ${started.left.type}.`);
   return started.right[0];
+}
+
+// ---- Rolling hash ----
+// The replicated state machine of the benchmarks: a rolling hash of everything that was applied.
+
+const BASIS = 2166136261;
+const PRIME = 16777619;
+
+/** One node's hash over index, term, length and a few bytes of every entry, in order. */
+class RollingHash {
+  /** The last index that was applied. */
+  index = 0;
+  #hash = BASIS | 0;
+
+  /** The hash so far, as an unsigned 32-bit number. */
+  get value(): number {
+    return this.#hash >>> 0;
+  }
+
+  /** Applies the next entries. A gap indicates a bug in the reducer. */
+  apply(entries: readonly Entry[]): void {
+    for (let i = 0; i < entries.length; i++) {
+      const { index, term, data } = entries[i];
+      if (index !== this.index + 1) throw new Error(`Cannot apply entry ${index}: the last one was ${this.index}.`);
+      const { length } = data;
+      let hash = mix(mix(mix(this.#hash, index), term), length);
+      if (length > 0) {
+        hash = mix(hash, data[0] | (data[1] << 8) | (data[2] << 16) | (data[3] << 24));
+        hash = mix(hash, data[length - 1]);
+      }
+      this.index = index;
+      this.#hash = hash;
+    }
+  }
+}
+
+function mix(hash: number, value: number): number {
+  return Math.imul(hash ^ value, PRIME);
 }

@@ -3,8 +3,7 @@
  *
  * @module
  */
-import { systemClock } from "../../runtime/clock/clock.ts";
-import { wait } from "../../runtime/clock/wait.ts";
+import { systemClock, wait } from "../../runtime/clock/clock.ts";
 import { seededRandom } from "../../runtime/random/random.ts";
 
 /** A running cluster under test. */

@@ -6,7 +6,7 @@
  */
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import { violated } from "../../replay/check.ts";
-import type { DurableState } from "../../runtime/host/durable_state.ts";
+import type { DurableState, Host } from "../../runtime/host/host.ts";
 import type { Commits } from "../../replay/invariants/committed.ts";
 import { assertDurableCommit } from "../../replay/invariants/disks.ts";
 import { ELECTION_SAFETY } from "../../replay/invariants/elections.ts";
@@ -14,7 +14,6 @@ import { assertHasCommittedEntries } from "../../replay/invariants/leaders.ts";
 import { assertMatchesCommitted, COMMITTED_STAYS } from "../../replay/invariants/monotonic.ts";
 import { assertFreshRead } from "../../replay/invariants/reads.ts";
 import { memoizedCanonical } from "./canonical.ts";
-import type { Host } from "../../runtime/host/host.ts";
 import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";
 
 /** A committed log entry. */

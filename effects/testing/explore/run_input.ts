@@ -9,9 +9,17 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { type ClusterView, Violation } from "../../replay/check.ts";
-import { apply, flush, type Host, type HostStep, isForPeer, runEffects } from "../../runtime/host/host.ts";
-import { makeSnapshot } from "../../runtime/host/start_host.ts";
-import { type Machine, machineOf } from "../../runtime/host/applied_state.ts";
+import {
+  apply,
+  flush,
+  type Host,
+  type HostStep,
+  isForPeer,
+  type Machine,
+  machineOf,
+  makeSnapshot,
+  runEffects,
+} from "../../runtime/host/host.ts";
 import { initialConfiguration, normalizeCounters } from "./host_key.ts";
 import type { Input } from "./input.ts";
 import { assertDurableLog, assertDurablePromise, assertValidWrite } from "../../replay/invariants/disks.ts";

@@ -8,11 +8,17 @@
  *
  * @module
  */
-import { after, byteLength, isBlindWrite, isReadOnly, observedValue, type Value } from "./model.ts";
-import { LookAhead } from "./look_ahead.ts";
-import { OpenOperations, type TargetValues } from "./open_operations.ts";
+import {
+  after,
+  byteLength,
+  isBlindWrite,
+  isCounter,
+  isReadOnly,
+  observedValue,
+  type Value,
+  withUnknownOutcome,
+} from "./model.ts";
 import { isDone, isOpen, type Operation } from "./operation.ts";
-import { VisitedSet } from "./visited.ts";
 
 /** The result of a search. */
 export type SearchResult =
@@ -261,4 +267,270 @@ function addTargetValue(goals: TargetValues, operation: Operation, value: Value)
   } else if (operation.op === "append" || operation.op === "incr" || after(operation, value) === undefined) {
     goals.any = true;
   }
+}
+
+// ---- Open operations ----
+// The operations whose outcome is unknown: each may take effect at any time after its call, or never.
+
+/** The values that would allow a completed operation to be linearized next. */
+export interface TargetValues {
+  /** Any other value. */
+  any: boolean;
+  /** One of these values. */
+  readonly values: Set<Value>;
+  /** A value of one of these lengths. */
+  readonly lengths: Set<number>;
+}
+
+/** An open operation that can come next. */
+export interface OpenMove {
+  readonly which: number;
+  /** The key's value after the operation. */
+  readonly value: Value;
+}
+
+/** A class of operations with the same effect. They are used in invocation order. */
+interface OperationClass {
+  readonly operation: Operation;
+  readonly calls: number[];
+  used: number;
+}
+
+/** Groups open operations by effect and tracks how many of each class the search has used. */
+class OpenOperations {
+  readonly #classes: OperationClass[] = [];
+  readonly #spent: number[] = [];
+  readonly #blind: number[] = [];
+  readonly #building: number[] = [];
+  readonly #putsOf = new Map<Value, number>();
+  readonly #swapped = new Set<Value>();
+  readonly #appends: boolean;
+  readonly #adds: boolean;
+
+  constructor(operations: readonly Operation[]) {
+    const classes = new Map<string, OperationClass>();
+    for (const operation of operations) {
+      if (operation.op === "get") continue; // it has no effect
+      const name = JSON.stringify([operation.op, operation.value, operation.expect]);
+      let alike = classes.get(name);
+      if (alike === undefined) {
+        classes.set(name, alike = { operation: withUnknownOutcome(operation), calls: [], used: 0 });
+      }
+      alike.calls.push(operation.call);
+    }
+    for (const alike of classes.values()) this.#addClass(alike);
+    this.#appends = this.#classes.some(({ operation }) => operation.op === "append");
+    this.#adds = this.#classes.some(({ operation }) => operation.op === "incr");
+  }
+
+  /** A representative and the size of each class. */
+  classes(): readonly { readonly operation: Operation; readonly count: number }[] {
+    return this.#classes.map(({ operation, calls }) => ({ operation, count: calls.length }));
+  }
+
+  /** The class of each used operation, sorted. */
+  used(): readonly number[] {
+    return this.#spent.length === 0 ? NONE : this.#spent.toSorted((a, b) => a - b);
+  }
+
+  /** Uses the next operation of a class. */
+  use(which: number): void {
+    this.#classes[which].used++;
+    this.#spent.push(which);
+  }
+
+  /** Undoes the last `use`. */
+  release(): void {
+    const which = this.#spent.pop();
+    if (which !== undefined) this.#classes[which].used--;
+  }
+
+  /**
+   * The open operations invoked by `deadline` that lead toward one of `goals`. Blind writes are skipped directly after
+   * another open operation, because they would make it redundant.
+   */
+  moves(value: Value, deadline: number, goals: TargetValues, afterOpen: boolean): readonly OpenMove[] {
+    if (this.#classes.length === 0) return [];
+    const moves: OpenMove[] = [];
+    const consider = (which: number): void => {
+      const { operation, calls, used } = this.#classes[which];
+      if (used === calls.length || calls[used] > deadline) return;
+      const changed = after(operation, value);
+      if (changed !== undefined && changed !== value && this.#serves(changed, goals)) {
+        moves.push({ which, value: changed });
+      }
+    };
+    this.#building.forEach(consider);
+    if (!afterOpen) this.#blindOnes(goals).forEach(consider);
+    return moves;
+  }
+
+  #addClass(alike: OperationClass): void {
+    const which = this.#classes.push(alike) - 1;
+    const { operation } = alike;
+    alike.calls.sort((a, b) => a - b);
+    (isBlindWrite(operation) ? this.#blind : this.#building).push(which);
+    if (operation.op === "put") this.#putsOf.set(operation.value, which);
+    if (operation.op === "delete") this.#putsOf.set(null, which);
+    if (operation.op === "cas") this.#swapped.add(operation.expect);
+  }
+
+  /** There can be thousands of blind writes, so select by value when the goals allow it. */
+  #blindOnes({ any, values, lengths }: TargetValues): readonly number[] {
+    if (any || lengths.size > 0 || this.#appends || this.#adds) return this.#blind;
+    return [...values, ...this.#swapped].flatMap((value) => this.#putsOf.get(value) ?? []);
+  }
+
+  #serves(value: Value, { any, values, lengths }: TargetValues): boolean {
+    if (any || values.has(value) || this.#swapped.has(value) || (this.#adds && isCounter(value))) return true;
+    const length = lengths.size === 0 ? 0 : byteLength(value ?? "");
+    if (lengths.has(length)) return true;
+    return this.#appends &&
+      (isPrefix(value, values) || isPrefix(value, this.#swapped) || isShorter(length, lengths));
+  }
+}
+
+const NONE: readonly number[] = [];
+
+function isPrefix(value: Value, values: ReadonlySet<Value>): boolean {
+  for (const whole of values) if (whole?.startsWith(value ?? "")) return true;
+  return false;
+}
+
+function isShorter(length: number, lengths: ReadonlySet<number>): boolean {
+  for (const longer of lengths) if (length < longer) return true;
+  return false;
+}
+
+// ---- Look ahead ----
+// Look-ahead pruning: the search backtracks when it overwrites a value that a later operation observes and that no
+// remaining operation can write.
+
+/** Counts, per value, the remaining operations that observe it and those that can write it. */
+class LookAhead {
+  readonly #numbers = new Map<Value, number>();
+  readonly #values: Value[] = [];
+  readonly #needed: number[] = [];
+  readonly #sources: number[] = [];
+  readonly #byLength = new Map<number, number[]>();
+  readonly #longest: readonly number[];
+
+  /** Indexes the values that the completed `operations` observe. */
+  constructor(operations: readonly Operation[]) {
+    for (const operation of operations) {
+      const value = observedValue(operation);
+      if (value !== undefined) this.#needed[this.#number(value)]++;
+    }
+    for (const [number, value] of this.#values.entries()) {
+      const length = byteLength(value ?? "");
+      const alike = this.#byLength.get(length);
+      if (alike === undefined) this.#byLength.set(length, [number]);
+      else alike.push(number);
+    }
+    this.#longest = [...this.#values.keys()].sort((a, b) => this.#lengthOf(a) - this.#lengthOf(b));
+  }
+
+  /** The ID of the value that the operation observes, or −1. */
+  needOf(operation: Operation): number {
+    return this.numberOf(observedValue(operation));
+  }
+
+  /** The ID of a value, or −1 if no operation observes it. */
+  numberOf(value: Value | undefined): number {
+    return value === undefined ? -1 : this.#numbers.get(value) ?? -1;
+  }
+
+  /** The IDs of the observed values that the operation can produce. */
+  sourceOf(operation: Operation): readonly number[] {
+    const { op, value, output } = operation;
+    if (isReadOnly(operation)) return [];
+    if (op === "append") return this.#endingIn(value ?? "", output);
+    if (op === "incr" && output === null) return this.#all((observed) => isCounter(observed) && observed !== null);
+    const number = this.numberOf(op === "delete" ? null : op === "incr" ? output : value);
+    return number < 0 ? [] : [number];
+  }
+
+  /** Updates a value's observer count: −1 when an observer is linearized, +1 on backtracking. */
+  need(number: number, change: 1 | -1): void {
+    if (number >= 0) this.#needed[number] += change;
+  }
+
+  /** Updates the writer count of these values. */
+  source(numbers: readonly number[], change: 1 | -1): void {
+    for (const number of numbers) this.#sources[number] += change;
+  }
+
+  /** For append-only keys: whether `value` is not a prefix of the longest value still to be observed. */
+  isNotPrefixOfNeeded(value: Value): boolean {
+    for (let at = this.#longest.length - 1; at >= 0; at--) {
+      const number = this.#longest[at];
+      if (this.#needed[number] > 0) return !(this.#values[number] ?? "").startsWith(value ?? "");
+    }
+    return false;
+  }
+
+  /** Whether a value is still to be observed but has no writer left. */
+  isLost(number: number): boolean {
+    return number >= 0 && this.#needed[number] > 0 && this.#sources[number] === 0;
+  }
+
+  #lengthOf(number: number): number {
+    return this.#values[number]?.length ?? 0;
+  }
+
+  #number(value: Value): number {
+    let number = this.#numbers.get(value);
+    if (number === undefined) {
+      number = this.#values.push(value) - 1;
+      this.#needed.push(0);
+      this.#sources.push(0);
+      this.#numbers.set(value, number);
+    }
+    return number;
+  }
+
+  /** The values that an append can produce. Its returned length narrows the candidates. */
+  #endingIn(suffix: string, length: string | null): readonly number[] {
+    if (length === null) return this.#all((value) => value !== null && value.endsWith(suffix));
+    const alike = this.#byLength.get(Number(length)) ?? [];
+    return alike.filter((number) => this.#values[number]?.endsWith(suffix));
+  }
+
+  #all(test: (value: Value) => boolean): readonly number[] {
+    return this.#values.flatMap((value, number) => test(value) ? [number] : []);
+  }
+}
+
+// ---- Visited ----
+// The visited set of the linearizability search.
+
+/**
+ * A search state is a key and the sorted list of open operations used to reach it. A state that used a subset of them
+ * subsumes it.
+ */
+export class VisitedSet {
+  readonly #minimalSets = new Map<string, readonly (readonly number[])[]>();
+
+  /** Adds a state. Returns false if a visited state subsumes it. */
+  add(key: string, spent: readonly number[]): boolean {
+    const before = this.#minimalSets.get(key);
+    if (before === undefined) {
+      this.#minimalSets.set(key, [spent]);
+      return true;
+    }
+    if (before.some((less) => isSubset(less, spent))) return false;
+    this.#minimalSets.set(key, [...before.filter((more) => !isSubset(spent, more)), spent]);
+    return true;
+  }
+}
+
+/** Whether the sorted multiset `part` is contained in the sorted multiset `whole`. */
+function isSubset(part: readonly number[], whole: readonly number[]): boolean {
+  let at = 0;
+  for (const number of part) {
+    while (at < whole.length && whole[at] < number) at++;
+    if (whole[at] !== number) return false;
+    at++;
+  }
+  return true;
 }

@@ -12,8 +12,7 @@ import { selfCommand } from "../processes/self_command.ts";
 import { randomStream } from "../trials/random_stream.ts";
 import { KvClient } from "../trials/kv_client.ts";
 import { RequestGenerator } from "../trials/request_generator.ts";
-import type { Incident } from "./incident.ts";
-import { IncidentContext } from "./incident_context.ts";
+import { type Incident, IncidentContext } from "./incident.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";
 
 const ELECTION_MS = 1_000;

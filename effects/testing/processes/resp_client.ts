@@ -3,13 +3,16 @@
  *
  * @module
  */
-import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import type { Socket } from "../../kv/redis/socket.ts";
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
-import { type Reply, ReplyReader } from "./resp_reply.ts";
+import type { OperationOutcome, OperationRequest } from "../history/operation.ts";
+import type { Connection } from "../trials/cluster.ts";
 
 export type RespOutcome =
   /** The server answered, perhaps with an error. */
@@ -123,4 +126,167 @@ function encode(words: readonly string[]): Uint8Array<ArrayBuffer> {
   const encoder = new TextEncoder();
   const parts = words.map((word) => `$${encoder.encode(word).length}\r\n${word}\r\n`);
   return encoder.encode(`*${words.length}\r\n${parts.join("")}`);
+}
+
+// ---- RESP connection ----
+// Runs history operations against a node process over RESP.
+
+/** Error codes which guarantee that the request was not and will not be executed. */
+const NOT_EXECUTED_CODES: ReadonlySet<string> = new Set(["ERR", "NOTLEADER", "REJECTED", "OVERLOADED"]);
+
+const FAILED: OperationOutcome = { ok: false, output: null };
+const UNKNOWN: OperationOutcome = { ok: null, output: null };
+
+export function respConnection(client: RespClient): Connection {
+  return {
+    invoke: async (request, timeoutMs) => outcomeOf(request, await client.ask(toRedisCommand(request), timeoutMs)),
+    localValues: (keys, timeoutMs) => localValues(client, keys, timeoutMs),
+  };
+}
+
+async function localValues(
+  client: RespClient,
+  keys: readonly string[],
+  timeoutMs: number,
+): Promise<Option<readonly (string | null)[]>> {
+  const words = [["READONLY"], ...keys.map((key) => ["GET", key]), ["READWRITE"]];
+  const [readOnly, ...outcomes] = await Promise.all(words.map((request) => client.ask(request, timeoutMs)));
+  if (readOnly.type !== "Reply") return O.none;
+  const values = outcomes.slice(0, -1).flatMap((outcome) =>
+    outcome.type === "Reply" && isValue(outcome.reply) ? [outcome.reply] : []
+  );
+  return values.length === keys.length ? O.some(values) : O.none;
+}
+
+/** Converts a request to a Redis command. */
+export function toRedisCommand({ op, key, value, expect }: OperationRequest): readonly string[] {
+  const text = value ?? "";
+  switch (op) {
+    case "get":
+      return ["GET", key];
+    case "put":
+      return ["SET", key, text];
+    case "append":
+      return ["APPEND", key, text];
+    case "cas":
+      return expect === null ? ["SET", key, text, "NX"] : ["CAS", key, expect, text];
+    case "delete":
+      return ["DEL", key];
+    case "incr":
+      return ["INCR", key];
+  }
+}
+
+/** Converts a RESP outcome to a history outcome. Throws if the reply type does not fit the request. */
+export function outcomeOf(request: OperationRequest, outcome: RespOutcome): OperationOutcome {
+  if (outcome.type === "Closed" && !outcome.sent) return FAILED;
+  if (outcome.type !== "Reply") return UNKNOWN;
+  const { reply } = outcome;
+  if (reply instanceof ReplyError) return NOT_EXECUTED_CODES.has(reply.kind) ? FAILED : UNKNOWN;
+  return { ok: true, output: outputOf(request, reply) };
+}
+
+function outputOf({ op, expect }: OperationRequest, reply: Reply): string | null {
+  if (op === "get" && isValue(reply)) return reply;
+  if (op === "put" && reply === "OK") return null;
+  if (op === "cas" && expect === null && (reply === "OK" || reply === null)) return reply === null ? "0" : "1";
+  const hasNumber = op === "append" || op === "incr" || op === "delete" || (op === "cas" && expect !== null);
+  if (hasNumber && typeof reply === "number") return String(reply);
+  throw new Error(`Unexpected reply to ${op}: ${JSON.stringify(reply)}.`);
+}
+
+function isValue(reply: Reply): reply is string | null {
+  return typeof reply === "string" || reply === null;
+}
+
+// ---- RESP reply ----
+// An incremental parser for RESP 2 replies.
+
+export type Reply = string | number | null | ReplyError | readonly Reply[];
+
+/** An error reply. */
+export class ReplyError {
+  /** The error text, which starts with the error code. */
+  readonly message: string;
+
+  constructor(message: string) {
+    this.message = message;
+  }
+
+  /** The error code: the first word of the message. */
+  get kind(): string {
+    return this.message.split(" ", 1)[0];
+  }
+}
+
+/** A reply and the offset after it. */
+interface Parsed {
+  readonly reply: Reply;
+  readonly next: number;
+}
+
+const CR = 13;
+
+/** Buffers bytes and parses complete replies from them. */
+export class ReplyReader {
+  #bytes: Uint8Array<ArrayBuffer> = new Uint8Array(0);
+
+  /** Adds bytes and returns the replies that they complete. Throws on invalid RESP. */
+  push(chunk: Uint8Array): readonly Reply[] {
+    const bytes = new Uint8Array(this.#bytes.length + chunk.length);
+    bytes.set(this.#bytes);
+    bytes.set(chunk, this.#bytes.length);
+    const replies: Reply[] = [];
+    let at = 0;
+    for (let parsed = parse(bytes, at); parsed !== undefined; parsed = parse(bytes, at)) {
+      replies.push(parsed.reply);
+      at = parsed.next;
+    }
+    this.#bytes = bytes.subarray(at);
+    return replies;
+  }
+}
+
+/** Parses the reply at offset `at`. Returns undefined if it is incomplete. */
+function parse(bytes: Uint8Array, at: number): Parsed | undefined {
+  const end = bytes.indexOf(CR, at);
+  if (end < 0 || end + 1 >= bytes.length) return undefined;
+  const line = text(bytes, at + 1, end);
+  const next = end + 2;
+  switch (String.fromCharCode(bytes[at])) {
+    case "+":
+      return { reply: line, next };
+    case "-":
+      return { reply: new ReplyError(line), next };
+    case ":":
+      return { reply: Number(line), next };
+    case "$":
+      return parseBulk(bytes, next, Number(line));
+    case "*":
+      return parseList(bytes, next, Number(line));
+  }
+  throw new Error(`Cannot read a reply: it begins with ${text(bytes, at, end).slice(0, 40)}.`);
+}
+
+function parseBulk(bytes: Uint8Array, at: number, length: number): Parsed | undefined {
+  if (length < 0) return { reply: null, next: at };
+  const next = at + length + 2;
+  return next > bytes.length ? undefined : { reply: text(bytes, at, at + length), next };
+}
+
+function parseList(bytes: Uint8Array, at: number, length: number): Parsed | undefined {
+  if (length < 0) return { reply: null, next: at };
+  const list: Reply[] = [];
+  let next = at;
+  for (let i = 0; i < length; i++) {
+    const parsed = parse(bytes, next);
+    if (parsed === undefined) return undefined;
+    list.push(parsed.reply);
+    next = parsed.next;
+  }
+  return { reply: list, next };
+}
+
+function text(bytes: Uint8Array, from: number, to: number): string {
+  return new TextDecoder().decode(bytes.subarray(from, to));
 }

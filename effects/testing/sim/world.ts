@@ -6,7 +6,7 @@
 import type { Configuration } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
-import { wait } from "../../runtime/clock/wait.ts";
+import { wait } from "../../runtime/clock/clock.ts";
 import type { MemoryDisk } from "../../runtime/disk/memory_disk.ts";
 import { allChecks } from "../invariants/mod.ts";
 import { Violation } from "../../replay/check.ts";

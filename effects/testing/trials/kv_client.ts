@@ -11,7 +11,7 @@ import type { HistoryRecorder } from "../history/history.ts";
 import type { OperationOutcome, OperationRequest } from "../history/operation.ts";
 import { Client, type Endpoint, type RequestSource } from "./client.ts";
 import type { Cluster, Connection } from "./cluster.ts";
-import { wait } from "../../runtime/clock/wait.ts";
+import { wait } from "../../runtime/clock/clock.ts";
 
 export interface KvClientOptions {
   readonly client: number;

@@ -5,8 +5,7 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Clock } from "../../runtime/clock/clock.ts";
-import { wait } from "../../runtime/clock/wait.ts";
+import { type Clock, wait } from "../../runtime/clock/clock.ts";
 
 /** Calls `ask` every `everyMs` milliseconds until it returns a value or `timeoutMs` has passed. */
 export async function poll<A>(

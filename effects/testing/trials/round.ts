@@ -3,21 +3,25 @@
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../core/entry.ts";
+import { wait } from "../../runtime/clock/clock.ts";
 import { groupBy } from "../../runtime/group_by.ts";
+import type { Random } from "../../runtime/random/random.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import { checkLinearizable, type Verdict } from "../history/linearizable.ts";
 import type { Operation } from "../history/operation.ts";
-import { randomStream } from "./random_stream.ts";
 import type { Cluster } from "./cluster.ts";
 import { missingWrites } from "./durability.ts";
 import { generateEvents } from "./events.ts";
-import type { ClusterFault, FaultName } from "./faults.ts";
-import { FaultyNodes } from "./faulty_nodes.ts";
+import { type ClusterFault, emptyFaultCounts, type FaultName } from "./faults.ts";
 import { KvClient, type KvClientOptions } from "./kv_client.ts";
-import { isClusterEvent, Nemesis } from "./nemesis.ts";
-import { wait } from "../../runtime/clock/wait.ts";
+import type { Links } from "./links.ts";
+import { type FaultyCluster, type FaultyHost, isClusterEvent, Nemesis } from "./nemesis.ts";
 import { deadline } from "./poll.ts";
-import { checkRecovery, type RecoveryResult } from "./recovery.ts";
+import { randomStream } from "./random_stream.ts";
 import { isPrivateKey, RequestGenerator } from "./request_generator.ts";
 
 export interface RoundOptions {
@@ -168,4 +172,199 @@ function findMissingWrites(
 function checkMinThroughput(history: readonly Operation[], lastsMs: number): readonly string[] {
   const done = history.filter(({ ok }) => ok === true).length;
   return done >= MIN_OPS_PER_SECOND * lastsMs / 1000 ? [] : [`Only ${done} operations succeeded in ${lastsMs} ms.`];
+}
+
+// ---- Faulty nodes ----
+// Adapts a `Cluster` to the interface that the nemesis uses.
+
+/** Assumes that all nodes are running initially. */
+class FaultyNodes implements FaultyCluster {
+  readonly hosts: readonly FaultyNode[];
+  readonly links: Links;
+  /** The number of injected faults of each kind. */
+  readonly counts: Record<FaultName, number> = emptyFaultCounts();
+  readonly #cluster: Cluster;
+  readonly #seed: number;
+  readonly #signal: AbortSignal;
+  readonly #failures = new Set<string>();
+
+  /** Aborting `signal` cuts all waits short, which ends the active faults. */
+  constructor(cluster: Cluster, { seed, signal }: { readonly seed: number; readonly signal: AbortSignal }) {
+    this.#cluster = cluster;
+    this.#seed = seed;
+    this.#signal = signal;
+    this.links = cluster.links;
+    this.hosts = cluster.ids.map((id) => new FaultyNode(id, cluster, (failure) => this.#failures.add(failure)));
+  }
+
+  get up(): readonly FaultyNode[] {
+    return this.hosts.filter(({ up }) => up);
+  }
+
+  get leader(): Promise<FaultyNode | null> {
+    return this.#cluster.leader({ timeoutMs: 0 }).then((leader) =>
+      this.hosts.find(({ id }) => O.isSome(leader) && id === leader.value) ?? null
+    );
+  }
+
+  /** One message for each node that exited unexpectedly or failed to restart. */
+  get failures(): readonly string[] {
+    return [...this.#failures, ...this.#cluster.unexpectedExits()];
+  }
+
+  chance(name: string): Random {
+    return randomStream(this.#seed, name);
+  }
+
+  sleep(ms: number): Promise<void> {
+    return wait(ms, this.#cluster.clock, this.#signal);
+  }
+
+  fault(name: FaultName): void {
+    this.counts[name]++;
+  }
+
+  tell(): void {}
+
+  /** Heals all links and resumes or restarts all nodes. */
+  async heal(): Promise<void> {
+    this.links.heal();
+    for (const host of this.hosts) host.thaw();
+    await Promise.all(this.hosts.map((host) => host.start()));
+  }
+}
+
+class FaultyNode implements FaultyHost {
+  incarnation = 1;
+  up = true;
+  frozen = false;
+  readonly gone = false;
+  readonly #cluster: Cluster;
+  readonly #fail: (failure: string) => void;
+  #killed: Promise<void> = Promise.resolve();
+
+  constructor(readonly id: NodeId, cluster: Cluster, fail: (failure: string) => void) {
+    this.#cluster = cluster;
+    this.#fail = fail;
+  }
+
+  get startable(): boolean {
+    return !this.up;
+  }
+
+  async start(): Promise<void> {
+    this.up = true;
+    const incarnation = ++this.incarnation;
+    await this.#killed;
+    if (!this.up) return;
+    this.#cluster.unexpectedExits().forEach(this.#fail); // a restart would hide an unexpected exit
+    const started = await this.#cluster.start(this.id);
+    if (E.isRight(started) || !this.up || this.incarnation !== incarnation) return; // it may have been killed meanwhile
+    this.#fail(`Node ${this.id} did not start again: ${started.left}`);
+  }
+
+  crash(): void {
+    this.up = false;
+    this.frozen = false;
+    this.#killed = this.#cluster.kill(this.id);
+  }
+
+  crashSoon(): Promise<void> {
+    this.crash();
+    return this.#killed;
+  }
+
+  freeze(): void {
+    this.frozen = true;
+    this.#cluster.pause(this.id);
+  }
+
+  thaw(): void {
+    this.frozen = false;
+    this.#cluster.resume(this.id);
+  }
+}
+
+// ---- Recovery ----
+// Checks that a healed cluster elects a leader, serves reads and converges, each within a time limit.
+
+export interface RecoveryOptions {
+  /** The healed cluster. */
+  readonly cluster: Cluster;
+  /** The timeout of each step, in milliseconds. */
+  readonly boundMs: number;
+  /** The client that reads the keys and records its reads in the history. */
+  readonly reader: KvClient;
+  /** The keys to read. */
+  readonly keys: readonly string[];
+}
+
+export interface RecoveryResult {
+  /** The time until a leader was elected, in milliseconds. */
+  readonly leaderAfterMs: number;
+  /** The final value of each key. */
+  readonly values: ReadonlyMap<string, string | null>;
+  /** Failure messages. */
+  readonly failures: readonly string[];
+}
+
+/** The interval between two comparisons of the nodes' values. */
+const COMPARE_EVERY_MS = 50;
+/** The client ID used for the comparison. */
+const LOCAL_READER_ID = -1;
+
+/** Waits for a leader, reads every key, and waits until all nodes have the same values. */
+async function checkRecovery(options: RecoveryOptions): Promise<RecoveryResult> {
+  const { cluster, boundMs, keys } = options;
+  const started = cluster.clock.now();
+  const leader = await cluster.leader({ timeoutMs: boundMs });
+  const leaderAfterMs = cluster.clock.now() - started;
+  if (O.isNone(leader)) {
+    return { leaderAfterMs, values: new Map(), failures: [`There was no leader ${boundMs} ms after the last fault.`] };
+  }
+  const values = await readAll(options);
+  const failures = values.size < keys.length
+    ? [`Only ${values.size} of ${keys.length} keys could be read within ${boundMs} ms of the election.`]
+    : await checkConvergence(options);
+  return { leaderAfterMs, values, failures };
+}
+
+async function readAll(
+  { reader, keys, cluster, boundMs }: RecoveryOptions,
+): Promise<ReadonlyMap<string, string | null>> {
+  const values = new Map<string, string | null>();
+  const { signal, clear } = deadline(cluster.clock, boundMs);
+  for (const key of keys) {
+    const outcome = await reader.askUntilDone({ op: "get", key, value: null, expect: null }, signal);
+    if (O.isNone(outcome)) break;
+    values.set(key, outcome.value.output);
+  }
+  clear();
+  return values;
+}
+
+/** Polls the nodes' local values until they are equal, giving lagging nodes time to catch up. */
+async function checkConvergence(options: RecoveryOptions): Promise<readonly string[]> {
+  const { cluster: { clock, ids }, boundMs } = options;
+  const { signal, clear } = deadline(clock, boundMs);
+  for (;;) {
+    const states = await Promise.all(ids.map((id) => localValues(options, id)));
+    const differing = ids.filter((_, i) => JSON.stringify(states[i]) !== JSON.stringify(states[0]));
+    if (differing.length === 0 && O.isSome(states[0])) {
+      clear();
+      return [];
+    }
+    if (signal.aborted) {
+      return [`After ${boundMs} ms without faults, nodes ${ids[0]} and ${differing.join(", ")} still differ.`];
+    }
+    await wait(COMPARE_EVERY_MS, clock, signal);
+  }
+}
+
+async function localValues(
+  { cluster, keys, boundMs }: RecoveryOptions,
+  id: NodeId,
+): Promise<Option<readonly (string | null)[]>> {
+  const connection = await cluster.connect(id, LOCAL_READER_ID);
+  return O.isSome(connection) ? await connection.value.localValues(keys, boundMs) : O.none;
 }

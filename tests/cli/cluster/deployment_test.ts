@@ -12,7 +12,7 @@ import { command } from "../../../effects/cli/command.ts";
 import { envVariableOf, kebabCase, withEnvironment } from "../../../effects/cli/parameter.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
-import { listenWhenResolved } from "../../../effects/runtime/transport/tcp/listen_address.ts";
+import { listenWhenResolved } from "../../../effects/runtime/transport/tcp/tcp_transport.ts";
 import { left, right } from "../../either.ts";
 import { isGranted } from "../../permissions.ts";
 import { inWorld, read, values, write } from "./world.ts";

@@ -19,10 +19,19 @@ import {
   type Outbox,
   type Step,
 } from "../../../core/mod.ts";
-import { type DurableState, EMPTY_DISK } from "../../../effects/runtime/host/durable_state.ts";
-import { apply, flush, type Host as HostState, runEffects } from "../../../effects/runtime/host/host.ts";
-import { makeSnapshot, startHost } from "../../../effects/runtime/host/start_host.ts";
-import { idsOf, type Machine, machineOf } from "../../../effects/runtime/host/applied_state.ts";
+import {
+  apply,
+  type DurableState,
+  EMPTY_DISK,
+  flush,
+  type Host as HostState,
+  idsOf,
+  type Machine,
+  machineOf,
+  makeSnapshot,
+  runEffects,
+  startHost,
+} from "../../../effects/runtime/host/host.ts";
 import { DISK_INVARIANTS } from "../../../effects/replay/invariants/disks.ts";
 import { right } from "../../either.ts";
 import { violated } from "./check.ts";

@@ -3,8 +3,7 @@
  *
  * @module
  */
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { type Library, LIMIT, type Limiter, type Locker, type ValueStore } from "./libraries.ts";
 import { duringOutages, type Step, type Store } from "./outages.ts";
 

@@ -3,8 +3,7 @@
  *
  * @module
  */
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";
 import { freeAddresses } from "../../../effects/testing/processes/ports.ts";

@@ -5,8 +5,7 @@
  */
 import { assertEquals, assertGreaterOrEqual } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { isThorough, longTest } from "../../long.ts";
 import { isGranted } from "../../permissions.ts";
 import { run } from "../redis/real_clients.ts";

@@ -1,6 +1,5 @@
 /** Socket.IO's servers on RaftKV, while its leader is killed and started again. */
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { longTest } from "../../long.ts";
 import { duringOutages, withRaftKv } from "./outages.ts";
 

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { METRICS_CONTENT_TYPE } from "../../../effects/runtime/telemetry/mod.ts";
+import { METRICS_CONTENT_TYPE } from "../../../effects/runtime/telemetry/metric.ts";
 import { assertProblem, connect, exchange, readAnswer, serverTest } from "./client.ts";
 import { ManualClock } from "../../runtime/http/manual_clock.ts";
 

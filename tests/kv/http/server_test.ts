@@ -5,7 +5,7 @@ import { httpServer } from "../../../effects/kv/http/mod.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { BadInput } from "../../../effects/runtime/input/bad_input.ts";
 import type { LogFields, Logger } from "../../../effects/runtime/logging/mod.ts";
-import type { Tracer } from "../../../effects/runtime/telemetry/mod.ts";
+import type { Tracer } from "../../../effects/runtime/telemetry/tracer.ts";
 import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
 import { left, right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";

@@ -34,7 +34,7 @@ import type { Check } from "../../core/properties/check.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
 import type { Setup } from "../../core/properties/setup.ts";
 import { setups } from "../../core/properties/setups.ts";
-import { idsOf } from "../../../effects/runtime/host/applied_state.ts";
+import { idsOf } from "../../../effects/runtime/host/host.ts";
 import { World } from "../../core/properties/world.ts";
 import { right } from "../../either.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";

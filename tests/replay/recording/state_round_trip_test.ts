@@ -23,7 +23,7 @@ import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { canonical, hashOf } from "../../core/properties/canonical.ts";
 import { arbitraries } from "../../core/properties/messages.ts";
 import { LARGEST } from "../../core/properties/setups.ts";
-import { idsOf } from "../../../effects/runtime/host/applied_state.ts";
+import { idsOf } from "../../../effects/runtime/host/host.ts";
 import { anyMessage } from "../../runtime/wire/arbitraries.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { MESSAGES } from "../../runtime/wire/samples.ts";

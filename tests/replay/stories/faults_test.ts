@@ -14,7 +14,7 @@ import { readRuns, type Reducer, type Run } from "../../../effects/replay/run/ru
 import { play, runsOfScript, scriptOf } from "../../../effects/replay/shrink/script.ts";
 import { doesTheSame, shrink } from "../../../effects/replay/shrink/shrink.ts";
 import { linesOfRuns } from "../../../effects/replay/run/write_run.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/mod.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { diskFiles, readRecording } from "../../../effects/replay/recording/mod.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { applied } from "../../testing/mutants/copy.ts";

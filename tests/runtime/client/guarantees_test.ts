@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertLess } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { type ClientWatchEvent, connect, type Fetch } from "../../../effects/runtime/client/mod.ts";
-import { readEvents } from "../../../effects/runtime/client/read_events.ts";
+import { readEvents } from "../../../effects/runtime/client/client_watch.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { planRecovery, runRecovery } from "../../../effects/kv/operations/recover.ts";
 import { Counter } from "../node/counter.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { turnTime } from "../../../effects/runtime/clock/turn_time.ts";
+import { turnTime } from "../../../effects/runtime/clock/clock.ts";
 
 Deno.test("turnTime() reads the clock once per burst of microtasks", async () => {
   let time = 0;

@@ -1,7 +1,6 @@
 /** A simulated cluster with injectable faults, for testing the diagnosis. */
 import * as E from "fp-ts/lib/Either.js";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { diagnoseReports, type NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { decodeReport, type NodeReport, reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { type MemoryDisk, memoryDisk, type MemoryDiskOptions } from "../../../effects/runtime/disk/memory_disk.ts";

@@ -1,10 +1,16 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { DEFAULT_OPTIONS, NO_MEMBERS, type Outbox } from "../../../core/mod.ts";
-import { EMPTY_DISK } from "../../../effects/runtime/host/durable_state.ts";
-import { drainHost, type Host, runEffects, tell } from "../../../effects/runtime/host/host.ts";
-import { makeSnapshot, startHost } from "../../../effects/runtime/host/start_host.ts";
-import type { Machine } from "../../../effects/runtime/host/applied_state.ts";
+import {
+  drainHost,
+  EMPTY_DISK,
+  type Host,
+  type Machine,
+  makeSnapshot,
+  runEffects,
+  startHost,
+  tell,
+} from "../../../effects/runtime/host/host.ts";
 import { right } from "../../either.ts";
 
 const INITIAL: Machine = { index: 0, term: 0, configuration: { ...NO_MEMBERS, voters: [1] } };

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { right } from "../../either.ts";

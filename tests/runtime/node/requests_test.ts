@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { jsonCodec } from "../../../effects/runtime/node/json_codec.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import type { ProposeError } from "../../../effects/runtime/node/raft_node.ts";

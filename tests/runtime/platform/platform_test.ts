@@ -10,7 +10,8 @@ import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { afterEach, beforeEach, describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { completePart, partPath } from "../../../effects/kv/store/sqlite/database_files.ts";
-import { DiskError, systemDisk } from "../../../effects/runtime/disk/mod.ts";
+import { DiskError } from "../../../effects/runtime/disk/disk.ts";
+import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { lockFile } from "../../../effects/runtime/platform/lock_file.ts";
 import { isGranted } from "../../permissions.ts";
 

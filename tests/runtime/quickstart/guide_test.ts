@@ -1,8 +1,7 @@
 /** Runs the programs of the quickstart guide as three processes, and kills one. */
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
 import { longTest } from "../../long.ts";
 

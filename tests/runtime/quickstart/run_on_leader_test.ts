@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { StartFailure } from "../../../effects/mod.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { type LeaderJob, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";
 import { simulatedWorld } from "./world.ts";
 

@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { DEFAULT_BUCKETS, Histogram, type Metric, metricsText } from "../../../effects/runtime/telemetry/mod.ts";
+import { DEFAULT_BUCKETS, Histogram, type Metric, metricsText } from "../../../effects/runtime/telemetry/metric.ts";
 import { parseMetrics } from "./prometheus.ts";
 
 Deno.test("a histogram counts in the bucket of the smallest bound that is not exceeded", () => {

@@ -9,7 +9,8 @@ import {
   type SpanProcessor,
 } from "@opentelemetry/sdk-trace-base";
 import { openTelemetryTracer } from "../../../effects/runtime/telemetry/open_telemetry.ts";
-import { type NodeTracer, noTracer, type Tracer } from "../../../effects/runtime/telemetry/mod.ts";
+import type { NodeTracer } from "../../../effects/runtime/telemetry/trace.ts";
+import { noTracer, type Tracer } from "../../../effects/runtime/telemetry/tracer.ts";
 import { withServer } from "../../kv/http/client.ts";
 import { testsThatNeed } from "../../permissions.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { parseTraceparent } from "../../../effects/runtime/telemetry/mod.ts";
+import { parseTraceparent } from "../../../effects/runtime/telemetry/tracer.ts";
 
 const TRACE = "0af7651916cd43dd8448eb211c80319c";
 const SPAN = "b7ad6b7169203331";

@@ -6,7 +6,7 @@
 import { Buffer } from "node:buffer";
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import { dnsNames } from "../../../effects/runtime/transport/tls/dns_names.ts";
+import { dnsNames } from "../../../effects/runtime/transport/tls/certificate.ts";
 import { makeAuthority, makeCertificate } from "./certificates.ts";
 import { times } from "../../long.ts";
 

@@ -6,10 +6,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
-import { FrameStream } from "../../../effects/runtime/transport/tcp/frame_stream.ts";
+import { FrameStream } from "../../../effects/runtime/transport/tcp/connection.ts";
 import { type Introduction, writeIntroduction } from "../../../effects/runtime/transport/tcp/handshake.ts";
-import type { Packet } from "../../../effects/runtime/transport/tcp/packet.ts";
-import { readPacket, writePacket } from "../../../effects/runtime/transport/tcp/packet_codec.ts";
+import { type Packet, readPacket, writePacket } from "../../../effects/runtime/transport/tcp/packet.ts";
 import type { Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
 import { beginFrame, decode, endFrame, type Format, Writer } from "../../../effects/runtime/wire/mod.ts";
 import { CLUSTER } from "./world.ts";

@@ -8,7 +8,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { tcpTransport, type TcpTransportOptions } from "../../../effects/runtime/transport/mod.ts";
-import { listenAddress, ownAddress } from "../../../effects/runtime/transport/tcp/listen_address.ts";
+import { listenAddress, ownAddress } from "../../../effects/runtime/transport/tcp/tcp_transport.ts";
 import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { connected, heartbeat, introduce, isConnected, type Member, send, start, stop, tcpWorld } from "./world.ts";

@@ -8,7 +8,7 @@ import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { certificateName, tcpTransport } from "../../../effects/runtime/transport/mod.ts";
-import { TlsSocket } from "../../../effects/runtime/transport/tls/tls_socket.ts";
+import { TlsSocket } from "../../../effects/runtime/transport/tls/tls_tcp.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { makeAuthority, makeCertificate } from "./certificates.ts";
 import { hello, Stranger } from "./stranger.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { VisitedSet } from "../../../effects/testing/history/visited.ts";
+import { VisitedSet } from "../../../effects/testing/history/search.ts";
 
 Deno.test("a state is added only once", () => {
   const visited = new VisitedSet();

@@ -5,10 +5,9 @@
  */
 import { assertEquals, assertExists, assertThrows } from "@std/assert";
 import { type Cancel, type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { identifySender } from "../../../effects/testing/processes/identify_sender.ts";
-import { ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
+import { identifySender, ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
 import { beginFrame, endFrame, Writer } from "../../../effects/runtime/wire/mod.ts";
-import { writePacket } from "../../../effects/runtime/transport/tcp/packet_codec.ts";
+import { writePacket } from "../../../effects/runtime/transport/tcp/packet.ts";
 import * as O from "fp-ts/lib/Option.js";
 import { testsThatNeed } from "../../permissions.ts";
 

@@ -5,8 +5,7 @@
  */
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { type Cancel, type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
-import { type Reply, ReplyError, ReplyReader } from "../../../effects/testing/processes/resp_reply.ts";
+import { type Reply, ReplyError, ReplyReader, RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { left, right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 

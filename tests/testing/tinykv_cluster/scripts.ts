@@ -9,7 +9,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { ColumnFamily } from "../../../effects/kv/mod.ts";
 import type { Cluster } from "../../../effects/testing/trials/cluster.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { right } from "../../either.ts";
 
 /** A retrying client that can also read a node's local state. */

@@ -15,7 +15,7 @@ import { type Random, seededRandom } from "../../../effects/runtime/random/rando
 import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/mod.ts";
 import type { Connection } from "../../../effects/testing/trials/cluster.ts";
 import { Links } from "../../../effects/testing/trials/links.ts";
-import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { poll } from "../../../effects/testing/trials/poll.ts";
 import { Store } from "../history/store.ts";
 

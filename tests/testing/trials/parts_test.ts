@@ -7,17 +7,20 @@ import { assert, assertEquals, assertGreater, assertStringIncludes, assertThrows
 import type { TortureOptions } from "../../../effects/cli/testing/torture_options.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import type { Operation, OperationName, OperationRequest } from "../../../effects/testing/history/mod.ts";
-import type { RespOutcome } from "../../../effects/testing/processes/resp_client.ts";
-import { type Reply, ReplyError } from "../../../effects/testing/processes/resp_reply.ts";
+import {
+  outcomeOf,
+  type Reply,
+  ReplyError,
+  type RespOutcome,
+  toRedisCommand,
+} from "../../../effects/testing/processes/resp_client.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
-import { clusterOptions, reproCommand, trialSettings } from "../../../effects/cli/testing/torture.ts";
+import { clusterOptions, describeReport, reproCommand, trialSettings } from "../../../effects/cli/testing/torture.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
-import { describeReport } from "../../../effects/cli/testing/torture_report.ts";
 import { CLUSTER_FAULTS, emptyFaultCounts } from "../../../effects/testing/trials/faults.ts";
 import { missingWrites } from "../../../effects/testing/trials/durability.ts";
 import { emptyOutcomeCounts, hasPassed, type TrialReport } from "../../../effects/testing/trials/report.ts";
-import { outcomeOf, toRedisCommand } from "../../../effects/testing/processes/resp_connection.ts";
 import { RequestGenerator } from "../../../effects/testing/trials/request_generator.ts";
 
 Deno.test("clients have shared keys, one private key each, and unique values", () => {

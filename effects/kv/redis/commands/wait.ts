@@ -4,7 +4,7 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import { wait } from "../../../runtime/clock/wait.ts";
+import { wait } from "../../../runtime/clock/clock.ts";
 import type { Status } from "../../../runtime/node/raft_node.ts";
 import { NOT_AN_INTEGER } from "../../engine/errors.ts";
 import { parseSafe } from "../../engine/integer.ts";

@@ -6,11 +6,25 @@
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../clock/clock.ts";
 import type { Random } from "../../random/random.ts";
-import type { LinkConditions } from "./network_conditions.ts";
-import { MemoryFabric } from "./memory_fabric.ts";
-import type { MemoryNetwork } from "./memory_parts.ts";
+import type { Address } from "../../storage/storage.ts";
+import type { Transport } from "../transport.ts";
+import type { MemoryNetwork, NetworkInternals } from "./memory_parts.ts";
+import { OpenMemoryTransport } from "./memory_transport.ts";
+import {
+  Conditions,
+  type Filter,
+  GOOD_CONDITIONS,
+  type LinkConditions,
+  type NetworkFaults,
+  type Parcel,
+  type Where,
+} from "./network_conditions.ts";
 
 export type { MemoryNetwork };
 
@@ -35,4 +49,86 @@ export function memoryNetwork(
   conditions: Partial<LinkConditions> = {},
 ): MemoryNetwork {
   return new MemoryFabric(clock, random, conditions);
+}
+
+// ---- Memory fabric ----
+// The shared state of an in-memory network: listening transports and link conditions.
+
+class MemoryFabric implements MemoryNetwork, NetworkInternals {
+  readonly conditions: Conditions;
+  readonly faults: NetworkFaults = { lost: 0, doubled: 0, overtaken: 0 };
+  readonly #open = new Map<Address, OpenMemoryTransport>();
+  #filter: Filter = () => true;
+  #sessions = 0;
+
+  constructor(
+    readonly clock: Clock,
+    readonly random: Pick<Random, "next">,
+    conditions: Partial<LinkConditions> = {},
+  ) {
+    this.conditions = new Conditions({ ...GOOD_CONDITIONS, ...conditions });
+  }
+
+  /** @deprecated Use `faults`. */
+  get mishaps(): NetworkFaults {
+    return this.faults;
+  }
+
+  transport(address: Address): Transport {
+    return {
+      open: (local, handler) => {
+        if (this.#open.has(address)) {
+          const message = `Cannot listen on ${address}: the address is already in use.`;
+          return Promise.resolve(E.left({ type: "TransportError", message }));
+        }
+        const session = (++this.#sessions).toString(16).padStart(16, "0");
+        const opened = new OpenMemoryTransport(this, { address, session, local, handler });
+        this.#open.set(address, opened);
+        return Promise.resolve(E.right(opened));
+      },
+    };
+  }
+
+  set(conditions: Partial<LinkConditions>, where: Where = {}): void {
+    this.conditions.set(conditions, where);
+  }
+
+  cut(from: NodeId, to: NodeId): void {
+    this.conditions.cut(from, to);
+  }
+
+  heal(from: NodeId, to: NodeId): void {
+    this.conditions.heal(from, to);
+  }
+
+  partition(groups: readonly (readonly NodeId[])[]): void {
+    this.conditions.healAll();
+    const ids = [...this.#open.values()].map(({ id }) => id).concat(groups.flat());
+    const groupOf = (id: NodeId) => groups.findIndex((group) => group.includes(id));
+    for (const from of ids) {
+      for (const to of ids) {
+        if (from !== to && (groupOf(from) < 0 || groupOf(from) !== groupOf(to))) this.conditions.cut(from, to);
+      }
+    }
+  }
+
+  healAll(): void {
+    this.conditions.healAll();
+  }
+
+  setFilter(filter: Filter): void {
+    this.#filter = filter;
+  }
+
+  passes(from: NodeId, to: NodeId, parcel: Parcel): boolean {
+    return !this.conditions.isCut(from, to) && this.#filter(from, to, parcel);
+  }
+
+  at(address: Address): Option<OpenMemoryTransport> {
+    return O.fromNullable(this.#open.get(address));
+  }
+
+  leave(address: Address): void {
+    this.#open.delete(address);
+  }
 }

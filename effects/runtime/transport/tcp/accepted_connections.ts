@@ -3,16 +3,25 @@
  *
  * @module
  */
-import type { NodeId } from "../../../../core/entry.ts";
+import * as E from "fp-ts/lib/Either.js";
+import type { Bytes, NodeId } from "../../../../core/entry.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
 import type { Cancel } from "../../clock/clock.ts";
-import { AcceptedConnection } from "./accepted_connection.ts";
-import type { TransportContext } from "./transport_context.ts";
-import type { Introduction } from "./handshake.ts";
-import { MessageReceiver } from "./receive_messages.ts";
-import { pump } from "./pump.ts";
-import type { ConnectionService } from "./connection_service.ts";
-import { InboundSnapshot } from "./receive_snapshot.ts";
+import { checkMessage } from "../check_message.ts";
+import { Connection, type ConnectionService, Keepalive, pump } from "./connection.ts";
+import {
+  identity,
+  type Introduction,
+  match,
+  noteDialer,
+  PROFILE_SINCE_MINOR,
+  UNASSIGNED_ID,
+  type UnknownVersion,
+} from "./handshake.ts";
+import type { Packet, RequestPacket } from "./packet.ts";
+import { InboundSnapshot } from "./snapshot_transfer.ts";
 import type { Socket } from "./socket.ts";
+import { introduce, type TransportContext } from "./transport_context.ts";
 
 interface Peer {
   readonly messages: AcceptedConnection | null;
@@ -104,4 +113,210 @@ export class AcceptedConnections {
     this.#handshaking.get(accepted)?.();
     this.#handshaking.delete(accepted);
   }
+}
+
+// ---- Accepted connection ----
+// The server side of a handshake: reads the peer's introduction, then admits or refuses it.
+
+/** Callbacks to the owner of an inbound connection. */
+export interface AcceptedConnectionEvents {
+  /** Returns the service that handles the admitted peer's packets. */
+  admitted(accepted: AcceptedConnection, peer: Introduction): ConnectionService;
+  ended(accepted: AcceptedConnection): void;
+}
+
+/** One inbound connection. */
+export class AcceptedConnection {
+  readonly #context: TransportContext;
+  readonly #socket: Pick<Socket, "write" | "close" | "certifies" | "remote">;
+  readonly #events: AcceptedConnectionEvents;
+  readonly connection: Connection;
+  #service: ConnectionService | null = null;
+  #peerName = "unknown";
+
+  constructor(
+    context: TransportContext,
+    socket: Pick<Socket, "write" | "close" | "certifies" | "remote">,
+    events: AcceptedConnectionEvents,
+  ) {
+    this.#context = context;
+    this.#socket = socket;
+    this.#events = events;
+    this.connection = new Connection(socket, context.limits, {
+      packet: (packet) => this.#packet(packet),
+      readDone: () => this.#service?.readDone(),
+      writing: () => this.#service?.writing(),
+      sent: (written, lost) => this.#service?.sent(written, lost),
+      violated: (reason) => this.#violated(reason),
+      closed: (reason) => this.#closed(reason),
+    });
+  }
+
+  /** Whether the handshake is complete. */
+  get admitted(): boolean {
+    return this.#service !== null;
+  }
+
+  #packet(packet: Packet): void {
+    if (packet.type === "Refusal") this.#refused(packet.reason);
+    else if (this.#service !== null) this.#service.packet(packet);
+    else if (packet.type === "Hello") this.#hello(packet.introduction);
+    else if (packet.type === "Probe") this.#probed(packet.payload);
+    else this.connection.violate(`Expected Hello, got ${packet.type}.`);
+  }
+
+  #hello(theirs: Introduction | UnknownVersion): void {
+    const { connection } = this;
+    const context = this.#context;
+    const isKnown = !("unknownVersion" in theirs);
+    if (isKnown && this.#socket.certifies(theirs.from)) noteDialer(context.local, theirs);
+    const mine = isKnown ? introduce(context, theirs.from, theirs.kind) : introduce(context, 0, "messages");
+    if (isKnown) this.#peerName = String(theirs.from);
+    const agreed = match(mine, theirs);
+    if (E.isLeft(agreed)) return this.#refuse(agreed.left, isKnown ? theirs : undefined);
+    if (!isKnown) return;
+    if (!this.#socket.certifies(theirs.from)) {
+      return this.#refuse(`The dialing peer's certificate is not valid for node ${theirs.from}.`);
+    }
+    const admitted = context.handler.admit(identity(theirs));
+    if (E.isLeft(admitted)) return this.#refuse(admitted.left, theirs);
+    this.connection.open();
+    connection.out.packet({ type: "Welcome", introduction: mine });
+    connection.out.flush();
+    this.#service = this.#events.admitted(this, theirs);
+  }
+
+  #probed(payload: string): void {
+    if (!this.#socket.certifies(UNASSIGNED_ID)) return this.#refuse("Discovery requires the shared peer certificate.");
+    const answer = this.#context.local.probed?.(payload) ?? "";
+    this.connection.closeWith({ type: "Probe", payload: answer }, "the probe was answered");
+  }
+
+  #refuse(reason: string, dialer?: Introduction): void {
+    this.#context.counters.violations++;
+    this.#context.log.log("warn", "A connection was refused.", { peer: this.#peerName, reason });
+    const introduction = dialer && dialer.minor >= PROFILE_SINCE_MINOR && this.#socket.certifies(dialer.from)
+      ? introduce(this.#context, dialer.from, dialer.kind)
+      : undefined;
+    this.connection.closeWith({ type: "Refusal", reason, introduction }, reason);
+  }
+
+  // The dialer can still refuse after it has read the Welcome.
+  #refused(reason: string): void {
+    this.#context.log.log("warn", "A peer refused this node.", { peer: this.#peerName, reason });
+    this.connection.close(reason);
+  }
+
+  #violated(reason: string): void {
+    this.#context.counters.violations++;
+    const { remote } = this.#socket;
+    const peer = this.#service === null ? `${this.#peerName} at ${remote}` : this.#peerName;
+    this.#context.log.log("warn", "Closed a connection after a protocol violation.", { peer, reason });
+  }
+
+  #closed(reason: string): void {
+    this.#service?.closed(reason);
+    this.#events.ended(this);
+  }
+}
+
+// ---- Receive messages ----
+// Receives the messages of a peer, and answers its requests.
+
+/** The accepting side of a message connection. */
+export class MessageReceiver implements ConnectionService {
+  readonly #context: TransportContext;
+  readonly #peer: NodeId;
+  readonly #connection: Connection;
+  #batch: PeerMessage[] = [];
+  #requests = 0;
+  #isFlushing = false;
+  readonly #keepalive: Keepalive;
+
+  constructor(context: TransportContext, peer: NodeId, connection: Connection) {
+    this.#context = context;
+    this.#peer = peer;
+    this.#connection = connection;
+    this.#keepalive = new Keepalive(connection, context.local.clock, context.limits.aliveMs);
+  }
+
+  packet(packet: Packet): void {
+    switch (packet.type) {
+      case "Messages":
+        return this.#messages(packet.messages);
+      case "Request":
+        return this.#request(packet);
+      default:
+        return this.#connection.violate(`Unexpected ${packet.type} packet on this connection.`);
+    }
+  }
+
+  /** Delivers the messages of one socket read as a batch. */
+  readDone(): void {
+    this.#keepalive.schedule();
+    if (this.#batch.length === 0) return;
+    const batch = this.#batch;
+    this.#batch = [];
+    this.#context.counters.of(this.#peer).received += batch.length;
+    this.#context.handler.receive(this.#peer, batch, this.#violation);
+  }
+
+  writing(): void {}
+
+  sent(): void {}
+
+  closed(): void {
+    this.#keepalive.stop();
+  }
+
+  readonly #violation = (reason: string): void => this.#connection.violate(reason);
+
+  #messages(messages: readonly PeerMessage[]): void {
+    const batch = this.#batch;
+    const { local: { id } } = this.#context;
+    for (let i = 0; i < messages.length; i++) {
+      const wrong = checkMessage(messages[i], this.#peer, id);
+      if (wrong !== "") return this.#connection.violate(wrong);
+      batch.push(messages[i]);
+    }
+  }
+
+  #request({ id, payload }: RequestPacket): void {
+    if (this.#requests >= this.#context.limits.requests) return this.#answer({ type: "NoResponse", id });
+    this.#requests++;
+    askHandler(this.#context, this.#peer, payload).then(
+      (payload) => this.#settle({ type: "Response", id, payload }),
+      () => this.#settle({ type: "NoResponse", id }),
+    );
+  }
+
+  #settle(packet: Packet): void {
+    this.#requests--;
+    this.#answer(packet);
+  }
+
+  #answer(packet: Packet): void {
+    const connection = this.#connection;
+    const { limits } = this.#context;
+    if (connection.closed) return;
+    if (connection.out.queued > limits.queueBytes) return connection.close("the peer is not reading its responses");
+    if (!connection.out.packet(packet) && packet.type === "Response") {
+      connection.out.packet({ type: "NoResponse", id: packet.id });
+    }
+    this.#flushSoon();
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushing) return;
+    this.#isFlushing = true;
+    this.#context.local.clock.soon(() => {
+      this.#isFlushing = false;
+      this.#connection.out.flush();
+    });
+  }
+}
+
+// Turns a synchronous throw into a rejection.
+async function askHandler({ handler }: TransportContext, peer: NodeId, payload: Bytes): Promise<Bytes> {
+  return await handler.request(peer, payload);
 }

@@ -7,8 +7,7 @@
 import { lookup } from "node:dns/promises";
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Clock } from "../../clock/clock.ts";
-import { wait } from "../../clock/wait.ts";
+import { type Clock, wait } from "../../clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import { formatAddress, isHostName, parseAddress } from "../address.ts";
 import { HandshakeFailure, type Network, type Socket } from "./socket.ts";

@@ -18,10 +18,10 @@ import { AcceptedConnections } from "./accepted_connections.ts";
 import { FormerAddress } from "./former_address.ts";
 import type { Introduction } from "./handshake.ts";
 import { Link } from "./link.ts";
-import { sendSnapshot } from "./send_snapshot.ts";
+import { sendSnapshot } from "./snapshot_transfer.ts";
 import type { Listener, Network, Socket } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
-import { probe } from "./probe.ts";
+import { probe } from "./dialed_connection.ts";
 
 /** How long `close` waits for flushed data to be written. */
 const GRACE_MS = 1_000;

@@ -5,8 +5,7 @@
  */
 import type { PeerMessage } from "../../../../core/message.ts";
 import { beginFrame, endFrame, FRAME_HEADER, WireError, writeMessage, Writer } from "../../wire/mod.ts";
-import type { Packet } from "./packet.ts";
-import { beginMessages, writePacket } from "./packet_codec.ts";
+import { beginMessages, type Packet, writePacket } from "./packet.ts";
 import type { Sink } from "./socket.ts";
 
 /** Callbacks for the progress of writes. */

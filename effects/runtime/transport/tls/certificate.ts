@@ -1,10 +1,15 @@
 /**
- * Matches certificates to node ids. `chain.ts` verifies their signatures.
+ * Verifies peer certificates: their chain, their signatures, and the node id that they name.
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { Buffer } from "node:buffer";
+import { constants, verify, X509Certificate } from "node:crypto";
+import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { dnsNames } from "./dns_names.ts";
+import { reasonOf } from "../../problem.ts";
 
 /** The DNS subject alternative name that the certificate of node `id` must contain. */
 export function certificateName(id: NodeId): string {
@@ -12,9 +17,198 @@ export function certificateName(id: NodeId): string {
 }
 
 /** The name in a certificate that all members share, for clusters that assign node ids at run time. */
-export const SHARED_CERTIFICATE_NAME = "member.raftfold";
+const SHARED_CERTIFICATE_NAME = "member.raftfold";
 
 /** Whether a DER certificate has the name of node `id` or the shared name. Wildcards and the common name do not count. */
 export function certifies(certificate: Bytes, id: NodeId): boolean {
   return dnsNames(certificate).some((name) => name === certificateName(id) || name === SHARED_CERTIFICATE_NAME);
+}
+
+// ---- Chain ----
+// Verifies that a peer's certificate chains to one of the cluster's CAs (RFC 5280 §6.1).
+//
+// The TLS library does so too, but Deno 2.9 compares only issuer names for certificates that it cannot parse, such as
+// X.509 v1. Anyone who knows the CA's name could forge one, so every connection is verified again here.
+
+/** Bounds the work that a peer can cause: each signature check takes milliseconds. */
+const MAX_CHAIN_LENGTH = 8;
+
+/** Verifies the certificate that the peer presented on this connection. */
+export function checkPeer(socket: TLSSocket, authorities: readonly X509Certificate[]): Either<string, void> {
+  // A resumed session presents no certificate, so it would keep working after its CA was removed.
+  if (socket.isSessionReused()) {
+    return E.left("the peer resumed a TLS session instead of presenting a certificate");
+  }
+  try {
+    const chain = certificatesOf(socket.getPeerCertificate(true));
+    if (chain.length === 0) return E.left("the peer presented no certificate");
+    const [{ validFrom, validTo }] = chain;
+    const now = new Date();
+    if (!isValid(chain[0], now)) return E.left(`the peer's certificate is only valid from ${validFrom} to ${validTo}`);
+    // The TLS library's verdict is required too, because it checks key usage.
+    if (socket.authorized && chainsTo(authorities, chain, now)) return E.right(undefined);
+    return E.left(
+      "the peer's certificate is not signed by a trusted CA, or lacks the serverAuth and clientAuth usages",
+    );
+  } catch (error) {
+    return E.left(`cannot verify the peer's certificate (${reasonOf(error)})`);
+  }
+}
+
+/** Whether one of `authorities` signed the first certificate of `chain`, directly or through the other certificates. */
+export function chainsTo(
+  authorities: readonly X509Certificate[],
+  chain: readonly X509Certificate[],
+  now: Date,
+): boolean {
+  if (chain.length === 0) return false;
+  const [certificate, ...others] = chain;
+  if (!isValid(certificate, now)) return false;
+  if (authorities.some((authority) => isSignedBy(certificate, authority))) return true;
+  const next = others.findIndex((issuer) => issuer.ca && isSignedBy(certificate, issuer));
+  return next >= 0 && chainsTo(authorities, [others[next], ...others.toSpliced(next, 1)], now);
+}
+
+function isValid({ validFrom, validTo }: X509Certificate, now: Date): boolean {
+  return now >= new Date(validFrom) && now <= new Date(validTo);
+}
+
+/** The peer's certificate chain, leaf first. A root refers to itself as its issuer. */
+function certificatesOf(presented: DetailedPeerCertificate): readonly X509Certificate[] {
+  const certificates: X509Certificate[] = [];
+  let next: DetailedPeerCertificate | undefined = presented;
+  while (next?.raw !== undefined && certificates.length < MAX_CHAIN_LENGTH) {
+    certificates.push(new X509Certificate(next.raw));
+    next = next.issuerCertificate === next ? undefined : next.issuerCertificate;
+  }
+  return certificates;
+}
+
+// ---- Signature ----
+// Verifies certificate signatures, including the algorithms that Deno 2.9's `X509Certificate.verify` lacks.
+
+/** Object identifiers in this module are DER in hexadecimal. */
+const RSA_PSS = "2a864886f70d01010a";
+
+/** RFC 5758 §3.2. */
+const ECDSA_HASHES: ReadonlyMap<string, string> = new Map([
+  ["2a8648ce3d040302", "sha256"],
+  ["2a8648ce3d040303", "sha384"],
+  ["2a8648ce3d040304", "sha512"],
+]);
+
+/** RFC 4055 §2.1. */
+const PSS_HASHES: ReadonlyMap<string, string> = new Map([
+  ["608648016503040201", "sha256"],
+  ["608648016503040202", "sha384"],
+  ["608648016503040203", "sha512"],
+]);
+
+/** The tags of RSASSA-PSS-params, and the default salt length (RFC 4055 §3.1). */
+const PSS = { hashTag: 0xa0, saltTag: 0xa2, defaultSaltLength: 20 };
+
+export function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  if (!certificate.checkIssued(issuer)) return false;
+  const key = issuer.publicKey;
+  const [whole] = elements(certificate.raw);
+  const [body, algorithm, bitString] = children(whole);
+  const [id, parameters] = children(algorithm);
+  const signed = whole.content.subarray(0, body.end);
+  const signature = bitString.content.subarray(1);
+  if (hex(id) === RSA_PSS) {
+    const field = (wanted: number): Element | undefined =>
+      children(children(parameters).find(({ tag }) => tag === wanted))[0];
+    const hash = PSS_HASHES.get(hex(children(field(PSS.hashTag))[0]));
+    const salt = field(PSS.saltTag);
+    const saltLength = salt === undefined ? PSS.defaultSaltLength : parseInt(hex(salt), 16);
+    const padding = constants.RSA_PKCS1_PSS_PADDING;
+    return hash !== undefined && verify(hash, signed, { key, padding, saltLength }, signature);
+  }
+  const hash = ECDSA_HASHES.get(hex(id));
+  return hash !== undefined && key.asymmetricKeyType === "ec"
+    ? verify(hash, signed, key, signature)
+    : certificate.verify(key);
+}
+
+// ---- DNS names ----
+// Reads the DNS names and extended key usages of a DER certificate (RFC 5280).
+//
+// Deno 2.9 has no safe API for names: `checkHost` also accepts the common name, and `subjectAltName` joins names with
+// commas, which a name may contain.
+
+const LATIN = new TextDecoder("latin1");
+const SEQUENCE = 0x30;
+const EXTENSIONS = 0xa3;
+const OBJECT_IDENTIFIER = 0x06;
+const OCTET_STRING = 0x04;
+const DNS_NAME = 0x82;
+
+/** Object identifiers, as DER in hexadecimal. */
+const SUBJECT_ALT_NAME = "551d11";
+const EXTENDED_KEY_USAGE = "551d25";
+const REQUIRED_USAGES = { serverAuth: "2b06010505070301", clientAuth: "2b06010505070302" };
+
+/** Returns the certificate's DNS names, or an empty list if it is malformed. */
+export function dnsNames(certificate: Bytes): readonly string[] {
+  return extensionItems(certificate, SUBJECT_ALT_NAME).filter(({ tag }) => tag === DNS_NAME).map(({ content }) =>
+    LATIN.decode(content)
+  );
+}
+
+/** Returns the usages that mutual TLS needs and the certificate excludes. Without the extension, all are allowed. */
+export function missingUsages(certificate: Bytes): readonly string[] {
+  const usages = extensionItems(certificate, EXTENDED_KEY_USAGE).map(hex);
+  if (usages.length === 0) return [];
+  return Object.entries(REQUIRED_USAGES).flatMap(([name, oid]) => usages.includes(oid) ? [] : [name]);
+}
+
+/** The items of an extension whose value is a sequence. */
+function extensionItems(certificate: Bytes, oid: string): readonly Element[] {
+  const [whole] = elements(certificate);
+  const [body] = children(whole);
+  if (whole?.tag !== SEQUENCE || body?.tag !== SEQUENCE) return [];
+  const extensions = children(body).filter(({ tag }) => tag === EXTENSIONS).flatMap(children).flatMap(children);
+  return extensions.map(children).flatMap(([id, ...rest]) => {
+    const value = rest.at(-1);
+    if (id?.tag !== OBJECT_IDENTIFIER || hex(id) !== oid || value?.tag !== OCTET_STRING) return [];
+    const [list] = children(value);
+    return list?.tag === SEQUENCE ? children(list) : [];
+  });
+}
+
+// ---- DER ----
+// A minimal parser for DER, the binary encoding of certificates (X.690 §10).
+
+/** A tag-length-value element. */
+export interface Element {
+  readonly tag: number;
+  readonly content: Bytes;
+  /** The offset just past the element in the parsed bytes. */
+  readonly end: number;
+}
+
+/** Parses consecutive elements. Returns an empty list if any is malformed or truncated. */
+function elements(bytes: Bytes): readonly Element[] {
+  const found: Element[] = [];
+  for (let at = 0; at < bytes.length;) {
+    const tag = bytes[at];
+    const short = bytes[at + 1];
+    const lengthBytes = short > 128 ? short - 128 : 0;
+    if (short === undefined || short === 128 || lengthBytes > 3) return [];
+    let length = lengthBytes === 0 ? short : 0;
+    for (let i = 0; i < lengthBytes; i++) length = length * 256 + (bytes[at + 2 + i] ?? 0);
+    const begin = at + 2 + lengthBytes;
+    if (begin + length > bytes.length) return [];
+    found.push({ tag, content: bytes.subarray(begin, begin + length), end: begin + length });
+    at = begin + length;
+  }
+  return found;
+}
+
+function children(element: Element | undefined): readonly Element[] {
+  return element === undefined ? [] : elements(element.content);
+}
+
+function hex(element: Element | undefined): string {
+  return Buffer.from(element?.content ?? []).toString("hex");
 }

@@ -11,8 +11,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { readPem } from "../../input/text_file.ts";
 import type { Logger } from "../../logging/logger.ts";
-import { certificateName, certifies } from "./certificate.ts";
-import { missingUsages } from "./dns_names.ts";
+import { certificateName, certifies, missingUsages } from "./certificate.ts";
 import { reasonOf } from "../../problem.ts";
 
 /** Paths of the PEM files for mutual TLS between nodes. */

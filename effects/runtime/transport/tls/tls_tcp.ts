@@ -6,22 +6,28 @@
  *
  * @module
  */
-import { connect, createSecureContext, createServer, type SecureContextOptions } from "node:tls";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import type { X509Certificate } from "node:crypto";
+import type { Socket as RawSocket } from "node:net";
+import {
+  connect,
+  createSecureContext,
+  createServer,
+  type SecureContextOptions,
+  type Server,
+  type TLSSocket,
+} from "node:tls";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Cancel } from "../../clock/clock.ts";
+import type { Cancel, Clock } from "../../clock/clock.ts";
+import { type Logger, silentLogger } from "../../logging/logger.ts";
+import { reasonOf } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
 import { type HostAndPort, isWildcard, parseAddress } from "../address.ts";
-import { connected, listening } from "../tcp/node_tcp.ts";
+import { connected, listening, StreamSocket } from "../tcp/node_tcp.ts";
 import { HandshakeFailure, type Listener, type Network, type Socket } from "../tcp/socket.ts";
-import { certificateName, certifies } from "./certificate.ts";
-import { chainsTo, checkPeer } from "./chain.ts";
+import { certificateName, certifies, chainsTo, checkPeer } from "./certificate.ts";
 import { type CredentialLogs, CredentialSource, readCredentials, type TlsFiles } from "./credentials.ts";
-import { TlsListener, type TlsListenerOptions } from "./tls_listener.ts";
-import { isDisconnect, TlsSocket } from "./tls_socket.ts";
-import { reasonOf } from "../../problem.ts";
-import { silentLogger } from "../../logging/logger.ts";
 
 export interface TlsOptions extends TlsListenerOptions, CredentialLogs {
   /** This node's id, which its certificate must name. */
@@ -165,4 +171,122 @@ class TlsNetwork implements Network {
       this.#cancel = this.#refreshLater();
     });
   }
+}
+
+// ---- TLS listener ----
+// Accepts mutual TLS connections.
+
+export interface TlsListenerOptions {
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** The handshake timeout. */
+  readonly handshakeMs: number;
+  /** The maximum number of concurrent handshakes. */
+  readonly handshakes: number;
+  /** Called for each refused connection. */
+  readonly refused: () => void;
+}
+
+interface Trust {
+  /** Returns the currently trusted CAs. */
+  readonly authorities: () => readonly X509Certificate[];
+}
+
+interface PendingHandshake {
+  readonly socket: RawSocket;
+  readonly cancel: Cancel;
+}
+
+class TlsListener implements Listener {
+  readonly #options: TlsListenerOptions & Trust;
+  // Connections that are still in the handshake, by remote address, oldest first.
+  readonly #pending = new Map<string, PendingHandshake>();
+
+  /** Takes ownership of `server`, which must be listening on `address` and request client certificates. */
+  constructor(readonly server: Server, readonly address: Address, options: TlsListenerOptions & Trust) {
+    this.#options = options;
+
+    server.on("connection", (socket: RawSocket) => this.#begin(socket));
+    server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
+      if (isDisconnect(error)) socket.destroy();
+      else this.#refused(error.message, socket);
+    });
+    server.on("error", (error) => this.#failed(error));
+  }
+
+  start(accept: (socket: Socket) => void): void {
+    this.server.on("secureConnection", (socket: TLSSocket) => {
+      this.#forget(remoteAddressOf(socket));
+      const checked = checkPeer(socket, this.#options.authorities());
+      if (E.isLeft(checked)) {
+        socket.on("error", () => {}); // ignore errors from the refused socket
+        return this.#refused(checked.left, socket);
+      }
+      accept(new TlsSocket(socket));
+    });
+  }
+
+  /** Stops listening. Resolves when all connections are closed, including accepted ones. */
+  close(): Promise<void> {
+    for (const { socket } of this.#pending.values()) socket.destroy();
+    return new Promise((resolve) => this.server.close(() => resolve()));
+  }
+
+  #begin(socket: RawSocket): void {
+    const { clock, handshakeMs, handshakes } = this.#options;
+    if (this.#pending.size >= handshakes) this.#dropOldest();
+    const name = remoteAddressOf(socket);
+    this.#pending.set(name, { socket, cancel: clock.after(handshakeMs, () => socket.destroy()) });
+    socket.once("close", () => this.#forget(name));
+  }
+
+  #dropOldest(): void {
+    for (const { socket } of this.#pending.values()) return void socket.destroy();
+  }
+
+  #forget(name: string): void {
+    this.#pending.get(name)?.cancel();
+    this.#pending.delete(name);
+  }
+
+  #refused(why: string, socket: TLSSocket): void {
+    this.#options.refused();
+    this.#options.log.log("warn", "A connection was refused.", { peer: "unknown", reason: `TLS: ${why}` });
+    socket.destroy();
+  }
+
+  #failed(error: Error): void {
+    this.#options.log.log("error", "Connections cannot be accepted.", { reason: error.message });
+  }
+}
+
+function remoteAddressOf(socket: RawSocket): string {
+  return `${socket.remoteAddress} ${socket.remotePort}`;
+}
+
+// ---- TLS socket ----
+// An established mutual TLS connection.
+
+/** A connection whose peer has presented a verified certificate. */
+export class TlsSocket extends StreamSocket {
+  readonly #socket: TLSSocket;
+
+  constructor(socket: TLSSocket) {
+    super(socket);
+    this.#socket = socket;
+  }
+
+  /** Whether the peer's certificate names node `id`. */
+  override certifies(id: NodeId): boolean {
+    const { raw } = this.#socket.getPeerCertificate();
+    return raw !== undefined && certifies(raw, id);
+  }
+}
+
+/**
+ * Whether the peer disconnected during the handshake. It may just have stopped, so this is not an authentication
+ * failure.
+ */
+function isDisconnect(error: Error): boolean {
+  return "code" in error && (error.code === "ECONNRESET" || error.code === "EPIPE");
 }

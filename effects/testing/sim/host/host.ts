@@ -11,7 +11,7 @@ import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
 import { StartFailure } from "../../../runtime/node/failures.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { Random } from "../../../runtime/random/random.ts";
-import { wait } from "../../../runtime/clock/wait.ts";
+import { wait } from "../../../runtime/clock/clock.ts";
 import { DiskAudit } from "./disk_audit.ts";
 import { Gate } from "./gate.ts";
 import { ComponentFaults, faultyMachine } from "./component_faults.ts";

@@ -7,9 +7,7 @@
  */
 import type { Random } from "../../../runtime/random/random.ts";
 import type { OperationName, OperationOutcome, OperationRequest } from "../../history/operation.ts";
-import type { RespClient } from "../../processes/resp_client.ts";
-import { outcomeOf } from "../../processes/resp_connection.ts";
-import { type Reply, ReplyError } from "../../processes/resp_reply.ts";
+import { outcomeOf, type Reply, ReplyError, type RespClient } from "../../processes/resp_client.ts";
 import { COUNTER_KEY, LIST_KEY, QUEUE_KEY, type RedisHistory, STRING_KEYS } from "./history.ts";
 
 type RedisCommand = readonly string[];

@@ -5,7 +5,7 @@
  * @module
  */
 import type { Bytes, ConfigurationIds, Entry, Snapshot } from "../../../../core/mod.ts";
-import { type Machine, machineOf } from "../../../../effects/runtime/host/applied_state.ts";
+import { type Machine, machineOf } from "../../../../effects/runtime/host/host.ts";
 import { dataText } from "../text/entry.ts";
 
 /** The state after an index. */

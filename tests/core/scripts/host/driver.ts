@@ -16,8 +16,7 @@ import {
   type Outbox,
   step,
 } from "../../../../core/mod.ts";
-import { apply, flush, isForPeer, runEffects } from "../../../../effects/runtime/host/host.ts";
-import type { Work } from "../../../../effects/runtime/host/applied_state.ts";
+import { apply, flush, isForPeer, runEffects, type Work } from "../../../../effects/runtime/host/host.ts";
 import {
   type Check,
   type ClusterView,

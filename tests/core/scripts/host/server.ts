@@ -15,9 +15,7 @@ import type {
   StartError,
   Ticket,
 } from "../../../../core/mod.ts";
-import { type DurableState, EMPTY_DISK } from "../../../../effects/runtime/host/durable_state.ts";
-import type { Host } from "../../../../effects/runtime/host/host.ts";
-import { startHost } from "../../../../effects/runtime/host/start_host.ts";
+import { type DurableState, EMPTY_DISK, type Host, startHost } from "../../../../effects/runtime/host/host.ts";
 import type { HostView } from "../../../../effects/testing/invariants/mod.ts";
 import type { Proposed, ReadyRead } from "./clients.ts";
 import { CommandList } from "./command_list.ts";

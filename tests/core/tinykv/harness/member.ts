@@ -23,9 +23,15 @@ import {
   type Snapshot,
   step,
 } from "../../../../core/mod.ts";
-import type { DurableState } from "../../../../effects/runtime/host/durable_state.ts";
-import { flush, type Host, type HostStep, isForPeer, runEffects } from "../../../../effects/runtime/host/host.ts";
-import { startHost } from "../../../../effects/runtime/host/start_host.ts";
+import {
+  type DurableState,
+  flush,
+  type Host,
+  type HostStep,
+  isForPeer,
+  runEffects,
+  startHost,
+} from "../../../../effects/runtime/host/host.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { right } from "../../../either.ts";
 import { voting } from "./messages.ts";

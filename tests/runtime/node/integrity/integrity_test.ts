@@ -1,11 +1,11 @@
 import { assertEquals, assertGreater, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
 import { afterEach, describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { wait } from "../../../../effects/runtime/clock/wait.ts";
-import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/mod.ts";
+import { wait } from "../../../../effects/runtime/clock/clock.ts";
+import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { StateCorruption } from "../../../../effects/runtime/node/state_machine.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
-import { fileStorage } from "../../../../effects/runtime/storage/mod.ts";
+import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../../either.ts";
 import { contentOf, FOLDER } from "../../storage/opening.ts";
 import { Cluster } from "../cluster.ts";
