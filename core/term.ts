@@ -26,12 +26,6 @@ export function stepStaleTerm(node: Node, message: PeerMessage): Handled {
   return noEffects(node); // the sender will learn the term from the new leader
 }
 
-/** Whether to ignore a vote request because the node recently heard from a leader (§6, thesis §4.2.3). */
-export function isLeased(node: Node, message: PeerMessage): boolean {
-  return (message.type === "RequestVote" || message.type === "RequestPreVote") && !message.transfer &&
-    node.options.checkQuorum && O.isSome(node.lead) && node.electionElapsed < node.options.electionTick;
-}
-
 /** "If one server's current term is smaller than the other's, then it updates its current term" (§5.1). */
 export function adoptTerm(node: Node, message: PeerMessage): Follower {
   const lead = isFromLeader(message) ? idOrNone(message.from) : O.none;

@@ -217,11 +217,8 @@ export class ClusterGuard {
   readonly #unsynced = new Set<NodeId>();
   /** The start tokens of the processes that were refused for a rollback. */
   readonly #refusedTokens = new Map<NodeId, string>();
-  /**
-   * Restored members start at different terms, and the highest would depose a leader elected below it. Lower campaigns
-   * are ignored until that member has had time to campaign itself.
-   */
-  #highestEpoch = { term: 0, until: 0 };
+  /** The highest first term of a restored peer that was reported to the reducer. */
+  #highestEpoch = 0;
   #hasReportedRemoval = false;
   /** The last term in which this node proposed an update of the record. */
   #updatedTerm = 0;
@@ -294,7 +291,7 @@ export class ClusterGuard {
 
   /** Decides on a handshake. Returns the admitted peer, or the reason for a refusal. */
   admit(identity: PeerIdentity): Either<string, Peer> {
-    const { settings: { clock, electionMs } } = this.#parts;
+    const { engine, settings: { electionMs } } = this.#parts;
     const { id } = identity;
     const peer = decodePeer(identity);
     if (peer === undefined) return E.left(`Node ${id} sent a malformed profile.`);
@@ -304,7 +301,9 @@ export class ClusterGuard {
     // The profile may have changed while the handshake was in flight, so the next tick sends it again.
     this.#contacts.set(id, { peer, refusal, needsReview: false, sentProfile: "", heardAt: this.heardAt(id) });
     const term = peer.profile?.lineage.epoch ?? 0;
-    if (term > this.#highestEpoch.term) this.#highestEpoch = { term, until: clock.now() + 2 * electionMs };
+    // Two timeouts are the longest that the peer's election timer can run.
+    if (term > this.#highestEpoch) engine.step({ type: "TermAnnounced", term, ms: 2 * electionMs });
+    this.#highestEpoch = Math.max(this.#highestEpoch, term);
     return E.right(peer);
   }
 
@@ -337,14 +336,9 @@ export class ClusterGuard {
     return !this.#unsynced.has(id);
   }
 
-  /** Whether a message may pass in either direction. Once a cluster exists, empty nodes must not elect each other. */
+  /** Whether a message may be sent: a refused peer receives none. */
   allows(message: PeerMessage): boolean {
-    if (this.#contacts.get(message.to)?.refusal) return false;
-    if (message.type !== "RequestVote" && message.type !== "RequestPreVote") return true;
-    if (message.term <= this.#highestEpoch.term && this.#parts.settings.clock.now() < this.#highestEpoch.until) {
-      return false;
-    }
-    return message.last.index > 0 || !this.local.metadata.sawCluster;
+    return !this.#contacts.get(message.to)?.refusal;
   }
 
   /** Call after a configuration change or a snapshot has been applied. */

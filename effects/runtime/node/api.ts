@@ -146,6 +146,13 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return watch(parts, options);
   }
 
+  setLeaderPriority(priority: number): void {
+    if (!Number.isSafeInteger(priority) || priority < 0) {
+      throw new RangeError(`priority must be a non-negative integer, got ${priority}`);
+    }
+    this.#node.health.setPriority(priority);
+  }
+
   transferLeadership(to?: NodeId, options: RequestOptions = {}): Promise<Either<ProposeError, NodeId>> {
     const target = O.fromNullable(to);
     return this.#answered(pipe(

@@ -11,6 +11,7 @@ import { positionOf } from "../../../core/configuration.ts";
 import type { EntryId, NodeId, Proposal } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import type { Outbox } from "../../../core/outbox.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import type { Logger } from "../logging/logger.ts";
@@ -49,8 +50,8 @@ export interface Engine {
   append(entries: readonly Proposal[], report?: (result: AppendResult) => void): void;
   /** Returns a fresh ticket, which matches a request to the reducer's answer. */
   ticket(): Ticket;
-  /** Steps a message synchronously, for callers that need the new state. Must not be called from an effect. */
-  step(message: Message): void;
+  /** Steps a message at once, ahead of the inbox, and returns the effects that it ran. Must not be called from an effect. */
+  step(message: Message): Outbox;
   /** Schedules a turn without a message, so that queued client requests are submitted. */
   wake(): void;
   /** Runs a turn synchronously. `begin` is called first and may deliver messages. */

@@ -20,7 +20,6 @@ import type { CloseConnection, NodeContext } from "./engine.ts";
 import { stopReason } from "./failures.ts";
 import { type Integrity, isRepairSnapshot } from "./integrity.ts";
 import type { Health, Transfers } from "./leadership.ts";
-import type { Lease, VoteGuard } from "./lease.ts";
 import type { Membership } from "./membership.ts";
 import { startsOf } from "./metadata.ts";
 import { isForwarded, type PeerNetwork } from "./peer_network.ts";
@@ -29,7 +28,6 @@ import { decodeRequest, encodeResponse, type PeerRequest, type ProbeResponse, Se
 import type { ProposeError, WhyRejected } from "./raft_node.ts";
 import type { ReadRounds } from "./reads.ts";
 import type { SelfWatch } from "./self_watch.ts";
-import { promiseMsOf } from "./settings.ts";
 import type { Stamping } from "./time.ts";
 import type { Writes } from "./writes.ts";
 
@@ -39,7 +37,6 @@ interface InboundParts extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly health: Health;
   readonly integrity: Integrity;
-  readonly lease: Lease;
   readonly membership: Pick<Membership<never>, "change" | "move">;
   readonly network: PeerNetwork;
   readonly probes: PeerProbes;
@@ -47,14 +44,12 @@ interface InboundParts extends NodeContext {
   readonly selfWatch: SelfWatch;
   readonly stamping: Stamping;
   readonly transfers: Transfers;
-  readonly voteGuard: VoteGuard;
   readonly writes: Pick<Writes<never, never>, "receive">;
 }
 
 /** The transport handler of a running node. */
 export class Inbound implements TransportHandler {
   readonly #parts: InboundParts;
-  #timeoutNow: PeerMessage | null = null;
   readonly #seen = new SeenRequests();
   readonly counters = { violations: 0 };
 
@@ -87,39 +82,18 @@ export class Inbound implements TransportHandler {
       return violation(`Unexpected ${wrong.type} message with term ${wrong.term}.`);
     }
     for (const message of messages) if (message.type === "HeartbeatResponse") rounds.answered(message);
-    const ignored = (message: PeerMessage): boolean =>
-      isForwarded(message) || !cluster.allows(message) || !this.#parts.integrity.allows(message);
-    engine.receive(messages.some(ignored) ? messages.filter((message) => !ignored(message)) : messages, violation);
-    const timeoutNow = messages.find(({ type }) => type === "TimeoutNow");
-    if (timeoutNow === undefined) return;
-    this.#timeoutNow = timeoutNow;
-    this.#retryTransfer();
+    engine.receive(
+      messages.some(isForwarded) ? messages.filter((message) => !isForwarded(message)) : messages,
+      violation,
+    );
   }
 
   /** Sees each peer message just before it is stepped. Returns false to drop it. */
   accepts(message: PeerMessage): boolean {
-    const { applier, clock, lease, settings, voteGuard } = this.#parts;
-    if (message.type === "HeartbeatResponse") lease.acknowledged(message);
+    const { applier, settings } = this.#parts;
     // Backpressure: the leader resends these entries. A repair, however, needs the log to advance.
     const isBacklogged = applier.backlogBytes > settings.maxBacklogBytes && applier.corruption === null;
-    if (isBacklogged && message.type === "Append" && message.entries.length > 0) return false;
-    return voteGuard.accepts(message, clock.now());
-  }
-
-  /** Call after a configuration change has been applied. */
-  reconfigured(): void {
-    if (this.#timeoutNow !== null) queueMicrotask(() => this.#retryTransfer());
-  }
-
-  /**
-   * The reducer ignores `TimeoutNow` while a committed configuration change is unapplied, and the leader sends it only
-   * once. Without a retry, a leadership transfer right after a change would time out.
-   */
-  #retryTransfer(): void {
-    const { engine } = this.#parts;
-    const [message, { applied, commit, term }] = [this.#timeoutNow, engine.node];
-    if (message?.term !== term || applied >= commit) this.#timeoutNow = null;
-    if (message?.term === term) engine.receive([message], () => {}); // `deliver` would skip the vote guard.
+    return !(isBacklogged && message.type === "Append" && message.entries.length > 0);
   }
 
   /** Answers a request. A duplicate gets no response. */
@@ -180,8 +154,8 @@ export class Inbound implements TransportHandler {
   }
 
   #probeResponse(withReport: boolean): ProbeResponse {
-    const { applier, clock, engine: { node }, health: { isEligible, priority, stalled }, settings } = this.#parts;
-    const report = { promiseMs: promiseMsOf(settings), priority, isEligible, stalled, applied: applier.index };
+    const { applier, clock, engine: { node }, health: { isEligible, priority, stalled } } = this.#parts;
+    const report = { promiseMs: node.options.promiseMs ?? 0, priority, isEligible, stalled, applied: applier.index };
     // Only committed entries are claimed, since a later leader may truncate the others.
     return { date: dateOf(clock), durableIndex: Math.min(node.stable, node.commit), ...withReport && { report } };
   }

@@ -5,12 +5,10 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Bytes, EntryId, NodeId } from "../../../core/entry.ts";
-import type { InstallSnapshot, PeerMessage } from "../../../core/message.ts";
-import type { Persist } from "../../../core/outbox.ts";
+import type { Bytes, NodeId } from "../../../core/entry.ts";
+import type { InstallSnapshot } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { reasonOf } from "../problem.ts";
-import { stillLost } from "../storage/log/log_metadata.ts";
 import type { SnapshotReceiver } from "../storage/storage.ts";
 import { decode } from "../wire/reader.ts";
 import { encode } from "../wire/writer.ts";
@@ -31,8 +29,6 @@ export class Integrity {
   readonly check: ReplicaCheck;
   readonly repair: StateRepair;
   readonly #parts: IntegrityParts;
-  /** See `Found.lost`. */
-  #lost: EntryId | null;
   #divergedAt = -Infinity;
   /** The problems reported in this tick and in the previous one, so that each is logged only when it starts. */
   #alerts: { readonly current: string[]; readonly previous: readonly string[] } = { current: [], previous: [] };
@@ -41,17 +37,6 @@ export class Integrity {
     this.#parts = parts;
     this.check = new ReplicaCheck(parts);
     this.repair = new StateRepair(parts);
-    this.#lost = parts.storage.found.lost ?? null;
-  }
-
-  /** False while the node's state is corrupt or its log lacks entries that it may have acknowledged. */
-  get mayLead(): boolean {
-    return this.#lost === null && this.#parts.applier.corruption === null;
-  }
-
-  /** Whether an incoming message may reach the reducer. */
-  allows(message: PeerMessage): boolean {
-    return this.#lost === null || !isUnsafeVoteRequest(message, this.#lost);
   }
 
   /** Returns the response to a peer's request, or null if it is not an integrity request. */
@@ -71,11 +56,11 @@ export class Integrity {
   tick(): void {
     const { applier, engine: { node } } = this.#parts;
     this.#alerts = { current: [], previous: this.#alerts.current };
-    this.#lost = stillLost(this.#lost, node.log.last);
-    if (this.#lost !== null) {
+    const { lost } = node.election;
+    if (O.isSome(lost)) {
       this.#alert(
         node.id,
-        `it lost log entries up to index ${this.#lost.index} to corruption and waits for a leader to resend them`,
+        `it lost log entries up to index ${lost.value.index} to corruption and waits for a leader to resend them`,
       );
     }
     this.check.tick();
@@ -298,26 +283,6 @@ export function findDivergence(reports: ReadonlyMap<NodeId, Digests>, voters: re
     undecided ??= { index, majority: [], differing: nodes };
   }
   return undecided;
-}
-
-/**
- * Whether a node whose log once reached `lost` must ignore `message`. Voting for a candidate without those entries could
- * elect a leader that lacks a committed write.
- */
-export function isUnsafeVoteRequest(message: PeerMessage, lost: EntryId): boolean {
-  return (message.type === "RequestVote" || message.type === "RequestPreVote") &&
-    stillLost(lost, message.last) !== null;
-}
-
-/**
- * Removes the votes that a node casts for itself. After losing its log, a node may fall back to an old configuration in
- * which it is the only voter, and would win an election without contacting any peer.
- */
-export function withoutOwnVotes(persist: Persist): Persist {
-  const then = persist.then.filter((message) =>
-    (message.type !== "RequestVoteResponse" && message.type !== "RequestPreVoteResponse") || message.to !== message.from
-  );
-  return { ...persist, then };
 }
 
 // ---- Repair ----

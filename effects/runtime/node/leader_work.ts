@@ -5,19 +5,19 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import type { Node } from "../../../core/node.ts";
+import { isFit } from "../../../core/campaign.ts";
+import { isLeaseRevoked } from "../../../core/lease.ts";
+import type { Leader, Node } from "../../../core/node.ts";
 import type { Cancel } from "../clock/clock.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import type { NodeContext } from "./engine.ts";
-import type { Integrity } from "./integrity.ts";
-import { type Lease, WORK_SHARE } from "./lease.ts";
+import { type LeaseClock, WORK_SHARE } from "./lease.ts";
 import type { ProposalRejected } from "./raft_node.ts";
 import type { ReadRounds } from "./reads.ts";
 import type { Requests } from "./requests.ts";
 
 interface LeaderWorkParts extends NodeContext {
-  readonly integrity: Integrity;
-  readonly lease: Lease;
+  readonly lease: LeaseClock;
   readonly readRounds: ReadRounds;
   readonly requests: Requests;
 }
@@ -80,9 +80,9 @@ export class LeaderWork {
   /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
   update(): void {
     if (this.#tasks.size === 0) return this.#trackStarvation(false);
-    const { clock, engine: { node }, integrity: { mayLead }, lease, readRounds, settings: { tickMs } } = this.#parts;
-    const remainingMs = mayLead ? lease.remainingMs(WORK_SHARE) : 0;
-    this.#trackStarvation(node.role === "leader" && remainingMs === 0 && mayLead && !lease.isRevoked);
+    const { clock, engine: { node }, lease, readRounds, settings: { tickMs } } = this.#parts;
+    const remainingMs = isFit(node) ? lease.remainingMs(WORK_SHARE) : 0;
+    this.#trackStarvation(node.role === "leader" && remainingMs === 0 && isFit(node) && !isLeaseRevoked(node));
     for (const task of [...this.#tasks]) {
       if (task.term !== null) {
         if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
@@ -94,7 +94,7 @@ export class LeaderWork {
       }
     }
     if (node.role !== "leader" || this.#tasks.size === 0) return;
-    this.#cancelTimer ??= clock.after(Math.min(tickMs, lease.renewalMs, Math.ceil(remainingMs) || Infinity), () => {
+    this.#cancelTimer ??= clock.after(Math.min(tickMs, renewalMs(node), Math.ceil(remainingMs) || Infinity), () => {
       this.#cancelTimer = null;
       readRounds.renewLease();
       this.update();
@@ -117,6 +117,11 @@ export class LeaderWork {
     task.controller.abort();
     task.start();
   }
+}
+
+/** How often the lease must be renewed to stay ahead of the shortest promise. */
+function renewalMs({ own: { lease } }: Leader): number {
+  return Math.min(...lease.grants.map(({ promiseMs }) => promiseMs / 4));
 }
 
 function hasAppliedEarlierTerms({ applied, log, term }: Node): boolean {

@@ -38,10 +38,10 @@ import type { AppendResult, CloseConnection, Engine, NodeContext } from "./engin
 import { Events } from "./events.ts";
 import { describeStop, stopReason } from "./failures.ts";
 import { Inbound } from "./inbound.ts";
-import { Integrity, withoutOwnVotes } from "./integrity.ts";
+import { Integrity } from "./integrity.ts";
 import { LeaderWork } from "./leader_work.ts";
-import { Health, SplitVote, Succession, Transfers } from "./leadership.ts";
-import { Lease, VoteGuard } from "./lease.ts";
+import { Health, Transfers } from "./leadership.ts";
+import { LeaseClock } from "./lease.ts";
 import { AddressChanges, Membership } from "./membership.ts";
 import { saveMetadata } from "./metadata.ts";
 import { PeerNetwork } from "./peer_network.ts";
@@ -108,15 +108,12 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly requests: Requests;
   readonly writeQueue: WriteQueue<Command, Reply>;
   readonly writes: Writes<Command, Reply>;
-  readonly lease: Lease;
-  readonly voteGuard: VoteGuard;
+  readonly lease: LeaseClock;
   readonly readRounds: ReadRounds;
   readonly reads: Reads;
   readonly leaderWork: LeaderWork;
   readonly health: Health;
-  readonly succession: Succession;
   readonly transfers: Transfers;
-  readonly splitVote: SplitVote;
   readonly membership: Membership<Reply>;
   readonly addressChanges: AddressChanges;
   readonly joins: Joins;
@@ -187,17 +184,14 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       ...context,
       ...{ cluster, machine, persistence, queue, requests, rpc, stamping },
     });
-    const lease = this.lease = new Lease({ ...context, probes });
-    const readRounds = this.readRounds = new ReadRounds({ ...context, applier, expiry, lease });
+    const lease = this.lease = new LeaseClock({ ...context, local: cluster.local });
+    const readRounds = this.readRounds = new ReadRounds({ ...context, applier, expiry, lease, network });
     this.reads = new Reads({ ...context, applier, expiry, requests, rounds: readRounds, rpc });
 
     // Leadership.
-    const voteGuard = this.voteGuard = new VoteGuard({ ...context, integrity, local: cluster.local });
-    const leaderWork = this.leaderWork = new LeaderWork({ ...context, integrity, lease, readRounds, requests });
-    const health = this.health = new Health({ ...context, applier, integrity, pauses, persistence });
-    const succession = this.succession = new Succession({ ...context, health, leaderWork, lease, probes });
-    const transfers = this.transfers = new Transfers({ ...context, requests, succession });
-    this.splitVote = new SplitVote(this);
+    const leaderWork = this.leaderWork = new LeaderWork({ ...context, lease, readRounds, requests });
+    const health = this.health = new Health({ ...context, applier, cluster, leaderWork, pauses, persistence });
+    const transfers = this.transfers = new Transfers({ ...context, requests });
 
     // Membership, diagnosis and incoming traffic.
     const membership = this.membership = new Membership<Reply>({ ...context, cluster, queue, requests });
@@ -206,8 +200,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const selfWatch = this.selfWatch = new SelfWatch({ ...context, applier, network, probes, queue });
     this.inbound = new Inbound({
       ...context,
-      ...{ applier, clients, cluster, health, integrity, lease, membership, network, probes, readRounds, selfWatch },
-      ...{ stamping, transfers, voteGuard, writes },
+      ...{ applier, clients, cluster, health, integrity, membership, network, probes, readRounds, selfWatch },
+      ...{ stamping, transfers, writes },
     });
   }
 
@@ -219,6 +213,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     if (address !== undefined) this.network.announced(id, address);
     this.#ticker = new Ticker({ engine: this, clock, random, tickMs, onTick: () => this.#tick() });
     for (const effect of outbox) this.#runEffect(effect);
+    this.lease.reportInheritedPromise();
+    this.health.reportLostEntries();
     this.wake();
   }
 
@@ -268,6 +264,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.readRounds.flush();
       // Effects can deliver further messages, which are stepped in the same turn.
       for (let round = 0; round === 0 || (this.#inbox.length > 0 && round < MAX_ROUNDS); round++) {
+        this.health.report();
         const inbox = this.#inbox;
         this.#inbox = [];
         for (const { closeConnection, message } of inbox) {
@@ -285,14 +282,18 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     if (this.#inbox.length > 0 || this.#isUnflushed || (this.#isWoken && hasRequests)) this.wake();
   }
 
-  step(message: Message): void {
-    this.#step(message, null);
-    this.#isUnflushed = true;
-    this.wake();
+  step(message: Message): Outbox {
+    const before = this.node;
+    const outbox = this.#step(message, null);
+    if (this.node !== before || outbox.some(({ type }) => type !== "ReadReady")) {
+      this.#isUnflushed = true;
+      this.wake();
+    }
+    return outbox;
   }
 
   /** The only place where a running node calls the reducer. */
-  #step(message: Message, closeConnection: CloseConnection | null): void {
+  #step(message: Message, closeConnection: CloseConnection | null): Outbox {
     const [after, outbox] = step(this.node, message);
     this.node = after;
     this.counters.messages++;
@@ -306,6 +307,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         closeConnection?.(`${message.type}: ${reason}`);
       }
     }
+    return outbox;
   }
 
   // ---- 3. Effects ----
@@ -313,10 +315,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   #runEffect(effect: Effect): void {
     switch (effect.type) {
       case "Persist":
-        return this.persistence.add(this.integrity.mayLead ? effect : withoutOwnVotes(effect));
+        return this.persistence.add(effect);
       case "Send":
         if (effect.message.type === "InstallSnapshot") return this.snapshots.send(effect.message);
-        this.lease.sent(effect.message);
         return this.send(effect.message);
       case "Apply":
         this.writes.committed(effect.entries);
@@ -327,7 +328,6 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       case "SnapshotWanted":
         return this.snapshots.wanted();
       case "ReadReady":
-        this.network.rounds.confirmed();
         return this.readRounds.confirmed(effect);
       case "Appended":
         this.writes.batchAppended();
@@ -350,6 +350,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   /** Ends a round of the turn by writing, sending and applying everything that its effects queued. */
   #flushEffects(): void {
+    this.#isUnflushed = false;
     this.transfers.observe();
     this.leaderWork.update(); // before a vote or `TimeoutNow` can leave the node
     this.network.timing.endTurn(); // before the disk, so that the leader's fsync overlaps with replication
@@ -413,7 +414,6 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const { events, system } = this.context;
     this.network.updateAddresses();
     this.cluster.recordChanged();
-    this.inbound.reconfigured();
     this.snapshots.reconfigured();
     if (system.changedMembership) events.emit({ type: "MembershipChanged", configuration, index });
   }
@@ -435,6 +435,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     try {
       // Measurements come first, so that the decisions below use current values.
       this.pauses.awakeMs();
+      this.lease.report();
       this.persistence.tick();
       this.health.tick();
       this.probes.tick();
@@ -447,11 +448,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.transfers.expire(now);
       this.rpc.expire(now);
 
-      this.splitVote.tick();
-      this.voteGuard.tick();
       this.stamping.tick();
       this.expiry.poll();
-      this.transfers.startPlanned();
       this.compaction.compactIfDue();
       this.integrity.tick();
 

@@ -12,7 +12,6 @@ import { STAMPS_SINCE_MINOR } from "../session/stamp.ts";
 import type { ClusterGuard } from "./admission.ts";
 import type { NodeContext } from "./engine.ts";
 import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
-import { promiseMsOf } from "./settings.ts";
 
 interface PeerProbesParts extends NodeContext {
   readonly cluster: ClusterGuard;
@@ -33,6 +32,7 @@ interface ProbedPeer {
   report?: ProbeReport;
   /** This node's commit index when the previous report arrived. */
   previousCommit: number;
+  /** False if the peer's state machine lags by more than one probe interval. */
   keepsUp: boolean;
 }
 
@@ -43,6 +43,7 @@ export class PeerProbes {
   #probeCount = 0;
   /** The date minus the monotonic time, at the last tick. */
   #dateOffset = 0;
+  #ledTerm = 0;
 
   constructor(parts: PeerProbesParts) {
     this.#parts = parts;
@@ -55,6 +56,7 @@ export class PeerProbes {
     peer.report = undefined;
     peer.outdated = this.#probeCount;
     peer.probeAt = -Infinity;
+    this.#reportStatus(id);
   }
 
   lastContactMs(id: NodeId): number | undefined {
@@ -66,22 +68,24 @@ export class PeerProbes {
     return this.#peers.get(id)?.report;
   }
 
-  /** False if a peer's state machine lags by more than one probe interval. */
-  keepsUp(id: NodeId): boolean {
-    return this.#peers.get(id)?.keepsUp ?? true;
+  /** The length of a peer's promise, or 0 while it is unknown. */
+  #promiseMs(id: NodeId): number {
+    const { cluster, engine: { node: { options: { promiseMs = 0 } } } } = this.#parts;
+    // Older releases report nothing, and late ticks can halve their promise. They must use this node's timeout.
+    return cluster.speaks(id, PROBES_SINCE_MINOR) ? this.reportOf(id)?.promiseMs ?? 0 : promiseMs / 2;
   }
 
-  /**
-   * The length of a peer's promise, or 0 while it is unknown. It is capped at this node's own, so that a lease expires
-   * before check-quorum makes the leader step down without notice.
-   */
-  promiseMs(id: NodeId): number {
-    const { cluster, settings } = this.#parts;
-    const promiseMs = promiseMsOf(settings);
-    // Older releases report nothing, and late ticks can halve their promise. They must use this node's timeout.
-    return cluster.speaks(id, PROBES_SINCE_MINOR)
-      ? Math.min(promiseMs, this.reportOf(id)?.promiseMs ?? 0)
-      : promiseMs / 2;
+  /** Reports any change of a peer's condition to the reducer. */
+  #reportStatus(peer: NodeId): void {
+    const { engine, settings, signal } = this.#parts;
+    const { isEligible = true, priority = 0 } = this.reportOf(peer) ?? {};
+    // Only a leader hears from its peers in every heartbeat interval.
+    const isSilent = engine.node.role === "leader" && (this.lastContactMs(peer) ?? Infinity) >= settings.electionMs;
+    const healthy = isEligible && !isSilent && this.#peers.get(peer)?.keepsUp !== false;
+    const promiseMs = this.#promiseMs(peer);
+    const known = engine.node.election.peers.find((status) => status.peer === peer);
+    const isKnown = known?.healthy === healthy && known.priority === priority && known.promiseMs === promiseMs;
+    if (!isKnown && !signal.aborted) engine.step({ type: "PeerStatus", peer, healthy, priority, promiseMs });
   }
 
   /** The estimated dates of the voters whose clocks are known, including this node's. */
@@ -114,21 +118,26 @@ export class PeerProbes {
   }
 
   tick(): void {
-    const { clock, cluster, engine: { node: { configuration: { members }, id: self } } } = this.#parts;
+    const { clock, cluster, engine: { node: { configuration: { members }, id: self, role, term } } } = this.#parts;
     const now = clock.now();
     // If the date jumped because the machine was suspended, every sample is now wrong.
     const dateOffset = dateOf(clock) - now;
     const hasJumped = Math.abs(dateOffset - this.#dateOffset) > INTERVAL_MS;
     this.#dateOffset = dateOffset;
+    // The previous leader may have lowered its priority just before it left.
+    const isNewLeader = role === "leader" && term !== this.#ledTerm;
+    if (isNewLeader) this.#ledTerm = term;
     for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
     for (const id of members) {
-      if (id === self || !cluster.speaks(id, STAMPS_SINCE_MINOR)) continue;
+      if (id === self) continue;
+      this.#reportStatus(id);
+      if (!cluster.speaks(id, STAMPS_SINCE_MINOR)) continue;
       const peer = this.#peer(id);
       if (now - (peer.sample?.receivedAt ?? now) > 5 * this.#timeoutMs) peer.sample = undefined;
       // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
-      const isUrgent = (peer.sample === undefined || this.promiseMs(id) === 0) &&
+      const isUrgent = (peer.sample === undefined || this.#promiseMs(id) === 0) &&
         now - this.#parts.cluster.heardAt(id) < INTERVAL_MS;
-      if (now >= peer.probeAt || isUrgent || hasJumped) void this.#probe(id, peer, now);
+      if (now >= peer.probeAt || isUrgent || hasJumped || isNewLeader) void this.#probe(id, peer, now);
     }
   }
 
@@ -152,6 +161,7 @@ export class PeerProbes {
     peer.report = report;
     peer.keepsUp = report === undefined || report.applied >= peer.previousCommit;
     peer.previousCommit = engine.node.commit;
+    this.#reportStatus(id);
   }
 
   #peer(id: NodeId): ProbedPeer {

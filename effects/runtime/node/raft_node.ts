@@ -282,6 +282,11 @@ export interface RaftNode<Command, Reply, Query, Answer> {
   watch(options?: WatchOptions): AsyncIterable<WatchEvent<Command, Reply>>;
   /** Transfers leadership to `to`, or to the best available voter. Resolves with the new leader. */
   transferLeadership(to?: NodeId, options?: RequestOptions): Promise<Either<ProposeError, NodeId>>;
+  /**
+   * Replaces this node's `leaderPriority` until it restarts. The leader learns of it within a second. Throws a
+   * `RangeError` unless `priority` is a non-negative integer.
+   */
+  setLeaderPriority(priority: number): void;
   /** Changes the membership through the leader. Resolves with the new configuration once the change is complete. */
   changeMembers(changes: MemberChanges, options?: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>>;
   /** Takes a snapshot, compacts the log, and resolves with the snapshot's index. */

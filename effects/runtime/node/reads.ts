@@ -7,17 +7,16 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { isSingleton, isVoter } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
-import type { Ticket } from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
+import type { LeaseRead, Ticket, WitnessedRead } from "../../../core/message.ts";
 import type { ReadReady, Rejected } from "../../../core/outbox.ts";
-import { voteResult } from "../../../core/quorum.ts";
+import { mayServeReads } from "../../../core/read_index.ts";
 import { type Clock, turnTime } from "../clock/clock.ts";
 import type { ApplyProgress } from "./apply.ts";
 import { RECORD_VERSION } from "./cluster_record.ts";
 import { deadlineOf, leaderOf, type NodeContext } from "./engine.ts";
-import type { Lease } from "./lease.ts";
+import type { LeaseClock } from "./lease.ts";
+import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient, TermWitness } from "./peer_rpc.ts";
 import type { ReadError, RequestOptions, WhyRejected } from "./raft_node.ts";
 import { type Answer, type Requests, Waiter, type Waiting } from "./requests.ts";
@@ -183,9 +182,10 @@ function timedOut(): ReadError {
 }
 
 // ---- Read rounds ----
-// The leader's side of linearizable reads (thesis §6.4). A deposed leader may not know that it is deposed, so it
-// confirms its leadership with a round of heartbeats, or holds a lease, before it names a read index. Requests that
-// arrive during a round share the next one, since a round only vouches for what was committed when it started.
+// The leader's side of linearizable reads (thesis §6.4). The reducer names a read index once it has proof that this
+// node still leads (`core/read_index.ts`). The request of a follower or a lease may prove that at once; otherwise it
+// takes a round of heartbeats. Requests that arrive during a round share the next one, since a round only vouches for
+// what was committed when it started.
 
 /** The index that a node must apply before it serves a read, or why the leader gave none. */
 export type ReadIndexResult = Either<WhyRejected, number>;
@@ -203,7 +203,8 @@ export interface ReadIndexRequest {
 interface ReadRoundsParts extends NodeContext {
   readonly applier: ApplyProgress;
   readonly expiry: ExpiryBarrier;
-  readonly lease: Lease;
+  readonly lease: LeaseClock;
+  readonly network: PeerNetwork;
 }
 
 interface Round {
@@ -235,13 +236,12 @@ export class ReadRounds {
 
   request(request: ReadIndexRequest): void {
     const { engine, expiry } = this.#parts;
-    const { node } = engine;
-    if (
-      request.witness !== undefined && node.role === "leader" && mayServeReads(node) &&
-      confirmsLeader(node, request.witness)
-    ) {
-      const requiredTime = expiry.requiredTime();
-      if (requiredTime !== null) return expiry.hold(node.commit, requiredTime, request.settle);
+    const { witness } = request;
+    const requiredTime = witness !== undefined && mayServeReads(engine.node) ? expiry.requiredTime() : null;
+    if (witness !== undefined && requiredTime !== null) {
+      const { id, term } = witness;
+      const index = this.#confirmAtOnce({ type: "WitnessedRead", ticket: engine.ticket(), witness: id, term });
+      if (index !== null) return expiry.hold(index, requiredTime, request.settle);
     }
     this.#queue.push(request);
     if (this.#round === null) engine.wake();
@@ -264,15 +264,25 @@ export class ReadRounds {
     const requiredTime = this.#queue.length === 0 ? 0 : expiry.requiredTime();
     if (requiredTime === null) return;
     const requests = this.#queue.splice(0);
-    if (!this.#wantsRenewal && leaseReads && lease.remainingMs() > 0) {
+    const index = leaseReads && !this.#wantsRenewal
+      ? this.#confirmAtOnce({ type: "LeaseRead", ticket: engine.ticket(), elapsedMs: lease.elapsedMs() })
+      : null;
+    if (index !== null) {
       for (const { count = 1 } of requests) this.counters.leaseReads += count;
-      return expiry.hold(node.commit, requiredTime, (result) => settleAll(requests, result));
+      return expiry.hold(index, requiredTime, (result) => settleAll(requests, result));
     }
+    if (leaseReads || this.#wantsRenewal) lease.report(); // the lease from this round counts from the last report
     this.#wantsRenewal = false;
     this.counters.readRounds++;
     const ticket = engine.ticket();
     this.#round = { ticket, term: node.term, requests, requiredTime, isPrepared: false };
     engine.deliver({ type: "ReadIndex", ticket, context: random.bytes(16) });
+  }
+
+  /** The read index, if the reducer can confirm it without a round. */
+  #confirmAtOnce(read: LeaseRead | WitnessedRead): number | null {
+    const [effect] = this.#parts.engine.step(read);
+    return effect?.type === "ReadReady" ? effect.index : null;
   }
 
   /** Call after the turn's messages are sent. */
@@ -284,11 +294,12 @@ export class ReadRounds {
     for (const request of round.requests) request.prepare?.();
   }
 
-  /** Handles the reducer's `ReadReady` effect. */
+  /** Handles a `ReadReady` effect, if its ticket belongs to the round. */
   confirmed({ index, ticket }: ReadReady): void {
     const round = this.#round;
     if (round?.ticket !== ticket) return;
     this.#round = null;
+    this.#parts.network.rounds.confirmed();
     this.#parts.expiry.hold(index, round.requiredTime, (result) => settleAll(round.requests, result));
     this.#parts.engine.wake();
   }
@@ -311,26 +322,4 @@ export class ReadRounds {
 
 function settleAll(requests: readonly ReadIndexRequest[], result: ReadIndexResult): void {
   for (const { settle } of requests) settle(result);
-}
-
-/**
- * A leader knows the commit index only after committing an entry of its own term. The reducer enforces this, except with
- * a single voter, where it answers immediately. That answer is only valid if this node is that voter.
- */
-function mayServeReads(node: Node): boolean {
-  if (node.log.termAt(node.commit) !== node.term) return false;
-  return !isSingleton(node.configuration) || isVoter(node.configuration, node.id);
-}
-
-/**
- * Whether the leader and the witness form a quorum in the leader's term, as they do among three voters. A later leader
- * needs the vote of one of them, so none can have committed anything before the witness's reads started. This says
- * nothing about reads on other nodes, which may have started later.
- */
-export function confirmsLeader(
-  { configuration, id, term }: Pick<Node, "configuration" | "id" | "term">,
-  witness: TermWitness,
-): boolean {
-  return witness.term === term &&
-    voteResult(configuration, configuration.members.map((member) => member === id || member === witness.id)) === "won";
 }

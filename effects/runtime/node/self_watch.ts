@@ -56,8 +56,8 @@ export class SelfWatch {
     this.#began = this.#listensSince = this.#tickAt = parts.clock.now();
     this.#progress = { applied: parts.applier.index, at: this.#began };
     this.#appliedAt = this.#began;
-    const { engine: { node: { options } }, journal, settings: { electionMs } } = parts;
-    this.#tickMs = electionMs / options.electionTick;
+    const { engine: { node: { options } }, journal, settings: { electionMs, tickMs } } = parts;
+    this.#tickMs = tickMs;
     journal.timing = { electionMs, heartbeatMs: this.#tickMs * options.heartbeatTick };
   }
 

@@ -8,7 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { type Options, options, type OptionsError } from "../../../core/options.ts";
+import { NODE_OPTIONS, type Options, options, type OptionsError } from "../../../core/options.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { type Clock, systemClock } from "../clock/clock.ts";
 import { errorLogger } from "../logging/error_logger.ts";
@@ -124,7 +124,7 @@ export interface CompleteSettings<Command, Reply, Query, Answer> extends
   readonly skipEntries: NodeSettings<Command, Reply, Query, Answer>["skipEntries"];
   readonly address: Address | undefined;
   readonly tickMs: number;
-  /** The election timeout in ticks. */
+  /** The minimum election timeout in ticks, rounded up. */
   readonly electionTick: number;
   /** The maximum total size of queued commands. */
   readonly maxQueuedBytes: number;
@@ -175,7 +175,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
     electionMs,
     heartbeatMs,
     tickMs: heartbeatMs,
-    electionTick: Math.round(electionMs / heartbeatMs),
+    electionTick: Math.ceil(electionMs / heartbeatMs - 1e-9), // the margin absorbs floating-point error
   };
 }
 
@@ -203,26 +203,18 @@ function addressesOf(members: NodeSettings<never, never, never, never>["cluster"
   return members instanceof Map ? members : new Map(Object.entries(members ?? {}).map(([id, at]) => [Number(id), at]));
 }
 
-/**
- * The reducer's options in a running node, with pre-vote and check-quorum on. Proposal forwarding is off because the
- * runtime forwards proposals itself, in order to learn their outcome.
- */
+/** The reducer's options in a running node. */
 export function reducerOptions(
-  { electionTick, maxBacklogBytes }: { readonly electionTick: number; readonly maxBacklogBytes: number },
+  { electionTick, maxBacklogBytes, tickMs }: Pick<Checked, "electionTick" | "maxBacklogBytes" | "tickMs">,
 ): Either<OptionsError, Options> {
   return options({
+    ...NODE_OPTIONS,
     electionTick,
-    heartbeatTick: 1,
+    // A promise starts up to a tick after its heartbeat, so this is the longest one that delays no election.
+    promiseMs: (electionTick - 1) * tickMs,
     maxSizePerMsg: 1024 * 1024,
-    maxInflightMsgs: 256,
     maxInflightBytes: Math.min(64 * 1024 * 1024, Math.floor(maxBacklogBytes / 2)),
     maxUncommittedSize: maxBacklogBytes,
-    checkQuorum: true,
-    preVote: true,
-    readOnlyOption: "safe",
-    disableProposalForwarding: true,
-    stepDownOnRemoval: true,
-    nominateSuccessor: true,
   });
 }
 
@@ -344,7 +336,7 @@ function findTimingError(
       return `\`${name}\` must be a positive number of milliseconds, got ${formatValue(ms)}.`;
     }
   }
-  if (electionTick >= 2 && electionTick < Infinity) return null;
+  if (2 * heartbeatMs <= electionMs && electionTick < Infinity) return null;
   return `\`heartbeatMs\` must be at most half of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
 }
 
@@ -380,11 +372,4 @@ function formatValue(value: unknown): string {
 /** Whether `id` is a positive safe integer. */
 export function isNodeId(id: unknown): boolean {
   return typeof id === "number" && Number.isSafeInteger(id) && id > 0;
-}
-
-/** The length of a node's promise: the shortest time in which its election timer can fire, so no election is delayed. */
-export function promiseMsOf(
-  { electionTick, tickMs }: { readonly electionTick: number; readonly tickMs: number },
-): number {
-  return (electionTick - 1) * tickMs;
 }

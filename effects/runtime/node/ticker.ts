@@ -7,6 +7,7 @@
  *
  * @module
  */
+import * as O from "fp-ts/lib/Option.js";
 import type { Cancel, Clock } from "../clock/clock.ts";
 import type { Random } from "../random/random.ts";
 import type { Engine, NodeContext } from "./engine.ts";
@@ -40,8 +41,10 @@ export class Ticker {
     const missed = Math.floor((clock.now() - this.#last) / tickMs + TICK_EPSILON);
     if (missed <= 0) return;
     this.#last += missed * tickMs;
-    const { electionTick, heartbeatTick } = engine.node.options;
-    for (let count = missed > electionTick / 2 ? heartbeatTick : missed; count > 0; count--) {
+    const { electionElapsed, lead, options: { electionTick, heartbeatTick }, role } = engine.node;
+    // The missed ticks may predate a message from the leader that has just reset the election timer.
+    const wasReset = role === "follower" && O.isSome(lead) && electionElapsed === 0;
+    for (let count = wasReset ? 1 : missed > electionTick / 2 ? heartbeatTick : missed; count > 0; count--) {
       engine.deliver({ type: "Tick", random: random.next() });
     }
   }

@@ -1,8 +1,7 @@
-import { assertEquals, assertGreater, assertNotEquals } from "@std/assert";
+import { assertEquals, assertGreater, assertNotEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { planTransfer, type Successor } from "../../../effects/runtime/node/leadership.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../either.ts";
 import type { Cluster, CounterNode } from "./cluster.ts";
@@ -158,21 +157,35 @@ describe("leaderPriority", () => {
     assertEquals(cluster.node(1).status().members.map(({ leaderPriority }) => leaderPriority), [1, 2, 3]);
     await cluster.close();
   });
+
+  it("can be lowered before a transfer, so that leadership does not return", async () => {
+    const cluster = await ledByNode1((id) => ({ leaderPriority: id === 1 ? 9 : 0, electionMs: 60, heartbeatMs: 20 }));
+    await cluster.clock.advance(1_000);
+    cluster.node(1).setLeaderPriority(0);
+    right(await cluster.waitFor(cluster.node(1).transferLeadership(2)));
+    const { term } = cluster.node(2).status();
+    await cluster.clock.advance(3_000);
+    assertEquals([(await cluster.leader()).id, cluster.node(2).status().term], [2, term]);
+    cluster.node(3).setLeaderPriority(1);
+    await cluster.clock.advance(3_000);
+    assertEquals((await cluster.leader()).id, 3);
+    assertThrows(() => cluster.node(3).setLeaderPriority(-1), RangeError, "non-negative integer, got -1");
+    await cluster.close();
+  });
 });
 
-describe("planTransfer", () => {
-  const healthy = { electionMs: 1_000, priority: 1, isImpaired: false, needsNewTerm: false, sinceAttemptMs: 5_000 };
-  const voter: Successor = { id: 2, priority: 2, match: 9, healthyMs: 5_000, attempts: 0 };
-
-  it("requires a higher priority, a stable voter and an elapsed backoff", () => {
-    assertEquals(planTransfer(healthy, [voter]), { to: 2, reason: "HigherPriority" });
-    for (const change of [{ priority: 1 }, { healthyMs: 4_999 }, { healthyMs: null }, { attempts: 1 }]) {
-      assertEquals(planTransfer(healthy, [{ ...voter, ...change }]), null);
-    }
-  });
-
-  it("lets an impaired leader try another voter after a failed attempt", () => {
-    const voters = [{ ...voter, attempts: 1 }, { ...voter, id: 3, priority: 0, healthyMs: 0 }];
-    assertEquals(planTransfer({ ...healthy, isImpaired: true }, voters), { to: 3, reason: "LeaderImpaired" });
-  });
+describe("electionMs", () => {
+  for (const heartbeatMs of [100, 410]) {
+    it(`passes between the last heartbeat and a campaign, with heartbeatMs ${heartbeatMs}`, async () => {
+      for (let phase = 0; phase < 8; phase++) {
+        const cluster = await ledByNode1(() => ({ electionMs: 1_000, heartbeatMs }));
+        await cluster.clock.advance(phase * 1_030);
+        right(await cluster.waitFor(cluster.node(1).read(null))); // its heartbeats arrive between two ticks
+        cluster.isolate(1);
+        await cluster.clock.advance(990);
+        assertEquals([2, 3].map((id) => cluster.node(id).status().role), ["follower", "follower"]);
+        await cluster.close();
+      }
+    });
+  }
 });

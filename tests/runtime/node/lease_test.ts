@@ -1,110 +1,56 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import * as O from "fp-ts/lib/Option.js";
-import { ORIGIN } from "../../../core/entry.ts";
-import type { Heartbeat, PeerMessage } from "../../../core/message.ts";
-import { Lease, VoteGuard } from "../../../effects/runtime/node/lease.ts";
+import { type Message, NODE_OPTIONS, step } from "../../../core/mod.ts";
+import { LeaseClock } from "../../../effects/runtime/node/lease.ts";
 import { leader } from "../../testing/invariants/history.ts";
 
-function heartbeat(to: number, position: number): Heartbeat {
-  return { type: "Heartbeat", from: 1, to, term: 3, commit: 0, read: O.some(position) };
-}
-
-/** Leader 1 of three in term 3. Node 2 promises 1,000 ms, and node 3 `promiseOf3`. */
-function setUp(promiseOf3 = 100) {
+/** Leader 1 of three, with a fresh promise of 1,000 ms from node 2. */
+function setUp(inheritedMs = 1_000) {
   const time = { now: 0, suspendedMs: 0 };
-  const engine = { node: leader(1, { term: 3 }) };
+  const lease = { isRevoked: false, rounds: [], grants: [{ from: 2, ageMs: 0, promiseMs: 1_000 }] };
+  const engine = {
+    node: leader(1, { term: 3, options: { ...NODE_OPTIONS, promiseMs: 1_000 } }, { lease }),
+    step(message: Message) {
+      const [after, outbox] = step(engine.node, message);
+      if (after.role === "leader") engine.node = after;
+      return outbox;
+    },
+  };
+  const local = {
+    metadata: { electionMs: inheritedMs },
+    save: (metadata: { electionMs: number }) => void (local.metadata = metadata),
+  };
   const clock = { now: () => time.now, date: () => time.now + time.suspendedMs };
-  const lease = new Lease({ engine, clock, probes: { promiseMs: (id) => id === 2 ? 1_000 : promiseOf3 } });
-  const acknowledge = (from: number, position: number): void =>
-    lease.acknowledged({ type: "HeartbeatResponse", from, to: 1, term: 3, read: O.some(position) });
-  lease.sent(heartbeat(2, 1));
-  return { acknowledge, engine, lease, time };
+  const leaseClock = new LeaseClock({ engine, clock, local: local as never, settings: { electionMs: 1_000 } });
+  return { engine, leaseClock, local, time };
 }
 
-describe("Lease", () => {
-  it("counts from the round's first heartbeat, less the drift allowance", () => {
-    const { acknowledge, lease, time } = setUp();
+describe("LeaseClock", () => {
+  it("counts the time before and after a report once", () => {
+    const { leaseClock, time } = setUp();
+    time.now = 300;
+    assertEquals(leaseClock.remainingMs(1), 600);
+    leaseClock.report();
     time.now = 400;
-    lease.sent(heartbeat(2, 1));
-    assertEquals(lease.remainingMs(), 0);
-    acknowledge(2, 1);
-    assertEquals(lease.remainingMs(), 500);
+    assertEquals(leaseClock.remainingMs(1), 500);
   });
 
-  it("uses the promises of the best quorum that responded", () => {
-    const { acknowledge, lease } = setUp();
-    acknowledge(3, 1);
-    assertEquals(lease.remainingMs(), 90);
-    acknowledge(2, 1);
-    assertEquals(lease.remainingMs(), 900);
-  });
-
-  it("ignores a follower whose promise is unknown", () => {
-    const { acknowledge, lease } = setUp(0);
-    acknowledge(3, 1);
-    assertEquals(lease.remainingMs(), 0);
-  });
-
-  it("is not shortened by a late response", () => {
-    const { acknowledge, lease, time } = setUp();
-    time.now = 100;
-    lease.sent(heartbeat(2, 2));
-    for (const position of [2, 1]) acknowledge(2, position);
-    assertEquals(lease.remainingMs(), 900);
-  });
-
-  it("cannot be renewed after TimeoutNow was sent in the term", () => {
-    const { acknowledge, lease } = setUp();
-    lease.sent({ type: "TimeoutNow", from: 1, to: 3, term: 3 });
-    lease.sent(heartbeat(2, 2));
-    acknowledge(2, 2);
-    assertEquals(lease.remainingMs(), 0);
-  });
-
-  it("does not carry over to the next term", () => {
-    const { acknowledge, engine, lease } = setUp();
-    acknowledge(2, 1);
-    engine.node = leader(1, { term: 4 });
-    assertEquals(lease.remainingMs(), 0);
-  });
-
-  it("expires while the machine is suspended", () => {
-    const { acknowledge, lease, time } = setUp();
-    acknowledge(2, 1);
+  it("ends the lease while the machine is suspended", () => {
+    const { leaseClock, time } = setUp();
     time.suspendedMs = 3_600_000;
-    assertEquals(lease.remainingMs(), 0);
-  });
-});
-
-describe("VoteGuard", () => {
-  const vote: PeerMessage = { type: "RequestVote", from: 3, to: 2, term: 4, last: ORIGIN, transfer: false };
-  const preVote: PeerMessage = { type: "RequestPreVoteResponse", from: 3, to: 2, term: 4, granted: true };
-  const guardOf = (inheritedPromiseMs: number, mayLead = true): VoteGuard =>
-    new VoteGuard({
-      engine: { node: leader(2, { term: 3 }) },
-      clock: { now: () => 0 },
-      settings: { electionMs: 1_000, electionTick: 10, tickMs: 100 },
-      local: { metadata: { electionMs: inheritedPromiseMs } as never, save: () => {} },
-      integrity: { mayLead },
-    });
-
-  it("blocks voting and campaigning after a heartbeat, except for a transfer", () => {
-    const guard = guardOf(0);
-    guard.accepts(heartbeat(2, 1), 100);
-    const acceptedAt = (now: number) =>
-      [vote, preVote, { ...vote, transfer: true }].map((message) => guard.accepts(message, now));
-    assertEquals([acceptedAt(999), acceptedAt(1_000)], [[false, false, true], [true, true, true]]);
+    assertEquals(leaseClock.remainingMs(1), 0);
+    leaseClock.report();
+    assertEquals(leaseClock.remainingMs(1), 0);
   });
 
-  it("honors a longer promise from before a restart", () => {
-    const guard = guardOf(5_000);
-    guard.accepts(heartbeat(2, 1), 100);
-    assertEquals([guard.accepts(vote, 4_999), guard.accepts(vote, 5_000)], [false, true]);
-  });
-
-  it("lets a node that may not lead vote, but not campaign", () => {
-    const messages: PeerMessage[] = [vote, preVote, { type: "TimeoutNow", from: 1, to: 2, term: 3 }];
-    assertEquals(messages.map((message) => guardOf(0, false).accepts(message, 0)), [true, false, false]);
+  it("remembers a longer promise from before the restart until it has run out", () => {
+    const { engine, leaseClock, local, time } = setUp(5_000);
+    leaseClock.reportInheritedPromise();
+    const at = (now: number) => {
+      time.now = now;
+      leaseClock.report();
+      return [engine.node.election.promisedMs, local.metadata.electionMs];
+    };
+    assertEquals([at(4_999), at(5_000)], [[1, 5_000], [0, 1_000]]);
   });
 });

@@ -1,9 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { confirmsLeader } from "../../../effects/runtime/node/reads.ts";
 import { right } from "../../either.ts";
-import { leader } from "../../testing/invariants/history.ts";
 import { withCluster } from "./cluster.ts";
 import { applyValve, ledByNode1 } from "./faults.ts";
 
@@ -62,11 +60,6 @@ describe("a read on a follower", () => {
       ]);
       assertEquals(await cluster.waitFor(follower.read(null, { timeoutMs: 300 })), E.left({ type: "Timeout" }));
     }));
-
-  it("confirms the leader only as a voter in the same term", () => {
-    const witnesses = [{ id: 2, term: 3 }, { id: 2, term: 4 }, { id: 4, term: 3 }];
-    assertEquals(witnesses.map((witness) => confirmsLeader(leader(1, { term: 3 }), witness)), [true, false, false]);
-  });
 });
 
 describe("barrier", () => {

@@ -206,7 +206,11 @@ Deno.test("a proposal is not retried while its entry can still commit", () =>
     await cluster.clock.advance(10);
     assertEquals(first.status().last, 9);
     // The second leader appends other entries at the same indexes, and cannot replicate them either.
-    network.setFilter((from, to, parcel) => from !== first.id && to !== first.id && !isAppend(parcel));
+    const isQuietCampaign = (from: number, parcel: Parcel): boolean =>
+      from === quiet.id && parcel.type === "Message" && parcel.message.type === "RequestPreVote";
+    network.setFilter((from, to, parcel) =>
+      from !== first.id && to !== first.id && !isAppend(parcel) && !isQuietCampaign(from, parcel)
+    );
     const led = (): number => others.findIndex((node) => node.status().role === "leader");
     assert(await cluster.clock.runUntil(() => led() >= 0, 30_000), "nobody was elected");
     const second = others[led()];

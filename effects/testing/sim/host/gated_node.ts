@@ -28,6 +28,7 @@ export function gatedNode<Command, Reply, Query, Answer>(
     resetTime: (options) => passed(() => node.resetTime(options)),
     openSession: (options) => passed(() => node.openSession(options)),
     whileLeader: (work, options) => passed(() => node.whileLeader(work, options)),
+    setLeaderPriority: (priority) => node.setLeaderPriority(priority),
     transferLeadership: (to, options) => passed(() => node.transferLeadership(to, options)),
     changeMembers: (changes, options) => passed(() => node.changeMembers(changes, options)),
     compact: () => passed(() => node.compact()),

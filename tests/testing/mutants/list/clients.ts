@@ -10,11 +10,10 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "lease-without-a-quorum",
     area: "shell",
-    file: "effects/runtime/node/lease.ts",
-    find: "    const position = message.read.value;\n",
-    replace:
-      "    const position = message.read.value;\n    this.#grants.set(message.to, { sentAt: this.#now(), promiseMs: this.#parts.promiseMs(message.to) });\n",
-    description: "The lease is renewed when a heartbeat is sent instead of when a quorum has responded, so a " +
+    file: "core/lease.ts",
+    find: "grants: aged(lease.grants) }",
+    replace: "grants: lease.grants }",
+    description: "The lease does not expire when no quorum renews it, so a " +
       "partitioned leader keeps serving reads.",
     detector: PARTITIONS_WITH_LEASES,
     expected: ["Leader Work", "Real-Time Order", "Reads are linearizable"],
@@ -158,12 +157,12 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "lease-read-after-a-pause",
     area: "shell",
-    file: "effects/runtime/node/lease.ts",
-    find: "{ sentAt: round.sentAt, promiseMs }",
-    replace: "{ sentAt: this.#now(), promiseMs }",
+    file: "core/lease.ts",
+    find: "({ from, ageMs, promiseMs })",
+    replace: "({ from, ageMs: 0 * ageMs, promiseMs })",
     also: [{
-      file: "effects/runtime/node/lease.ts",
-      find: " || round.sentAt < (this.#grants.get(from)?.sentAt ?? -Infinity)",
+      file: "core/lease.ts",
+      find: ".filter(({ ageMs }) => ageMs < promiseMs)",
       replace: "",
     }],
     description: "The lease is measured from the response instead of the request. After a pause between the two, " +
