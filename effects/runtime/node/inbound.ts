@@ -156,8 +156,10 @@ export class Inbound implements TransportHandler {
   #probeResponse(withReport: boolean): ProbeResponse {
     const { applier, clock, engine: { node }, health: { isEligible, priority, stalled } } = this.#parts;
     const report = { promiseMs: node.options.promiseMs ?? 0, priority, isEligible, stalled, applied: applier.index };
-    // Only committed entries are claimed, since a later leader may truncate the others.
-    return { date: dateOf(clock), durableIndex: Math.min(node.stable, node.commit), ...withReport && { report } };
+    // Only committed entries are claimed, since a later leader may truncate the others. A received snapshot
+    // counts as stable before it is durable, and a crash would then look like a rollback.
+    const durableIndex = O.isSome(node.pendingSnapshot) ? 0 : Math.min(node.stable, node.commit);
+    return { date: dateOf(clock), durableIndex, ...withReport && { report } };
   }
 
   /** Accepts a snapshot if it is ahead of the commit index and its term is not stale. */
