@@ -32,10 +32,14 @@ export const serveOptions = {
   join: flag("wait to be added to the cluster instead of being an initial member"),
   discover: optional(
     "<list>",
-    "peer addresses to find the cluster by, instead of --id and --cluster",
+    "peer addresses, or one DNS name for all nodes, instead of --id and --cluster",
     listOf(dialableAddress),
   ),
-  expect: optional("<n>", "the first n addresses of --discover bootstrap the cluster; default: all", positive),
+  expect: optional(
+    "<n>",
+    "how many nodes bootstrap the cluster; default: all of a list, or 3 for one DNS name",
+    positive,
+  ),
   data: required("<folder>", "the data directory (required)", text),
   listen: optional("<host:port>", "the listen address for peers; default: this node's address in --cluster", address),
   advertise: optional("<host:port>", "the address that peers dial, if it differs from --listen", dialableAddress),

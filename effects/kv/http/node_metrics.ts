@@ -15,6 +15,9 @@ export function nodeMetrics(status: Status, running: boolean): readonly Metric[]
       { labels: { cluster, node: String(id), incarnation }, value: 1 },
     ]),
     gauge("raftfold_running", "1 until the node has stopped.", [{ value: running ? 1 : 0 }]),
+    gauge("raftfold_stalled", "1 while the disk or the state machine makes no progress.", [
+      { value: status.stalled === undefined ? 0 : 1 },
+    ]),
     gauge(
       "raftfold_role",
       "1 for the node's current role, 0 for the others.",

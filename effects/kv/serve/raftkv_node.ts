@@ -87,7 +87,7 @@ export interface NodeParts extends NodeContext {
 type KvNodeSettings = NodeSettings<KvCommand, KvReply, KvQuery, KvAnswer>;
 
 /** The `startNode` settings that discovery may determine. */
-type PlacedNode = FixedPlacement & Pick<KvNodeSettings, "acceptJoins" | "address" | "storage" | "transport">;
+type PlacedNode = FixedPlacement & Pick<KvNodeSettings, "acceptJoins" | "address" | "seeds" | "storage" | "transport">;
 
 /** Creates the storage and transport, and waits for discovery if the node has no fixed id. */
 export async function place(settings: RaftKvSettings, { logger, signal }: NodeContext): Promise<PlacedNode> {
@@ -100,7 +100,8 @@ export async function place(settings: RaftKvSettings, { logger, signal }: NodeCo
   if ("id" in placement) return { ...local, ...placement };
   const discovered = await discoverCluster({ ...local, ...placement, logger, signal });
   // A restart must not replace the recorded DNS name with the listen address.
-  return { ...discovered, address: advertise ?? placement.peers.find((peer) => peer === discovered.address) };
+  const isListed = discovered.address !== undefined && placement.peers.includes(discovered.address);
+  return { ...discovered, address: advertise ?? (isListed ? discovered.address : undefined) };
 }
 
 /** Converts RaftKV settings to the remaining `startNode` settings. */

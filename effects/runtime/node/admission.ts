@@ -12,6 +12,7 @@ import { isJoint, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { randomName } from "../random/random.ts";
+import type { Address } from "../storage/storage.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
 import type { ApplyProgress } from "./apply.ts";
 import {
@@ -108,10 +109,9 @@ export function admit(local: LocalView, peer: Peer): Admission {
     version: versionOf(peer),
     appVersion: profile?.appVersion ?? 0,
   };
-  return {
-    refusal: null,
-    metadata: remember({ ...process, asOf: Math.max(known.asOf, recordedAt), rolledBack: false }),
-  };
+  const remembered = remember({ ...process, asOf: Math.max(known.asOf, recordedAt), rolledBack: false });
+  const { foundedAt = Infinity } = profile ?? {};
+  return { refusal: null, metadata: foundedAt < (metadata.foundedAt ?? 0) ? { ...remembered, foundedAt } : remembered };
 }
 
 /** Learns from a peer's handshake, even a refused one, that a cluster exists or that this node was rolled back. */
@@ -211,6 +211,8 @@ interface Contact {
 export class ClusterGuard {
   readonly local: LocalState;
   readonly counters = { peersRefused: 0 };
+  /** The addresses of nodes that were refused for belonging to another cluster, for `DiscoveryServer` to follow up. */
+  readonly strangers = new Map<Address, { readonly at: number; readonly hasDialed: boolean }>();
   readonly #parts: ClusterGuardParts;
   readonly #contacts = new Map<NodeId, Contact>();
   /** Members whose incarnation is written but not yet synced. */
@@ -219,7 +221,6 @@ export class ClusterGuard {
   readonly #refusedTokens = new Map<NodeId, string>();
   /** The highest first term of a restored peer that was reported to the reducer. */
   #highestEpoch = 0;
-  #hasReportedRemoval = false;
   /** The last term in which this node proposed an update of the record. */
   #updatedTerm = 0;
   #isVersionDue = false;
@@ -297,7 +298,10 @@ export class ClusterGuard {
     if (peer === undefined) return E.left(`Node ${id} sent a malformed profile.`);
     this.#noteAcknowledged(id);
     const refusal = this.#learnAndDecide(peer);
-    if (refusal !== null) return E.left(refusal);
+    if (refusal !== null) {
+      this.#noteStranger(peer, true);
+      return E.left(refusal);
+    }
     // The profile may have changed while the handshake was in flight, so the next tick sends it again.
     this.#contacts.set(id, { peer, refusal, needsReview: false, sentProfile: "", heardAt: this.heardAt(id) });
     const term = peer.profile?.lineage.epoch ?? 0;
@@ -310,7 +314,9 @@ export class ClusterGuard {
   /** Learns from a peer that this node dialed and that refused it. */
   refusedBy(identity: PeerIdentity): void {
     const peer = decodePeer(identity);
-    if (peer !== undefined) this.#observe(peer);
+    if (peer === undefined) return;
+    this.#observe(peer);
+    this.#noteStranger(peer, false);
   }
 
   /** Handles a profile that a connected peer sent after its handshake. */
@@ -402,11 +408,22 @@ export class ClusterGuard {
     this.local.save(observe(view, peer));
     if (this.local.metadata.rolledBack && !view.metadata.rolledBack) this.#reviewAll();
     this.#stopIfBootstrappingAlone();
-    if (peer.profile?.recipientRemoved && peer.profile.applied >= view.applied && !this.#hasReportedRemoval) {
-      this.#hasReportedRemoval = true;
+    const { profile } = peer;
+    // A node of another cluster knows nothing about this one's members, except that a recovery has removed them.
+    const isInformed = profile !== undefined && profile.applied >= Math.max(view.applied, this.local.removedAt) &&
+      (checkHistory(view, peer) === null || profile.lineage.epoch > view.metadata.lineage.epoch);
+    if (!isInformed) return;
+    if (profile.recipientRemoved && !this.local.isRemoved) {
       const message = "This node's id was removed from the cluster. It serves no requests until it is added again.";
       this.#parts.settings.logger.log("warn", message, { reportedBy: peer.id });
     }
+    this.local.removedAt = profile.recipientRemoved ? profile.applied : 0;
+  }
+
+  #noteStranger(peer: Peer, hasDialed: boolean): void {
+    if (O.isNone(peer.address) || checkHistory(this.local.view, peer) === null) return;
+    hasDialed ||= this.strangers.get(peer.address.value)?.hasDialed ?? false;
+    this.strangers.set(peer.address.value, { at: this.#parts.clock.now(), hasDialed });
   }
 
   #decide(peer: Peer): string | null {
@@ -483,6 +500,8 @@ interface LocalStateParts extends NodeContext {
 
 /** This node's side of every admission decision. */
 export class LocalState {
+  /** The applied index of the peer that reported this node's removal, or 0. A removed node receives no more entries. */
+  removedAt = 0;
   readonly #parts: LocalStateParts;
   #metadata: NodeMetadata;
   /** Versions that this node has used as leader, in entries that may not be applied yet. */
@@ -495,6 +514,11 @@ export class LocalState {
 
   get metadata(): NodeMetadata {
     return this.#metadata;
+  }
+
+  get isRemoved(): boolean {
+    const { applier, identity, system } = this.#parts;
+    return system.cluster.removed.has(identity.id) || applier.index < this.removedAt;
   }
 
   /** The cluster name used in handshakes. */
@@ -523,7 +547,8 @@ export class LocalState {
   /** The cluster's part of the node status. */
   status(): Pick<Status, "cluster" | "clusterId" | "clusterVersion" | "appVersion" | "epoch" | "removed"> {
     const { appVersion, lineage: { epoch, id, origin } } = this.#metadata;
-    const removed = [...this.#parts.system.cluster.removed];
+    const { identity, system } = this.#parts;
+    const removed = [...new Set([...system.cluster.removed, ...this.isRemoved ? [identity.id] : []])];
     return {
       cluster: origin === "" ? this.name : `${this.name.slice(0, 8)}${origin.slice(0, 8)}`,
       ...id === null ? {} : { clusterId: id },
@@ -541,6 +566,7 @@ export class LocalState {
     return {
       ...{ appVersion, applied, identifiedAt, isEmpty, lineage, refusedToken, rolledBack, starts, startTokens },
       version: SUPPORTED_VERSION,
+      foundedAt: this.#metadata.foundedAt ?? 0,
       isRecorded: cluster.incarnations.get(identity.id) === identity.incarnation,
       recipientRemoved: cluster.removed.has(to),
     };

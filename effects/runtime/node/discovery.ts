@@ -1,168 +1,56 @@
 /**
- * Discovery: nodes find each other by name, and either bootstrap a cluster together or join the one that exists.
+ * Gives a node without an id its place, so that all nodes can share one configuration. `discovery_server.ts` is the side
+ * of the running nodes.
+ *
+ * The founders bootstrap only when every one of them answers without data and all propose the same cluster. One
+ * surviving founder, even an unreachable one, therefore prevents a second cluster. Any other empty node gets an unused
+ * id from the leader, because under an old id it could repeat a vote that it has forgotten.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import * as t from "io-ts";
 import type { NodeId } from "../../../core/entry.ts";
-import { type Clock, systemClock, wait } from "../clock/clock.ts";
+import { type Clock, dateOf, systemClock } from "../clock/clock.ts";
+import { wait } from "../clock/wait.ts";
+import { groupBy } from "../group_by.ts";
 import { errorLogger } from "../logging/error_logger.ts";
 import { type Logger, silentLogger } from "../logging/logger.ts";
 import { type Random, randomName, systemRandom } from "../random/random.ts";
 import type { Address, Identity, Incarnation, OpenStorage, Storage } from "../storage/storage.ts";
 import { UNASSIGNED_ID } from "../transport/tcp/handshake.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../transport/transport.ts";
-import type { ClusterGuard } from "./admission.ts";
-import { byNode, type ClusterRecord, NATURAL, parseJson, RECORD_VERSION } from "./cluster_record.ts";
-import type { NodeContext } from "./engine.ts";
+import { RECORD_VERSION } from "./cluster_record.ts";
+import {
+  encodeAnswer,
+  isListedCluster,
+  isStatic,
+  probeAll,
+  type ProbeAnswer,
+  type ProbeRequest,
+  sharedNameOf,
+  type Sighting,
+} from "./discovery_probe.ts";
 import { StartFailure } from "./failures.ts";
-import type { Membership } from "./membership.ts";
 import { clusterOf, knownPeer, loadMetadata, saveMetadata } from "./metadata.ts";
-import type { PeerNetwork } from "./peer_network.ts";
-
-// ---- Decisions ----
-// Pure discovery policy: how a node without an id finds its place, and how a leader makes room for it.
-//
-// The first `expect` listed addresses are the founders. They bootstrap only when every one of them answers without data,
-// so one surviving founder, even an unreachable one, prevents a second cluster. Any other empty node gets an unused id
-// from the leader, because under an old id it could repeat a vote that it has forgotten.
-
-/** A probe from a node without an id. If it has an address, it is also a request to join. */
-export interface ProbeRequest {
-  readonly incarnation: Incarnation;
-  readonly address: Address | null;
-}
-
-/** The answer to a probe. */
-export interface ProbeAnswer {
-  /** The incarnation of the answering node. A node recognizes its own address by it. */
-  readonly incarnation: Incarnation;
-  /** The initial members of the cluster that the answering node belongs to or intends to bootstrap. */
-  readonly founders: ReadonlyMap<NodeId, Address>;
-  /** Whether the answering node already has an id. */
-  readonly hasId: boolean;
-  /** Whether the answering node has ever met a node with an id. If so, it never takes part in a bootstrap. */
-  readonly sawCluster: boolean;
-  /** The id under which the answering node knows the prober's incarnation. */
-  readonly assignedId: NodeId | null;
-  /** The founders' incarnations. A founder inherits them with its id, so that any founder can assign the other ids. */
-  readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
-  /** The leader's address, which need not be listed. */
-  readonly leader: Address | null;
-}
-
-const NULLABLE_STRING = t.union([t.string, t.null]);
-const INCARNATION = t.refinement(t.string, (value) => /^[0-9a-f]{16}$/.test(value));
-
-/** The JSON form of a probe. */
-export const PROBE_REQUEST: t.Type<ProbeRequest, unknown> = t.type({
-  incarnation: INCARNATION,
-  address: NULLABLE_STRING,
-});
-
-/** The JSON form of an answer. */
-export const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.type({
-  incarnation: INCARNATION,
-  founders: byNode(t.string),
-  hasId: t.boolean,
-  sawCluster: t.boolean,
-  assignedId: t.union([NATURAL, t.null]),
-  incarnations: byNode(t.string),
-  leader: NULLABLE_STRING,
-});
-
-/** A node's place in a cluster. */
-export interface Placement {
-  readonly type: "Start";
-  readonly id: NodeId;
-  readonly founders: ReadonlyMap<NodeId, Address>;
-  /** The incarnations that took part in the bootstrap. Only these may use the founders' ids. */
-  readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
-}
-
-/** The next step of a node without an id. */
-export type DiscoveryStep = Placement | { readonly type: "Wait"; readonly reason: string };
-
-/** Numbers the founders from 1 in natural order, so that nodes agree even if their lists are ordered differently. */
-export function foundersOf(peers: readonly Address[], expect: number): ReadonlyMap<NodeId, Address> {
-  const key = (address: Address): string => address.replace(/\d+/g, (digits) => digits.padStart(8, "0"));
-  const sorted = peers.slice(0, expect).sort((a, b) => key(a) < key(b) ? -1 : 1);
-  return new Map(sorted.map((address, i) => [i + 1, address]));
-}
-
-/** Decides on the answers to one round of probes. */
-export function planDiscovery(
-  self: ProbeRequest,
-  founders: ReadonlyMap<NodeId, Address>,
-  answers: ReadonlyMap<Address, ProbeAnswer>,
-): DiscoveryStep {
-  const wait = (reason: string): DiscoveryStep => ({ type: "Wait", reason });
-  for (const { assignedId: id, founders, incarnations } of answers.values()) {
-    if (id !== null) return { type: "Start", id, founders, incarnations: founders.has(id) ? incarnations : new Map() };
-  }
-  if ([...answers.values()].some(({ hasId }) => hasId)) {
-    return wait(
-      self.address === null
-        ? "no listed address reaches this node yet; a node that is not listed must advertise its address"
-        : `a cluster exists but has not added this node yet; its leader must use discovery and reach ${self.address}`,
-    );
-  }
-  const incarnations = new Map<NodeId, Incarnation>();
-  for (const [id, address] of founders) {
-    const answer = answers.get(address);
-    if (answer === undefined) return wait(`all ${founders.size} initial members must answer, and ${address} has not`);
-    if (answer.sawCluster) {
-      return wait(
-        `${address} has met an existing cluster; start that cluster, or stop all nodes and empty their data directories`,
-      );
-    }
-    if (clusterOf(answer.founders) !== clusterOf(founders)) {
-      return wait(`${address} has a different peer list or expected size`);
-    }
-    incarnations.set(id, answer.incarnation);
-  }
-  if (new Set(incarnations.values()).size < founders.size) return wait("two listed addresses reach the same node");
-  const own = [...incarnations].find(([, incarnation]) => incarnation === self.incarnation);
-  return own ? { type: "Start", id: own[0], founders, incarnations } : wait("the initial members are bootstrapping");
-}
-
-/** The leader's next step for a join request. */
-export interface JoinStep {
-  readonly type: "Remove" | "Add";
-  readonly id: NodeId;
-}
-
-/**
- * Plans the join of a node that answers at `addresses`, or returns null if there is nothing to do now. A silent member
- * at one of them has lost its volume. It is removed first, because adding first would raise the quorum while that
- * member cannot contribute to it.
- */
-export function planJoin(
-  record: ClusterRecord,
-  founders: Iterable<NodeId>,
-  { addresses, incarnation }: { readonly incarnation: Incarnation; readonly addresses: readonly Address[] },
-  isLive: (id: NodeId) => boolean,
-): JoinStep | null {
-  if ([...record.incarnations.values()].includes(incarnation)) return null;
-  for (const [id, memberAddress] of record.addresses) {
-    if (addresses.includes(memberAddress)) return isLive(id) ? null : { type: "Remove", id };
-  }
-  return { type: "Add", id: Math.max(...founders, ...record.addresses.keys(), ...record.removed) + 1 };
-}
-
-// ---- Before the start ----
-// Gives a node its id and cluster from a list of addresses, so that all nodes can share one configuration. The policy is
-// in `discovery_plan.ts`.
 
 /** Options for {@linkcode discoverCluster}. */
 export interface DiscoveryOptions {
-  /** Peer addresses (`host:port`), one per node and the same on every node. Names need not resolve yet. */
+  /**
+   * Peer addresses (`host:port`), the same on every node: one per node, or a single DNS name that resolves to all of
+   * them. Names need not resolve yet.
+   */
   readonly peers: readonly Address[];
-  /** The initial cluster size: the first `expect` peers bootstrap the cluster. Defaults to the number of peers. */
+  /**
+   * The initial cluster size. Of a list, the first `expect` peers bootstrap the cluster; the default is all. A single
+   * DNS name must resolve to at least `expect` nodes, which should be most of those that start together; the default
+   * is 3.
+   */
   readonly expect?: number;
-  /** The address at which peers reach this node. Required only if the node is not in `peers`. */
+  /**
+   * The address at which peers reach this node. Required if `peers` does not lead to the node, and for replacing a
+   * member that has a DNS name without the operator's help.
+   */
   readonly address?: Address;
   /** This node's storage. The assigned id is written to it. */
   readonly storage: Storage;
@@ -188,6 +76,8 @@ export interface DiscoveredSettings {
   readonly address?: Address;
   /** Makes this node add discovered nodes while it leads. */
   readonly acceptJoins: true;
+  /** The `peers` that were passed in, which the running node keeps watching. */
+  readonly seeds?: readonly Address[];
   /** The storage that was passed in. */
   readonly storage: Storage;
   /** The transport that was passed in. */
@@ -197,15 +87,19 @@ export interface DiscoveredSettings {
 const PROBE_INTERVAL_MS = 250;
 const REPORT_INTERVAL_MS = 30_000;
 
+/** Two groups of three cannot miss each other among five nodes, whatever the name servers tell each node. */
+const DEFAULT_SHARED_EXPECT = 3;
+
 /**
  * Waits until this node has an id in the cluster formed by `peers`. The first nodes bootstrap the cluster exactly once,
  * later ones join as learners and are promoted, and a node with an empty data directory replaces the member that had
- * its address. A node that already has an id returns immediately. Rejects with a `StartFailure` on invalid options.
+ * its `address`. A node that already has an id returns immediately. Rejects with a `StartFailure` on invalid options.
  *
  * @example The same code on every node
  * ```ts ignore
  * const discovered = await discoverCluster({
- *   peers: ["app-0.app:7001", "app-1.app:7001", "app-2.app:7001"],
+ *   peers: ["app:7001"], // a headless Service
+ *   address: `${Deno.hostname()}.app:7001`,
  *   storage: fileStorage("data"),
  *   transport: tcpTransport({ listen: "0.0.0.0:7001", tls }),
  * });
@@ -215,23 +109,29 @@ const REPORT_INTERVAL_MS = 30_000;
 export async function discoverCluster(options: DiscoveryOptions): Promise<DiscoveredSettings> {
   const invalid = invalidOption(options);
   if (invalid !== null) throw new StartFailure({ type: "Settings", message: `Cannot start discovery: ${invalid}` });
-  const { storage, transport } = options;
+  const { address, peers: seeds, storage, transport } = options;
+  const settingsOf = ({ id, members: cluster }: Identity): DiscoveredSettings => ({
+    id,
+    cluster,
+    address,
+    acceptJoins: true,
+    seeds,
+    storage,
+    transport,
+  });
   // Leave opening to `startNode` if possible, because only it can repair a corrupt log.
   const known = O.toNullable(storage.peekIdentity?.() ?? O.none);
-  if (known !== null) {
-    return { id: known.id, cluster: known.members, address: options.address, acceptJoins: true, storage, transport };
-  }
+  if (known !== null) return settingsOf(known);
   const opened = await storage.open();
   if (E.isLeft(opened)) throw new StartFailure({ type: "Storage", error: opened.left, message: opened.left.message });
   const open = opened.right;
   try {
     if (O.isSome(open.found.identity)) {
-      const { id, members: cluster } = open.found.identity.value;
-      return { id, cluster, address: options.address, acceptJoins: true, storage: reusing(open, storage), transport };
+      return { ...settingsOf(open.found.identity.value), storage: reusing(open, storage) };
     }
-    const [{ id, members: cluster }, address] = await assignIdentity(open, options);
+    const [identity, own] = await assignIdentity(open, options);
     await open.close();
-    return { id, cluster, address, acceptJoins: true, storage, transport };
+    return { ...settingsOf(identity), address: own };
   } catch (error) {
     await open.close().catch(() => {});
     throw error;
@@ -242,6 +142,7 @@ export async function discoverCluster(options: DiscoveryOptions): Promise<Discov
 function reusing(open: OpenStorage, storage: Storage): Storage {
   const unused = [open];
   return {
+    ...storage,
     open(repair) {
       const first = unused.pop();
       return first === undefined ? storage.open(repair) : Promise.resolve(E.right(first));
@@ -255,102 +156,98 @@ function invalidOption({ expect, peers, storage, transport }: DiscoveryOptions):
   }
   const duplicate = peers.find((peer, i) => peers.indexOf(peer) < i);
   if (duplicate !== undefined) return `the peer ${duplicate} is listed twice.`;
-  if (expect !== undefined && !(Number.isInteger(expect) && expect >= 1 && expect <= peers.length)) {
-    return `the expected size must be an integer from 1 to the number of listed peers (${peers.length}), got ${expect}.`;
+  if (expect !== undefined && !(Number.isInteger(expect) && expect >= 1)) {
+    return `the expected size must be a positive integer, got ${expect}.`;
+  }
+  if (expect !== undefined && expect > peers.length && (peers.length > 1 || isStatic(peers[0]))) {
+    return `the expected size must be at most the number of listed peers (${peers.length}), got ${expect}.`;
   }
   const isComplete = typeof storage?.open === "function" && typeof transport?.open === "function";
   return isComplete ? null : "`storage` and `transport` are required.";
 }
 
+/** Probes in rounds until the node has a place, and stores it. Resolves with the identity and the node's address. */
 async function assignIdentity(storage: OpenStorage, options: DiscoveryOptions): Promise<[Identity, Address?]> {
-  const { clock = systemClock, peers, expect = peers.length, random = systemRandom } = options;
+  const { clock = systemClock, logger = errorLogger, random = systemRandom, signal } = options;
   // Peers reserve an id for the incarnation that they have seen, so it must survive a restart.
   const stored = loadMetadata(storage.found);
   const incarnation = stored.incarnation ?? randomName(random);
   saveMetadata(storage, { ...stored, incarnation });
   await storage.sync();
 
-  const founders = foundersOf(peers, expect);
-  const answer = {
-    incarnation,
-    founders,
-    hasId: false,
-    sawCluster: stored.sawCluster,
-    assignedId: null,
-    incarnations: new Map(),
-    leader: null,
-  };
-  const noteCluster = async (): Promise<void> => {
-    if (answer.sawCluster) return;
-    answer.sawCluster = true;
-    saveMetadata(storage, { ...stored, incarnation, sawCluster: true });
-    await storage.sync();
-  };
+  const search = new Search(options, { incarnation, sawCluster: stored.sawCluster });
   const opened = await options.transport.open({
-    ...{ id: UNASSIGNED_ID, cluster: clusterOf(founders), incarnation, address: O.none, clock, random },
+    ...{ id: UNASSIGNED_ID, cluster: clusterOf(search.answer.founders), incarnation, address: O.none, clock, random },
     logger: silentLogger,
-    probed: () => JSON.stringify(PROBE_ANSWER.encode(answer)),
+    probed: () => encodeAnswer(search.answer),
   }, REFUSE_ALL);
   if (E.isLeft(opened)) throw new StartFailure({ type: "Transport", message: opened.left.message });
+  const transport = opened.right;
   try {
-    const [{ founders: members, id, incarnations }, address] = await findPlacement(
-      opened.right,
-      answer,
-      options,
-      noteCluster,
-    );
-    const known = new Map(
-      [...incarnations].map(([id, incarnation]) => [id, { ...knownPeer(incarnation, 0), version: RECORD_VERSION }]),
-    );
-    saveMetadata(storage, { ...stored, incarnation, sawCluster: !members.has(id), peers: known });
-    const identity = { cluster: clusterOf(members), id, incarnation, members };
-    await storage.identify(identity);
-    return [identity, address];
+    const needed = transport.probe === undefined
+      ? "probe"
+      : transport.resolve === undefined && (options.expect ?? 0) > options.peers.length
+      ? "resolve"
+      : null;
+    if (needed !== null) {
+      const message = `Cannot start discovery: the transport has no \`${needed}\` method.`;
+      throw new StartFailure({ type: "Transport", message });
+    }
+    for (let reported = { reason: "", at: clock.now() };; await wait(PROBE_INTERVAL_MS, clock, signal)) {
+      signal?.throwIfAborted();
+      const { sawCluster } = search.answer;
+      const sightings = await untilAborted(search.probe(transport), signal);
+      const step = search.decide(sightings, transport);
+      if (typeof step !== "string") {
+        const { founders: members, id, incarnations } = step;
+        const peers = new Map(
+          [...incarnations].map(([id, one]) => [id, { ...knownPeer(one, 0), version: RECORD_VERSION }]),
+        );
+        saveMetadata(storage, {
+          ...stored,
+          incarnation,
+          foundedAt: dateOf(clock),
+          sawCluster: !members.has(id),
+          peers,
+        });
+        const identity = { cluster: clusterOf(members), id, incarnation, members };
+        await storage.identify(identity);
+        logger.log("info", members.has(id) ? "Bootstrapping a new cluster." : "Joining an existing cluster.", {
+          id,
+          founders: [...members].map(([id, address]) => `${id}=${address}`).join(","),
+          answers: describeSightings(sightings),
+        });
+        return [identity, search.answer.address ?? undefined];
+      }
+      if (search.answer.sawCluster && !sawCluster) {
+        saveMetadata(storage, { ...stored, incarnation, sawCluster: true });
+        await storage.sync();
+      }
+      const isOverdue = clock.now() - reported.at >= REPORT_INTERVAL_MS;
+      if (step !== reported.reason || isOverdue) {
+        reported = { reason: step, at: clock.now() };
+        const errors = sightings.flatMap(({ address, error }) => error === undefined ? [] : `${address}: ${error}`);
+        logger.log(isOverdue ? "error" : "info", `Waiting for discovery: ${step}.`, { errors: errors.join("; ") });
+      }
+    }
   } finally {
-    await opened.right.close();
+    await transport.close();
   }
 }
 
-/** Probes in rounds. Resolves with the node's placement and its own address. */
-async function findPlacement(
-  transport: OpenTransport,
-  { founders, incarnation }: ProbeAnswer,
-  { address, clock = systemClock, logger = errorLogger, peers, signal }: DiscoveryOptions,
-  noteCluster: () => Promise<void>,
-): Promise<[Placement, Address?]> {
-  const probe = transport.probe?.bind(transport);
-  if (probe === undefined) {
-    throw new StartFailure({
-      type: "Transport",
-      message: "Cannot start discovery: the transport has no `probe` method.",
-    });
-  }
-  let leaders: readonly Address[] = [];
-  let reported = { reason: "", at: clock.now() };
-  // The first round only looks for this node among the listed addresses, which take precedence over `address`.
-  let own: Address | undefined;
-  for (;; await wait(PROBE_INTERVAL_MS, clock, signal)) {
-    signal?.throwIfAborted();
-    const payload = JSON.stringify({ incarnation, address: own ?? null });
-    const answers = new Map<Address, ProbeAnswer>();
-    const errors: string[] = [];
-    await Promise.all([...new Set([...peers, ...leaders])].map(async (peer) => {
-      const result = await probe(peer, payload);
-      const answer = E.isRight(result) ? parseJson(PROBE_ANSWER, result.right) : undefined;
-      if (answer !== undefined) answers.set(peer, answer);
-      else errors.push(`${peer}: ${E.isLeft(result) ? result.left : "malformed answer"}`);
-    }));
-    own = peers.find((peer) => answers.get(peer)?.incarnation === incarnation) ?? own ?? address;
-    leaders = [...answers.values()].flatMap(({ leader }) => leader ?? []);
-    const step = planDiscovery({ incarnation, address: own ?? null }, founders, answers);
-    if (step.type === "Start") return [step, own];
-    if ([...answers.values()].some(({ hasId }) => hasId)) await noteCluster();
-    const isOverdue = clock.now() - reported.at >= REPORT_INTERVAL_MS;
-    if (step.reason !== reported.reason || isOverdue) {
-      reported = { reason: step.reason, at: clock.now() };
-      logger.log(isOverdue ? "error" : "info", `Waiting for discovery: ${step.reason}.`, { errors: errors.join("; ") });
-    }
-  }
+/** A slow lookup must not delay a shutdown. */
+function untilAborted<A>(work: Promise<A>, signal?: AbortSignal): Promise<A> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal?.reason);
+    signal?.addEventListener("abort", abort);
+    work.then(resolve, reject).finally(() => signal?.removeEventListener("abort", abort));
+  });
+}
+
+function describeSightings(sightings: readonly Sighting[]): string {
+  return sightings.flatMap(({ address, answer }) =>
+    answer === undefined ? [] : `${address}: ${answer.hasId ? "member" : "empty"} ${answer.incarnation}`
+  ).join("; ");
 }
 
 const NO_ID = "This node is still in discovery and has no id yet.";
@@ -364,68 +261,216 @@ const REFUSE_ALL: TransportHandler = {
   unreachable: () => {},
 };
 
-// ---- Answering probes ----
-// Answers discovery probes in a running node. On the leader, it also adds the nodes that ask to join.
+// ---- Decisions ----
 
-interface JoinsParts extends NodeContext {
-  readonly cluster: ClusterGuard;
-  readonly membership: Pick<Membership<unknown>, "addDiscovered" | "change">;
-  readonly network: PeerNetwork;
+/** A node's place in a cluster. */
+interface Placement extends Pick<ProbeAnswer, "founders" | "incarnations"> {
+  readonly id: NodeId;
 }
 
-/** Handles one join step at a time. Joining nodes keep probing, so failed steps need no retry here. */
-export class Joins {
-  readonly #parts: JoinsParts;
-  #isBusy = false;
+/** A sighting with an answer. */
+type Answered = Sighting & { readonly answer: ProbeAnswer };
 
-  constructor(parts: JoinsParts) {
-    this.#parts = parts;
+/** What a node without an id has learned so far. */
+class Search {
+  /** What this node tells its probers. `founders` and `incarnations` are the cluster that it proposes. */
+  answer: ProbeAnswer;
+  readonly #options: DiscoveryOptions;
+  /** The join request, once the cluster is identified. Until then no leader may add this node. */
+  #request: ProbeRequest;
+  /** The addresses of that cluster's nodes, which alone receive the request. */
+  #members: readonly Address[] = [];
+  #leaders: readonly Address[] = [];
+  /**
+   * The nodes that this one has proposed as founders under a shared name. Any of them may have acted on the proposal,
+   * so it is still needed after the name has stopped resolving to it.
+   */
+  readonly #proposed = new Map<Incarnation, Address>();
+
+  constructor(options: DiscoveryOptions, self: Pick<ProbeAnswer, "incarnation" | "sawCluster">) {
+    const { peers, expect = peers.length } = this.#options = options;
+    this.#request = { incarnation: self.incarnation, address: null };
+    this.answer = {
+      ...self,
+      ...{ hasId: false, assignedId: null, leader: null, address: null, names: peers },
+      founders: numbered(peers.slice(0, expect)),
+      incarnations: new Map(),
+    };
   }
 
-  /** Returns the encoded answer to a probe. */
-  probed(payload: string): string {
-    const { cluster, engine: { node }, identity, settings, system } = this.#parts;
-    const request = parseJson(PROBE_REQUEST, payload);
-    const known = [...cluster.local.metadata.peers].find(([, peer]) => peer.incarnation === request?.incarnation);
-    if (request && !known && settings.acceptJoins && node.role === "leader" && !this.#isBusy) {
-      this.#isBusy = true;
-      void this.#join(request).finally(() => this.#isBusy = false);
+  async probe(transport: OpenTransport): Promise<readonly Sighting[]> {
+    const { address, peers } = this.#options;
+    const own = address !== undefined && sharedNameOf(peers, transport) !== undefined ? [address] : [];
+    const names = new Set([...peers, ...own, ...this.#leaders, ...this.#proposed.values()]);
+    const inquiry = { incarnation: this.answer.incarnation, address: null };
+    const probes = [...names].map((name) =>
+      probeAll(transport, name, this.#members.includes(name) ? this.#request : inquiry)
+    );
+    return (await Promise.all(probes)).flat();
+  }
+
+  /** Returns the node's place, or the reason to keep waiting. */
+  decide(sightings: readonly Sighting[], transport: OpenTransport): Placement | string {
+    const { address: configured = transport.address, peers } = this.#options;
+    const shared = sharedNameOf(peers, transport);
+    const answered = sightings.filter((one): one is Answered => one.answer !== undefined);
+    const address = this.#ownAddress(answered, shared);
+    this.answer = { ...this.answer, address };
+    for (const { answer: { assignedId: id, founders, hasId, incarnation, incarnations } } of answered) {
+      if (id !== null) return { id, founders, incarnations: founders.has(id) ? incarnations : new Map() };
+      if (hasId) this.#proposed.delete(incarnation);
     }
-    const founders = [...cluster.local.metadata.peers].filter(([id]) => identity.members.has(id));
-    return JSON.stringify(PROBE_ANSWER.encode({
-      incarnation: identity.incarnation,
-      founders: identity.members,
-      hasId: true,
-      sawCluster: true,
-      assignedId: known?.[0] ?? null,
-      incarnations: new Map(founders.map(([id, { incarnation }]) => [id, incarnation])),
-      leader: O.isSome(node.lead) ? system.addresses.get(node.lead.value) ?? null : null,
-    }));
+
+    const clusters = clustersIn(answered);
+    const [ours, rival] = clusters.filter((cluster) => isListedCluster(cluster, peers, this.#options.address));
+    this.#leaders = ours?.flatMap(({ answer }) => answer.leader ?? []) ?? [];
+    this.#members = ours === undefined || rival !== undefined
+      ? []
+      : [...ours.map(({ name }) => name), ...this.#leaders];
+    if (ours === undefined) {
+      const foreign = clusters.flat().map(({ address }) => address);
+      const step = this.#bootstrap(
+        sightings.map((one) => one.answer?.hasId ? { ...one, answer: undefined } : one),
+        shared,
+      );
+      return typeof step !== "string" || foreign.length === 0
+        ? step
+        : `${foreign[0]} belongs to a cluster that does not go by the listed addresses. Either DNS is stale, or the ` +
+          `list must name that cluster's members (${[...clusters[0][0].answer.founders.values()].join(", ")})`;
+    }
+    // Other namespaces may use the same shared name, so it counts only if it leads the cluster back to this node.
+    if (shared === undefined || ours.some(({ answer }) => answer.hasFoundProber !== false)) {
+      this.answer = { ...this.answer, sawCluster: true };
+    }
+    const cluster = clusterOf(ours[0].answer.founders);
+    this.#request = { ...this.#request, address, cluster, isConfigured: address === configured };
+    if (rival !== undefined) {
+      return `${ours[0].address} and ${rival[0].address} belong to different clusters; stop the one that is wrong`;
+    }
+    if (address === null) {
+      return "a cluster exists, but this node's own address is not certain: exactly one listed address must reach " +
+        "it, or it must advertise an address that does";
+    }
+    if (this.#leaders.length === 0) {
+      return `this node is empty, and its cluster has no leader to add it. Run \`raftfold status\` on a member (${
+        ours[0].name
+      }) for the next step`;
+    }
+    return ours.find(({ answer }) => answer.objection !== undefined)?.answer.objection ??
+      `a cluster exists but has not added this node yet; its leader must use discovery and reach ${address}`;
   }
 
-  async #join(request: ProbeRequest): Promise<void> {
-    const { cluster, engine, identity, membership, network, settings: { clock, electionMs, logger }, system } =
-      this.#parts;
-    const { address, incarnation } = request;
-    if (address === null || system.cluster.version < RECORD_VERSION) return;
-    // Probing back rejects a wrongly advertised address, and finds the member to replace under any of its names.
-    const addresses: Address[] = [];
-    await Promise.all([...new Set([address, ...system.addresses.values()])].map(async (candidate) => {
-      const answer = await network.transport?.probe?.(candidate, "") ?? E.left("unsupported");
-      if (E.isRight(answer) && parseJson(PROBE_ANSWER, answer.right)?.incarnation === incarnation) {
-        addresses.push(candidate);
+  /** A configured name outranks the listed names that lead here, since those may be stale. */
+  #ownAddress(answered: readonly Answered[], shared: Address | undefined): Address | null {
+    const { address, expect, peers } = this.#options;
+    const self = answered.filter(({ answer }) => answer.incarnation === this.answer.incarnation);
+    if (shared === undefined) {
+      if (address !== undefined && (!isStatic(address) || peers.includes(address))) return address;
+      const listed = peers.filter((peer) => self.some(({ name }) => name === peer));
+      return listed.length > 1 ? null : listed.at(0) ?? address ?? null;
+    }
+    const underName = self.find(({ name }) => name === shared);
+    if (address !== undefined && address !== shared) {
+      if (!isStatic(address) || underName === undefined || self.some(({ name }) => name === address)) return address;
+    }
+    const isAlone = expect === 1 && answered.every((one) => one.name !== shared || self.includes(one));
+    return underName === undefined ? null : isAlone ? shared : underName.address;
+  }
+
+  #bootstrap(sightings: readonly Sighting[], shared: Address | undefined): Placement | string {
+    const before = this.answer;
+    this.answer = { ...before, incarnations: new Map() };
+    const nodes = shared === undefined ? this.#listedFounders(sightings) : this.#sharedFounders(sightings, shared);
+    if (typeof nodes === "string") return nodes;
+    for (const [address, { sawCluster }] of nodes) {
+      if (sawCluster) {
+        return `${address} has met an existing cluster; start that cluster, or stop all nodes and empty their data directories`;
       }
-    }));
-    if (!addresses.includes(address)) return;
-    // An unapplied change may already have taken the next id.
-    const { node } = engine;
-    if (node.role !== "leader" || node.own.pendingConfIndex > node.applied) return;
-    const isLive = (id: NodeId): boolean => id === node.id || clock.now() - cluster.heardAt(id) < electionMs;
-    const step = planJoin(system.cluster, identity.members.keys(), { addresses, incarnation }, isLive);
-    if (step?.type === "Remove" && E.isRight(await membership.change({ remove: [step.id] }, {}))) {
-      logger.log("warn", "Removed a member that returned with an empty data directory.", { id: step.id, address });
-    } else if (step?.type === "Add" && E.isRight(await membership.addDiscovered(step.id, address, incarnation))) {
-      logger.log("info", "Added a discovered node as a learner.", { id: step.id, address });
     }
+    const founders = numbered([...nodes.keys()]);
+    const incarnations = new Map([...founders].map(([id, address]) => [id, nodes.get(address)?.incarnation ?? ""]));
+    if (new Set(incarnations.values()).size < founders.size) return "two listed addresses reach the same node";
+    const id = [...incarnations].find(([, incarnation]) => incarnation === before.incarnation)?.[0];
+    if (id === undefined) return "the initial members are bootstrapping";
+    this.answer = { ...before, founders, incarnations };
+
+    // This node's own proposal must have stood for the whole round. Otherwise two nodes could each see the other's
+    // previous proposal, and start different clusters.
+    const isAgreed = (other: ProbeAnswer): boolean =>
+      clusterOf(other.founders) === clusterOf(founders) &&
+      (other.names === undefined || clusterOf(other.incarnations) === clusterOf(incarnations));
+    if (![before, ...nodes.values()].every(isAgreed)) return "the initial members do not all reach the same nodes yet";
+    return { id, founders, incarnations };
   }
+
+  /** The first `expect` listed addresses, each of which must lead to exactly one empty node. */
+  #listedFounders(sightings: readonly Sighting[]): ReadonlyMap<Address, ProbeAnswer> | string {
+    const { founders } = this.answer;
+    const nodes = new Map<Address, ProbeAnswer>();
+    for (const name of founders.values()) {
+      const [answer, ...others] = sightings.flatMap((one) => one.name === name ? one.answer ?? [] : []);
+      if (answer === undefined) return `all ${founders.size} initial members must answer, and ${name} has not`;
+      if (others.some(({ incarnation }) => incarnation !== answer.incarnation)) {
+        return `${name} leads to several nodes; list one address per node, or a single name for all of them`;
+      }
+      if (clusterOf(answer.founders) !== clusterOf(founders)) {
+        return `${name} has a different peer list or expected size`;
+      }
+      nodes.set(name, answer);
+    }
+    return nodes;
+  }
+
+  /** Every node that the shared name leads to, by its own address. A silent one could be a member with data. */
+  #sharedFounders(sightings: readonly Sighting[], shared: Address): ReadonlyMap<Address, ProbeAnswer> | string {
+    const { expect = DEFAULT_SHARED_EXPECT } = this.#options;
+    const found = sightings.filter(({ answer, name }) =>
+      name === shared || this.#proposed.has(answer?.incarnation ?? "")
+    );
+    // A node that listens on one IP version only is silent at its address of the other.
+    const versions = new Set(found.flatMap(({ address, answer }) => answer ? isIpv6(address) : []));
+    const silent = found.find(({ address, answer }) =>
+      !answer && (versions.size === 0 || versions.has(isIpv6(address)))
+    );
+    if (silent !== undefined) return `every address of ${shared} must answer, and ${silent.address} has not`;
+    const answers = new Map(
+      found.flatMap(({ address, answer }) => answer ? [[answer.incarnation, { address, answer }]] : []),
+    );
+    for (const [incarnation, address] of this.#proposed) {
+      if (answers.has(incarnation)) continue;
+      return `${address} may have started the cluster and no longer answers; if it is gone for good, restart this node`;
+    }
+    if (answers.size < expect) {
+      return `${shared} leads to ${answers.size} of the ${expect} expected nodes` +
+        (this.#options.expect === undefined ? "; for a smaller cluster, set the expected size (--expect)" : "");
+    }
+    const nodes = new Map<Address, ProbeAnswer>();
+    for (const { address, answer } of answers.values()) {
+      if (answer.names?.[0] !== shared) return `${address} has a different peer list, or runs an older release`;
+      if (!answer.address) return `${address} has not found itself at ${shared} yet`;
+      if (nodes.has(answer.address)) return `two nodes advertise ${answer.address}`;
+      nodes.set(answer.address, answer);
+    }
+    for (const [incarnation, { address }] of answers) this.#proposed.set(incarnation, address);
+    return nodes;
+  }
+}
+
+/** Groups the nodes that have an id by cluster. One that does not know its cluster's id yet fits any of that name. */
+function clustersIn(answered: readonly Answered[]): readonly (readonly Answered[])[] {
+  const byName = groupBy(answered.filter(({ answer }) => answer.hasId), ({ answer }) => clusterOf(answer.founders));
+  return [...byName.values()].flatMap((same) => {
+    const anyId = same.find(({ answer }) => answer.standing)?.answer.standing?.clusterId;
+    return [...groupBy(same, ({ answer }) => answer.standing?.clusterId ?? anyId).values()];
+  });
+}
+
+/** Numbers the founders from 1 in natural order, so that nodes agree even if their lists are ordered differently. */
+function numbered(addresses: readonly Address[]): ReadonlyMap<NodeId, Address> {
+  const key = (address: Address): string => address.replace(/\d+/g, (digits) => digits.padStart(8, "0"));
+  return new Map(addresses.toSorted((a, b) => key(a) < key(b) ? -1 : 1).map((address, i) => [i + 1, address]));
+}
+
+function isIpv6(address: Address): boolean {
+  return address.startsWith("[");
 }

@@ -31,8 +31,11 @@ interface MembershipParts<Reply> extends NodeContext {
   readonly requests: Requests;
 }
 
-/** The maximum lag, in entries, at which a learner is promoted. */
-const MAX_PROMOTION_LAG = 64;
+/**
+ * A learner is promoted once it lags by at most this many entries or this much time (thesis §4.2.1). Under load, a distant
+ * learner always lacks the entries of one round trip. The time exceeds the timeout of the readiness check.
+ */
+const MAX_PROMOTION_LAG = { entries: 64, ms: 1_000 };
 
 /** The leader's side of membership changes. */
 export class Membership<Reply> {
@@ -41,6 +44,8 @@ export class Membership<Reply> {
   #running = 0;
   /** Whether a change is queued or in the log. The reducer does not know of queued ones. */
   #isProposing = false;
+  /** This leader's recent commit indexes, oldest first. */
+  #commits: readonly { readonly at: number; readonly index: number }[] = [];
 
   constructor(parts: MembershipParts<Reply>) {
     this.#parts = parts;
@@ -61,9 +66,13 @@ export class Membership<Reply> {
 
   /** Call on every tick. Promotes the promised learners that have caught up. */
   async promoteLearners(): Promise<void> {
-    const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
+    const { clock, engine: { node }, system: { cluster: { promised } } } = this.#parts;
+    const at = clock.now();
+    this.#commits = node.role !== "leader" || node.configuration.learners.length === 0
+      ? []
+      : [...this.#commits.filter((old) => at - old.at <= MAX_PROMOTION_LAG.ms), { at, index: node.commit }];
     if (promised.size === 0 || this.#running > 0 || node.role !== "leader") return;
-    const promote = [...promised].filter((id) => hasCaughtUp(node, id));
+    const promote = [...promised].filter((id) => this.#hasCaughtUp(node, id));
     if (promote.length > 0) await this.change({ promote }, {});
   }
 
@@ -97,7 +106,8 @@ export class Membership<Reply> {
     const at = address ?? system.cluster.addresses.get(id);
     if (isVoter(node.configuration, id) || at === undefined) return E.right(undefined);
     if (
-      isLearner && (!isPromise || system.cluster.promised.has(id) || (node.role === "leader" && hasCaughtUp(node, id)))
+      isLearner &&
+      (!isPromise || system.cluster.promised.has(id) || (node.role === "leader" && this.#hasCaughtUp(node, id)))
     ) {
       return E.right(undefined);
     }
@@ -199,7 +209,7 @@ export class Membership<Reply> {
         const position = positionOf(node.configuration, id);
         if (position < 0) return E.left(rejected("InvalidChange"));
         if (isVoter(node.configuration, id)) break;
-        if (hasCaughtUp(node, id)) break;
+        if (this.#hasCaughtUp(node, id)) break;
         if (this.#isOver(left())) return E.left({ type: "Timeout" });
         await wait(tickMs, clock, signal);
       }
@@ -218,14 +228,14 @@ export class Membership<Reply> {
   #isOver({ timeoutMs = 0, signal }: RequestOptions): boolean {
     return timeoutMs <= 0 || signal?.aborted === true || this.#parts.signal.aborted;
   }
-}
 
-/** A learner must have acknowledged something: with a short log, an absent one would also be within the lag limit. */
-function hasCaughtUp({ commit, configuration, own }: Leader, id: NodeId): boolean {
-  const position = positionOf(configuration, id);
-  if (position < 0) return false;
-  const { match } = own.progress[position];
-  return match > 0 && match + MAX_PROMOTION_LAG >= commit;
+  /** A learner must have acknowledged something: with a short log, an absent one would also be within the lag limit. */
+  #hasCaughtUp({ commit, configuration, own }: Leader, id: NodeId): boolean {
+    const position = positionOf(configuration, id);
+    if (position < 0) return false;
+    const { match } = own.progress[position];
+    return match > 0 && match >= Math.min(commit - MAX_PROMOTION_LAG.entries, this.#commits.at(0)?.index ?? commit);
+  }
 }
 
 // ---- Validation ----

@@ -78,37 +78,44 @@ export interface NodeMetadata {
   /** The longest election timeout, in milliseconds, for which the node may still owe a leader not to vote. */
   readonly electionMs: number;
   readonly peers: ReadonlyMap<NodeId, KnownPeer>;
+  /** The earliest first start of any member, in Unix milliseconds. Absent in data of older releases, which is older. */
+  readonly foundedAt?: number;
+  /** Set once the cluster `clusterId` has given way to another one. The node does not start in that cluster again. */
+  readonly superseded?: { readonly clusterId: string; readonly message: string };
 }
 
 const METADATA_KEY = Number.MAX_SAFE_INTEGER;
 const MAX_RECENT_STARTS = 16;
 
-const METADATA: t.Type<NodeMetadata, unknown> = t.type({
-  incarnation: t.union([t.string, t.null]),
-  name: t.union([t.string, t.null]),
-  lineage: LINEAGE,
-  identifiedAt: NATURAL,
-  version: NATURAL,
-  appVersion: NATURAL,
-  sawCluster: t.boolean,
-  rolledBack: t.boolean,
-  starts: NATURAL,
-  startTokens: t.readonlyArray(t.string),
-  crashes: t.readonlyArray(t.number),
-  stoppedAt: t.union([t.number, t.null]),
-  electionMs: t.number,
-  peers: byNode<KnownPeer>(t.type({
-    incarnation: t.string,
-    asOf: NATURAL,
-    session: t.string,
-    starts: NATURAL,
-    startToken: t.string,
+const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
+  t.type({
+    incarnation: t.union([t.string, t.null]),
+    name: t.union([t.string, t.null]),
+    lineage: LINEAGE,
+    identifiedAt: NATURAL,
     version: NATURAL,
     appVersion: NATURAL,
-    durableIndex: NATURAL,
+    sawCluster: t.boolean,
     rolledBack: t.boolean,
-  })),
-});
+    starts: NATURAL,
+    startTokens: t.readonlyArray(t.string),
+    crashes: t.readonlyArray(t.number),
+    stoppedAt: t.union([t.number, t.null]),
+    electionMs: t.number,
+    peers: byNode<KnownPeer>(t.type({
+      incarnation: t.string,
+      asOf: NATURAL,
+      session: t.string,
+      starts: NATURAL,
+      startToken: t.string,
+      version: NATURAL,
+      appVersion: NATURAL,
+      durableIndex: NATURAL,
+      rolledBack: t.boolean,
+    })),
+  }),
+  t.partial({ foundedAt: t.number, superseded: t.type({ clusterId: t.string, message: t.string }) }),
+]);
 
 /** A member of which only the incarnation is known. */
 export function knownPeer(incarnation: Incarnation, asOf: number): KnownPeer {
@@ -231,6 +238,8 @@ export interface Profile {
   readonly refusedToken: string | null;
   /** Whether the node's cluster record lists the recipient as removed. */
   readonly recipientRemoved: boolean;
+  /** Older releases do not send it. */
+  readonly foundedAt?: number;
 }
 
 /** A peer's handshake in decoded form. Older versions send no profile. */
@@ -238,20 +247,23 @@ export interface Peer extends Omit<PeerIdentity, "profile"> {
   readonly profile?: Profile;
 }
 
-const PROFILE: t.Type<Profile, unknown> = t.type({
-  version: NATURAL,
-  appVersion: NATURAL,
-  lineage: LINEAGE,
-  identifiedAt: NATURAL,
-  applied: NATURAL,
-  isEmpty: t.boolean,
-  isRecorded: t.boolean,
-  rolledBack: t.boolean,
-  starts: NATURAL,
-  startTokens: t.readonlyArray(t.string),
-  refusedToken: t.union([t.string, t.null]),
-  recipientRemoved: t.boolean,
-});
+const PROFILE: t.Type<Profile, unknown> = t.intersection([
+  t.type({
+    version: NATURAL,
+    appVersion: NATURAL,
+    lineage: LINEAGE,
+    identifiedAt: NATURAL,
+    applied: NATURAL,
+    isEmpty: t.boolean,
+    isRecorded: t.boolean,
+    rolledBack: t.boolean,
+    starts: NATURAL,
+    startTokens: t.readonlyArray(t.string),
+    refusedToken: t.union([t.string, t.null]),
+    recipientRemoved: t.boolean,
+  }),
+  t.partial({ foundedAt: t.number }),
+]);
 
 /** The cluster version implied by each minor version of the handshake. */
 const VERSION_BY_MINOR = [BASE_VERSION, LOG_TIME_VERSION, LOG_TIME_VERSION];

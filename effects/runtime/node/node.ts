@@ -33,7 +33,7 @@ import { Applier, type ApplyObserver } from "./apply.ts";
 import type { ApplyBatch, EntryOutcome } from "./apply_batch.ts";
 import { ChangeHistory } from "./change_history.ts";
 import { ClientDirectory } from "./client_directory.ts";
-import { Joins } from "./discovery.ts";
+import { DiscoveryServer } from "./discovery_server.ts";
 import type { AppendResult, CloseConnection, Engine, NodeContext } from "./engine.ts";
 import { Events } from "./events.ts";
 import { describeStop, stopReason } from "./failures.ts";
@@ -116,7 +116,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly transfers: Transfers;
   readonly membership: Membership<Reply>;
   readonly addressChanges: AddressChanges;
-  readonly joins: Joins;
+  readonly discovery: DiscoveryServer;
   readonly selfWatch: SelfWatch;
   readonly inbound: Inbound;
 
@@ -196,8 +196,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     // Membership, diagnosis and incoming traffic.
     const membership = this.membership = new Membership<Reply>({ ...context, cluster, queue, requests });
     this.addressChanges = new AddressChanges({ ...context, membership, network, rpc });
-    this.joins = new Joins({ ...context, cluster, membership, network });
-    const selfWatch = this.selfWatch = new SelfWatch({ ...context, applier, network, probes, queue });
+    this.discovery = new DiscoveryServer({ ...context, cluster, membership, network });
+    const selfWatch = this.selfWatch = new SelfWatch({ ...context, applier, cluster, network, probes, queue });
     this.inbound = new Inbound({
       ...context,
       ...{ applier, clients, cluster, health, integrity, membership, network, probes, readRounds, selfWatch },
@@ -457,6 +457,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       void this.addressChanges.replicate();
       void this.membership.promoteLearners();
       this.cluster.tick();
+      this.discovery.tick();
 
       this.selfWatch.tick();
       this.requests.reportFailures();

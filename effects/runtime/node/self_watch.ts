@@ -8,7 +8,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Leader } from "../../../core/node.ts";
 import type { RoleChanged } from "../../../core/outbox.ts";
+import { emptyNodeIn } from "../diagnosis/observation.ts";
 import { THRESHOLDS } from "../diagnosis/thresholds.ts";
+import type { ClusterGuard } from "./admission.ts";
 import type { ApplyProgress } from "./apply.ts";
 import { leaderOf, type NodeContext } from "./engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
@@ -17,6 +19,7 @@ import type { WriteQueue } from "./write_queue.ts";
 
 interface SelfWatchParts extends NodeContext {
   readonly applier: ApplyProgress;
+  readonly cluster: ClusterGuard;
   readonly network: PeerNetwork;
   readonly probes: PeerProbes;
   readonly queue: Pick<WriteQueue<never, never>, "pendingCount">;
@@ -100,6 +103,7 @@ export class SelfWatch {
     if (gapMs > electionMs / 2) this.#listensSince = this.#appliedAt = now;
     else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs) journal.recordOngoing({ type: "Starved", times: 1 }, gapMs);
     this.#tickAt = now;
+    if (this.#parts.cluster.local.isRemoved) return journal.recordOngoing({ type: "Removed" });
     const isStarting = now - this.#began < START_MS;
     if (O.isNone(leaderOf(node)) && (this.#leader !== null || !isStarting)) {
       journal.recordOngoing({ type: "NoLeader", before: this.#leader });
@@ -118,6 +122,8 @@ export class SelfWatch {
     for (const peer of node.configuration.members) {
       if (peer === node.id) continue;
       const { connected = false, received = 0, refusal } = counters?.get(peer) ?? {};
+      const empty = connected ? null : emptyNodeIn(refusal, peer);
+      if (empty !== null) journal.recordOngoing({ type: "Empty", peer: empty });
       const before = this.#heard.get(peer);
       if (connected && received !== before?.received) {
         this.#heard.set(peer, { received, at: now, wasLeader: peer === this.#leader });

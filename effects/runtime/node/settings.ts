@@ -36,6 +36,11 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   /** Whether this node, as leader, adds nodes that ask to join. `discoverCluster` sets it. Defaults to false. */
   readonly acceptJoins?: boolean;
   /**
+   * The discovery list, which the node keeps probing for members that have moved and for a second cluster.
+   * `discoverCluster` sets it. Default: none.
+   */
+  readonly seeds?: readonly Address[];
+  /**
    * The version of your state machine: a non-negative integer, 0 by default. Raise it when you add a command, and propose
    * that command only once `status().appVersion` has reached it. Nodes with a lower version are refused from then on.
    */
@@ -151,6 +156,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
     // An explicit `undefined` also selects the default.
     join: settings.join ?? false,
     acceptJoins: settings.acceptJoins ?? false,
+    seeds: settings.seeds ?? [],
     appVersion: settings.appVersion ?? 0,
     clock: settings.clock ?? systemClock,
     random: settings.random ?? systemRandom,

@@ -15,6 +15,7 @@ import type { Options } from "../../../core/options.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { start, type StartError } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
+import { type Clock, dateOf } from "../clock/clock.ts";
 import { orThrow, reasonOf } from "../problem.ts";
 import { type Random, randomName } from "../random/random.ts";
 import {
@@ -121,6 +122,7 @@ function startOn<Command, Reply, Query, Answer>(
     identityOf(storage, settings),
     TE.map((identity) => ({ identity })),
     TE.tap(() => TE.fromEither(checkVersions(loadMetadata(storage.found), settings.appVersion))),
+    TE.tap(() => TE.fromEither(checkNotSuperseded(loadMetadata(storage.found)))),
     TE.bindW("metadata", ({ identity }) => TE.tryCatch(() => writeStart(storage, identity, settings), asStartFailure)),
     TE.bindW("applied", ({ identity }) => {
       const voters = [...identity.members.keys()];
@@ -168,14 +170,22 @@ function checkVersions(stored: NodeMetadata, appVersion: number): Either<StartFa
   return E.left(new StartFailure({ type: "Identity", message }));
 }
 
+/** A recovery gives the cluster a new id, which lifts the ban. */
+function checkNotSuperseded({ lineage, superseded }: NodeMetadata): Either<StartFailure, void> {
+  return superseded?.clusterId === lineage.id
+    ? E.left(new StartFailure({ type: "Identity", message: `Cannot start: ${superseded.message}` }))
+    : E.right(undefined);
+}
+
 /** Makes this start durable, together with the node's identity if the data directory is new. */
 async function writeStart(
   storage: OpenStorage,
   identity: Identity,
-  { electionMs, random }: { readonly electionMs: number; readonly random: Random },
+  { clock, electionMs, random }: { readonly clock: Clock; readonly electionMs: number; readonly random: Random },
 ): Promise<NodeMetadata> {
   const started = withStart(loadMetadata(storage.found), randomName(random), storage.found.wasClosed ?? true);
-  const metadata = { ...started, electionMs: Math.max(started.electionMs, electionMs) };
+  const founded = O.isNone(storage.found.identity) && { foundedAt: dateOf(clock) };
+  const metadata = { ...started, ...founded, electionMs: Math.max(started.electionMs, electionMs) };
   saveMetadata(storage, metadata);
   await (O.isNone(storage.found.identity) ? storage.identify(identity) : storage.sync());
   return metadata;
@@ -219,7 +229,7 @@ function run<Command, Reply, Query, Answer>(
   const { identity, settings, start: { last, metadata: { starts } }, system } = recovered;
   const { clock, logger, random, recorder, transport } = settings;
   const running = new RunningNode(recovered);
-  const { cluster, inbound, joins, network } = running;
+  const { cluster, discovery, inbound, network } = running;
   const { id, incarnation } = identity;
   const formerAddress = system.addresses.get(id);
   const local: LocalNode = {
@@ -229,9 +239,11 @@ function run<Command, Reply, Query, Answer>(
     called: (name) => cluster.local.adoptName(name),
     profile: (to) => cluster.profile(to),
     refusedBy: (peer) => cluster.refusedBy(peer),
-    probed: (payload) => joins.probed(payload),
+    probed: (payload) => discovery.probed(payload),
     met: (id, address) => network.announced(id, address),
-    address: O.fromNullable(settings.address ?? formerAddress),
+    get address() {
+      return O.fromNullable(discovery.foundAddress ?? settings.address ?? formerAddress);
+    },
     formerAddress,
     last,
     ...{ id, incarnation, starts, clock, random, logger },

@@ -22,6 +22,7 @@ serverTest("/metrics reflects the node's status", async ({ ask, node }) => {
   const all: Record<string, Record<string, number>> = {
     raftfold_info: { "00112233aabbccdd 1 0123456789abcdef": 1 },
     raftfold_running: { "": 1 },
+    raftfold_stalled: { "": 0 },
     raftfold_role: { follower: 0, preCandidate: 0, candidate: 0, leader: 1 },
     raftfold_leader_id: { "": 1 },
     raftfold_term: { "": 7 },

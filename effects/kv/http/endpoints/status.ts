@@ -36,11 +36,16 @@ export function getReady(call: Call): HttpResult {
   return pipe(
     getHealth(call),
     TE.flatMapTask(() => call.service.isCaughtUp),
-    TE.flatMap((isCaughtUp) =>
-      isCaughtUp
-        ? TE.right(jsonReply({ ready: true, id: call.service.node.id }))
-        : TE.left(problem(503, "Unhealthy", "Not ready: the node is catching up or cannot reach a quorum."))
-    ),
+    TE.flatMap((isCaughtUp) => {
+      const { id, members } = call.service.node.status();
+      const notReady = (why: string) => TE.left(problem(503, "Unhealthy", `Not ready: ${why}.`));
+      if (!isCaughtUp) return notReady("the node is catching up or cannot reach a quorum");
+      // A rollout restarts the next node once this one is ready, so this one must count towards the quorum by then.
+      const isPromised = members.some((member) => member.id === id && member.promised);
+      return isPromised
+        ? notReady("the node is a learner that awaits its promotion")
+        : TE.right(jsonReply({ ready: true, id }));
+    }),
   );
 }
 
@@ -48,7 +53,10 @@ export function getReady(call: Call): HttpResult {
 export function getHealth({ service }: Call): HttpResult {
   const stopped = service.stopped();
   if (stopped !== undefined) return TE.left(stoppedProblem(stopped));
-  const { id, role, term, lead, stalled } = service.node.status();
+  const { id, role, term, lead, removed, stalled } = service.node.status();
+  if (removed?.includes(id)) {
+    return TE.left(problem(503, "Unhealthy", "Cannot serve requests: the node was removed from its cluster."));
+  }
   if (stalled !== undefined) {
     const component = stalled === "disk" ? "disk" : "state machine";
     return TE.left(problem(503, "Unhealthy", `Cannot serve requests: the node's ${component} is not responding.`));

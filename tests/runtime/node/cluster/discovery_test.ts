@@ -107,7 +107,7 @@ describe("discoverCluster", () => {
     for (const name of ["b", "c"]) deployment.launch(name);
     await deployment.clock.advance(100);
     deployment.launch("a");
-    await deployment.clock.advance(50);
+    await deployment.clock.runUntil(() => deployment.nodes.size > 0, 1_000);
     assertEquals([...deployment.nodes.keys()], ["a"]);
     await deployment.stop("c");
     await deployment.clock.runUntil(() => deployment.nodes.has("b"), 1_000);

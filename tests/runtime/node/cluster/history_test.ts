@@ -7,7 +7,7 @@ import { planRecovery, runRecovery } from "../../../../effects/kv/operations/rec
 import { restoreBackup } from "../../../../effects/runtime/backup/restore.ts";
 import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
-import { right } from "../../../either.ts";
+import { left, right } from "../../../either.ts";
 import { Fleet } from "./fleet.ts";
 
 async function backUp(fleet: Fleet): Promise<Backup> {
@@ -40,7 +40,7 @@ describe("the cluster id", () => {
     for (const node of fleet.nodes.values()) assertEquals(node.status().clusterId, clusterId);
   });
 
-  it("separates a second cluster that formed while the survivor was down", async () => {
+  it("stops a second cluster that formed while the survivor was down", async () => {
     await using fleet = await Fleet.running();
     right(await fleet.change(1, { remove: [2, 3] }));
     await fleet.stop(1);
@@ -50,7 +50,10 @@ describe("the cluster id", () => {
     for (const id of [2, 3, 2, 3]) await fleet.lead(id);
     await fleet.start(1);
     await fleet.clock.advance(5_000);
-    assertEquals([await fleet.add(1, 0), await fleet.add(2, 0)], [1, 2_000]);
+    assertEquals(await fleet.add(1, 0), 1);
+    for (const id of [2, 3]) left(await fleet.waitFor(fleet.node(id).propose(1)));
+    const reason = await fleet.waitFor(Promise.race([2, 3].map((id) => fleet.node(id).stopped)));
+    assertMatch(JSON.stringify(reason), /belongs to a second cluster .* that one is older/);
   });
 });
 

@@ -1,0 +1,361 @@
+/**
+ * The side of discovery in a running node. It answers probes, adds and replaces nodes while it leads, and keeps probing
+ * the discovery list for members that have moved and for a second cluster.
+ *
+ * Two of its actions cannot be undone, so each needs evidence that a name server cannot fake:
+ *
+ * - A member is removed only if an empty node is configured with that member's address (`planJoin`).
+ * - A node stops for another cluster only if each cluster reaches the other at its own addresses (`whySuperseded`).
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../core/entry.ts";
+import { dateOf } from "../clock/clock.ts";
+import type { Address, Incarnation } from "../storage/storage.ts";
+import type { ClusterGuard } from "./admission.ts";
+import { type ClusterRecord, LOG_TIME_VERSION, parseJson } from "./cluster_record.ts";
+import {
+  encodeAnswer,
+  isListedCluster,
+  isStatic,
+  PROBE_REQUEST,
+  probeAll,
+  type ProbeAnswer,
+  type ProbeRequest,
+  sharedNameOf,
+  type Sighting,
+  type Standing,
+} from "./discovery_probe.ts";
+import { leaderOf, type NodeContext } from "./engine.ts";
+import type { Membership } from "./membership.ts";
+import { clusterOf } from "./metadata.ts";
+import type { PeerNetwork } from "./peer_network.ts";
+
+interface DiscoveryServerParts extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly membership: Pick<Membership<unknown>, "addDiscovered" | "change">;
+  readonly network: PeerNetwork;
+}
+
+/** How often the addresses are probed while all is well, and otherwise. */
+const CALM_INTERVAL_MS = 10_000;
+const URGENT_INTERVAL_MS = 1_000;
+
+/** How long a meeting with another cluster is remembered. It exceeds the backoff after a refused handshake. */
+const MEETING_MS = 45_000;
+
+/** An established cluster stops only after a meeting that outlasts the usual DNS caches. */
+const ESTABLISHED_AFTER_MS = 600_000;
+const DNS_CACHE_MS = 60_000;
+
+/** Another cluster that answers at this node's addresses. */
+interface Meeting {
+  readonly since: number;
+  readonly at: number;
+  /** When it last answered, with another data directory, at the address of a member. */
+  readonly displacedAt: number;
+}
+
+export class DiscoveryServer {
+  /** The address at which this node found itself under a shared name, if the recorded one is outdated. */
+  foundAddress: Address | undefined;
+  readonly #parts: DiscoveryServerParts;
+  /** Joining nodes keep probing, so one step at a time suffices and a failed one needs no retry. */
+  #isJoining = false;
+  /** Why this leader has not added each waiting node. */
+  readonly #objections = new Map<Incarnation, string>();
+  /** Before the cluster record exists, removed ids are not replicated. */
+  #highestId = 0;
+  /** The empty nodes that each name led to when it was last probed. */
+  readonly #emptyNodes = new Map<Address, readonly Incarnation[]>();
+  readonly #meetings = new Map<string, Meeting>();
+  readonly #probing = new Set<Address>();
+  #surveyedAt = -Infinity;
+  #isUrgent = false;
+
+  constructor(parts: DiscoveryServerParts) {
+    this.#parts = parts;
+  }
+
+  // ---- Answering ----
+
+  /** Returns the encoded answer to a probe. */
+  probed(payload: string): string {
+    const { cluster, engine: { node }, identity, settings, system } = this.#parts;
+    const { peers } = cluster.local.metadata;
+    const request = parseJson(PROBE_REQUEST, payload);
+    const known = [...peers].find(([, peer]) => peer.incarnation === request?.incarnation);
+    if (request && !known) {
+      this.#isUrgent = true;
+      if (settings.acceptJoins && node.role === "leader" && !this.#isJoining) {
+        this.#isJoining = true;
+        void this.#join(request).finally(() => this.#isJoining = false);
+      }
+    }
+    const founders = [...peers].filter(([id]) => identity.members.has(id));
+    const leader = O.toUndefined(leaderOf(node));
+    return encodeAnswer({
+      ...{ incarnation: identity.incarnation, founders: identity.members, hasId: true, sawCluster: true },
+      assignedId: known?.[0] ?? null,
+      incarnations: new Map(founders.map(([id, { incarnation }]) => [id, incarnation])),
+      leader: (leader === node.id ? this.#address : system.addresses.get(leader ?? 0)) ?? null,
+      address: this.#address ?? null,
+      names: [...settings.seeds, ...system.addresses.values()],
+      hasFoundProber: this.#hasFound(request?.incarnation),
+      objection: node.role === "leader" ? this.#objections.get(request?.incarnation ?? "") : undefined,
+      standing: this.#standing(),
+    });
+  }
+
+  get #address(): Address | undefined {
+    const { identity, settings, system } = this.#parts;
+    return this.foundAddress ?? settings.address ?? system.addresses.get(identity.id);
+  }
+
+  get #sharedName(): Address | undefined {
+    const { network, settings } = this.#parts;
+    return sharedNameOf(settings.seeds, network.transport ?? {});
+  }
+
+  #hasFound(incarnation: Incarnation = ""): boolean {
+    return this.#parts.settings.seeds.some((seed) => this.#emptyNodes.get(seed)?.includes(incarnation));
+  }
+
+  #standing(): Standing | undefined {
+    const { clock, cluster, engine: { node }, system } = this.#parts;
+    const { foundedAt = 0, lineage: { epoch, id: clusterId } } = cluster.local.metadata;
+    if (clusterId === null) return undefined;
+    const hasCommands = system.time.now > 0;
+    const isCurrent = node.applied > 0 && node.applied === node.log.last.index;
+    const recent = (time: keyof Meeting): readonly string[] =>
+      [...this.#meetings].filter(([, meeting]) => clock.now() - meeting[time] < MEETING_MS).map(([id]) => id);
+    return {
+      ...{
+        clusterId,
+        epoch,
+        foundedAt,
+        hasLeader: O.isSome(leaderOf(node)),
+        met: recent("at"),
+        displacedBy: recent("displacedAt"),
+      },
+      ...(hasCommands || isCurrent) && { hasCommands },
+    };
+  }
+
+  // ---- Adding and replacing ----
+
+  async #join(request: ProbeRequest): Promise<void> {
+    const { clock, cluster, engine, identity, logger, membership, network: { transport }, settings, system } =
+      this.#parts;
+    const { address, cluster: wanted = identity.cluster, incarnation } = request;
+    if (address === null || transport === null || wanted !== identity.cluster) return;
+    if (cluster.version < LOG_TIME_VERSION) {
+      return this.#object(
+        request,
+        "the cluster is being upgraded from its first release; remove the members that are down",
+      );
+    }
+    // A stale answer can lead a node to the wrong cluster. It does not also lead that cluster back to the node.
+    const shared = this.#sharedName;
+    const isSeedMember = [...system.addresses.values()].includes(shared ?? "");
+    if (shared !== undefined && !isSeedMember && isStatic(address) && !this.#hasFound(incarnation)) {
+      return this.#object(request, `the leader does not find this node at ${shared} yet`);
+    }
+    const isLive = (id: NodeId): boolean =>
+      id === identity.id || clock.now() - cluster.heardAt(id) < settings.electionMs;
+    const silent = [...system.addresses].filter(([id]) => !isLive(id)).map(([, address]) => address);
+    const sightings = await Promise.all([...new Set([address, ...silent])].map((name) => probeAll(transport, name)));
+    const reachedAt = sightings.flat().filter(({ answer }) => answer?.incarnation === incarnation).map(({ name }) =>
+      name
+    );
+    // An unapplied change may already have taken the next id.
+    const { node } = engine;
+    if (node.role !== "leader" || node.own.pendingConfIndex > node.applied) return;
+    if ([...system.cluster.incarnations.values()].includes(incarnation)) return;
+    const { addresses, incarnations, removed } = system.cluster;
+    this.#highestId = Math.max(this.#highestId, ...identity.members.keys(), ...addresses.keys(), ...removed);
+
+    const step = planJoin(system.cluster, { ...request, address, reachedAt }, settings.seeds, isLive);
+    if (step.type === "Wait") return this.#object(request, step.reason);
+    this.#objections.delete(incarnation);
+    if (step.type === "Add") {
+      const id = this.#highestId + 1;
+      if (E.isLeft(await membership.addDiscovered(id, address, incarnation))) return;
+      return logger.log("info", "Added a discovered node as a learner.", { id, address, incarnation });
+    }
+    const { id } = step;
+    this.#parts.journal.recordOngoing({ type: "Empty", peer: id });
+    if (E.isLeft(await membership.change({ remove: [id] }, {}))) return;
+    logger.log("warn", "Removed a member that returned with an empty data directory.", {
+      ...{ id, address, incarnation, formerIncarnation: incarnations.get(id) ?? null },
+      evidence: "the member is silent, and an empty node that has its address answers there",
+    });
+  }
+
+  #object({ address, incarnation }: ProbeRequest, reason: string): void {
+    if (this.#objections.get(incarnation) === reason) return;
+    if (this.#objections.size >= 100) this.#objections.clear();
+    this.#objections.set(incarnation, reason);
+    this.#parts.logger.log("warn", "An empty node cannot join yet.", { address, reason });
+  }
+
+  // ---- Watching the addresses ----
+
+  /** Call on every tick. A healthy cluster with one address per node sends no probes. */
+  tick(): void {
+    const { clock, cluster, identity, network, settings: { seeds }, system } = this.#parts;
+    const now = clock.now();
+    if (now - this.#surveyedAt < URGENT_INTERVAL_MS || seeds.length + cluster.strangers.size === 0) return;
+    for (const [address, { at }] of cluster.strangers) if (now - at > MEETING_MS) cluster.strangers.delete(address);
+    for (const [id, { at }] of this.#meetings) if (now - at > MEETING_MS) this.#meetings.delete(id);
+    const members = [...system.addresses];
+    const missing = members.filter(([id]) => id !== identity.id && !network.isConnected(id)).map(([, at]) => at);
+    const isUrgent = this.#isUrgent || missing.length + cluster.strangers.size + this.#meetings.size > 0;
+    if (!isUrgent && now - this.#surveyedAt < CALM_INTERVAL_MS) return;
+    [this.#surveyedAt, this.#isUrgent] = [now, false];
+    const others = seeds.filter((seed) => seed === this.#sharedName || !members.some(([, at]) => at === seed));
+    for (const name of new Set([...others, ...seeds.length > 0 ? missing : [], ...cluster.strangers.keys()])) {
+      if (!this.#probing.has(name)) void this.#survey(name);
+    }
+  }
+
+  async #survey(name: Address): Promise<void> {
+    const { network: { transport }, settings, signal } = this.#parts;
+    if (transport === null) return;
+    this.#probing.add(name);
+    const sightings = await probeAll(transport, name).catch(() => []);
+    this.#probing.delete(name);
+    if (signal.aborted) return;
+    if (settings.seeds.includes(name)) {
+      this.#emptyNodes.set(name, sightings.flatMap(({ answer }) => answer?.hasId === false ? answer.incarnation : []));
+    }
+    if (name === this.#sharedName) this.#findSelf(name, sightings);
+    for (const sighting of sightings) if (sighting.answer !== undefined) this.#sighted(sighting, sighting.answer);
+  }
+
+  /** A member that goes by its IP address gets a new one when its container restarts. */
+  #findSelf(shared: Address, sightings: readonly Sighting[]): void {
+    const { identity: { id, incarnation }, network, settings } = this.#parts;
+    const own = sightings.filter(({ answer }) => answer?.incarnation === incarnation).map(({ address }) => address);
+    const current = this.#address;
+    const isOutdated = current === shared
+      ? sightings.some(({ answer }) => answer !== undefined && answer.incarnation !== incarnation)
+      : settings.address === undefined && (current === undefined || (isStatic(current) && !own.includes(current)));
+    if (!isOutdated || own.length === 0) return;
+    this.foundAddress = own[0];
+    network.announced(id, own[0]);
+  }
+
+  #sighted(sighting: Sighting, answer: ProbeAnswer): void {
+    const { clock, cluster, identity, journal, network, settings: { seeds }, system } = this.#parts;
+    const { peers } = cluster.local.metadata;
+    const expected = [...system.addresses].find(([, address]) => address === sighting.name)?.[0];
+    if (!answer.hasId) {
+      if (expected !== undefined && expected !== identity.id && !network.isConnected(expected)) {
+        journal.recordOngoing({ type: "Empty", peer: expected });
+      }
+      return;
+    }
+    const [own, theirs] = [this.#standing(), answer.standing];
+    const member = [...peers].find(([, peer]) => peer.incarnation === answer.incarnation)?.[0];
+    if (own === undefined || theirs === undefined || own.clusterId === theirs.clusterId) {
+      const isMoved = member !== undefined && member !== identity.id && !network.isConnected(member);
+      if (isMoved && answer.address) network.announced(member, answer.address);
+      return;
+    }
+    if (clusterOf(answer.founders) !== identity.cluster && !isListedCluster([sighting], seeds)) return;
+
+    const now = clock.now();
+    const { displacedAt = -Infinity, since = now } = this.#meetings.get(theirs.clusterId) ?? {};
+    const isDisplaced = member === undefined && expected !== undefined && peers.has(expected);
+    this.#meetings.set(theirs.clusterId, { since, at: now, displacedAt: isDisplaced ? now : displacedAt });
+    const what = `a different cluster (${theirs.clusterId}) answers at ${sighting.address}. Unless DNS is stale, ` +
+      "there are two clusters: keep the one with the right data, and empty the data directories of the other";
+    journal.recordOngoing({ type: "Alert", peer: expected ?? identity.id, what });
+
+    const why = whySuperseded(isDisplaced ? { ...own, displacedBy: [theirs.clusterId] } : own, theirs);
+    const isEstablished = own.hasCommands && dateOf(clock) - own.foundedAt > ESTABLISHED_AFTER_MS;
+    const isCertain = cluster.strangers.get(sighting.name)?.hasDialed || now - since >= DNS_CACHE_MS;
+    if (why === null || (isEstablished && !isCertain)) return;
+    this.#stop(
+      own.clusterId,
+      `Node ${identity.id} belongs to a second cluster (${own.clusterId}), which must not serve ` +
+        `beside cluster ${theirs.clusterId} at ${sighting.address}: ${why}. Its data is untouched. To add the node to ` +
+        "that cluster, move its data directory aside and start it again. If this is the cluster to keep, stop the " +
+        "other one for good and run `raftfold recover --force-new-cluster` here.",
+    );
+  }
+
+  /** The decision is durable, or the node would serve again after a restart during a partition. */
+  #stop(clusterId: string, message: string): void {
+    const { cluster: { local }, engine } = this.#parts;
+    if (local.metadata.superseded?.clusterId === clusterId) return;
+    local.save(
+      { ...local.metadata, superseded: { clusterId, message } },
+      () => engine.stop({ type: "Failed", message }),
+    );
+  }
+}
+
+// ---- Decisions ----
+
+/** The leader's next step for a join request. */
+type JoinStep =
+  | { readonly type: "Add" }
+  | { readonly type: "Remove"; readonly id: NodeId }
+  | { readonly type: "Wait"; readonly reason: string };
+
+/**
+ * Plans the join of an empty node that the leader has reached at the addresses `reachedAt`. A member that has lost its
+ * volume is removed first, because adding first would raise the quorum while that member cannot contribute to it.
+ */
+function planJoin(
+  { addresses }: ClusterRecord,
+  { address, isConfigured, reachedAt }: ProbeRequest & {
+    readonly address: Address;
+    readonly reachedAt: readonly Address[];
+  },
+  seeds: readonly Address[],
+  isLive: (id: NodeId) => boolean,
+): JoinStep {
+  if (!reachedAt.includes(address)) {
+    return { type: "Wait", reason: `the leader does not reach this node at ${address}` };
+  }
+  const members = [...addresses];
+  const found = members.find(([, at]) => at === address) ??
+    members.find(([id, at]) => reachedAt.includes(at) && !isLive(id));
+  if (found === undefined) return { type: "Add" };
+  const [id, recorded] = found;
+  if (isLive(id)) return { type: "Wait", reason: `${address} is the address of node ${id}, which is running` };
+  // A name can be stale. An IP address can be reused, unless the deployment is configured with fixed ones.
+  const isProven = recorded === address &&
+    (isStatic(address) ? seeds.includes(address) || seeds.every(isStatic) : isConfigured);
+  return isProven ? { type: "Remove", id } : {
+    type: "Wait",
+    reason:
+      `${recorded} is the address of node ${id} and now leads to this empty node, but node ${id} may have moved ` +
+      `with its data. If its data is lost, run \`RAFT MEMBER REMOVE ${id}\`` +
+      (isStatic(recorded) ? "" : `, or start this node with --advertise ${recorded}`),
+  };
+}
+
+/** Why the cluster `own` must give way to `rival`, or null. Of two clusters, at most one gets a reason. */
+function whySuperseded(own: Standing, rival: Standing): string | null {
+  if (!rival.met.includes(own.clusterId) || own.hasCommands === undefined || rival.hasCommands === undefined) {
+    return null;
+  }
+  // Without a leader, a node serves nothing, and a leftover node must not stop a cluster that is in use.
+  if (!own.hasLeader || !rival.hasLeader) {
+    const isAccident = !own.hasCommands && own.epoch === 0 && rival.hasCommands && own.foundedAt > rival.foundedAt;
+    return isAccident && own.hasLeader ? "this one is empty, and that one is older" : null;
+  }
+  // If each answers in place of the other's member, they are two deployments with crossed names.
+  if (own.displacedBy.includes(rival.clusterId)) return null;
+  if (rival.displacedBy.includes(own.clusterId)) return "this one was started in place of a member of that one";
+  if (own.epoch !== rival.epoch) return own.epoch < rival.epoch ? "that one was restored or recovered later" : null;
+  if (own.hasCommands !== rival.hasCommands) return rival.hasCommands ? "this one is empty" : null;
+  if (own.foundedAt !== rival.foundedAt) return own.foundedAt > rival.foundedAt ? "that one is older" : null;
+  return own.clusterId > rival.clusterId ? "neither is known to be older, and that one has the lower id" : null;
+}
