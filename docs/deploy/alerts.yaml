@@ -7,6 +7,45 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} is down" }
+      # A pod that is deleted or cannot be scheduled is no scrape target, so `up` does not cover it.
+      - alert: RaftfoldNodeAbsent
+        expr: count(raftfold_running{job="raftfold"}) < max(sum by (instance) (raftfold_members{job="raftfold"}))
+        for: 5m
+        labels: { severity: critical }
+        annotations: { summary: "fewer nodes report metrics than the cluster has members" }
+      - alert: RaftfoldClusterAbsent
+        expr: absent(raftfold_running{job="raftfold"})
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "no node reports metrics" }
+      - alert: RaftfoldNodeStalled
+        expr: raftfold_stalled == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "the disk or state machine of {{ $labels.instance }} makes no progress" }
+      - alert: RaftfoldIntegrityProblem
+        expr: raftfold_integrity_problem == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} reports {{ $labels.problem }}; run raftfold doctor" }
+      - alert: RaftfoldDiskLow
+        expr: raftfold_disk_free_bytes - raftfold_disk_reserve_bytes < 0.15 * raftfold_disk_total_bytes
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} will soon reject writes for lack of disk space" }
+      - alert: RaftfoldDiskFull
+        expr: raftfold_disk_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} rejects growing writes: a volume is almost full" }
+      # Needs kube-state-metrics. The second term covers a job that has never succeeded.
+      - alert: RaftfoldBackupMissing
+        expr: >-
+          time() - (kube_cronjob_status_last_successful_time{cronjob="raftfold-backup"}
+          or kube_cronjob_created{cronjob="raftfold-backup"}) > 27 * 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "no backup has succeeded for over a day" }
       - alert: RaftfoldNoLeader
         expr: raftfold_leader_id == 0
         for: 1m

@@ -23,6 +23,8 @@ spec:
   replicas: 3
   # No pod becomes ready until a quorum runs.
   podManagementPolicy: Parallel
+  # With Parallel, a RollingUpdate deletes a pod although another is not ready, and loses the quorum. Use rollout.sh.
+  updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app: raftfold }
   template:
@@ -32,11 +34,13 @@ spec:
       # Kubernetes would otherwise inject RAFTFOLD_* variables of its own.
       enableServiceLinks: false
       automountServiceAccountToken: false
-      securityContext: { runAsNonRoot: true, fsGroup: 1993 }
+      securityContext: { runAsNonRoot: true, fsGroup: 1993, seccompProfile: { type: RuntimeDefault } }
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          # Otherwise a tainted node, such as a control-plane node, counts as an empty place that no pod can take.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: { app: raftfold }
       containers:
@@ -47,8 +51,8 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
-            - name: RAFTFOLD_DISCOVER
-              value: raftfold-0.raftfold-peers:7001,raftfold-1.raftfold-peers:7001,raftfold-2.raftfold-peers:7001
+            # This name resolves to every pod, so scaling needs no change here.
+            - { name: RAFTFOLD_DISCOVER, value: "raftfold-peers:7001" }
             - { name: RAFTFOLD_EXPECT, value: "3" }
             - { name: RAFTFOLD_LISTEN, value: "0.0.0.0:7001" }
             - { name: RAFTFOLD_RESP, value: "0.0.0.0:6379" }
@@ -63,15 +67,18 @@ spec:
             - { name: peer, containerPort: 7001 }
             - { name: redis, containerPort: 6379 }
             - { name: http, containerPort: 8080 }
-          # The HTTP port opens once the node has found its peers and opened its data.
-          startupProbe: { tcpSocket: { port: 8080 }, periodSeconds: 2, failureThreshold: 900 }
+          # The Redis port opens once the node has found its peers and opened its data.
+          startupProbe: { tcpSocket: { port: 6379 }, periodSeconds: 2, failureThreshold: 900 }
           # Not /health, which fails without a quorum: a restart would not help then.
           livenessProbe: { tcpSocket: { port: 8080 }, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, periodSeconds: 2, timeoutSeconds: 3 }
           resources:
             requests: { cpu: 500m, memory: 1Gi }
             limits: { memory: 1Gi }
-          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secrets, mountPath: /secrets, readOnly: true }
@@ -102,12 +109,14 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
+      # A job that never ends would make Forbid skip every later backup.
+      activeDeadlineSeconds: 7200
       template:
         spec:
           restartPolicy: Never
           enableServiceLinks: false
           automountServiceAccountToken: false
-          securityContext: { runAsNonRoot: true, fsGroup: 1993 }
+          securityContext: { runAsNonRoot: true, fsGroup: 1993, seccompProfile: { type: RuntimeDefault } }
           containers:
             - name: backup
               image: raftfold:0.2.0
@@ -116,6 +125,10 @@ spec:
                 - name: POD_NAME
                   valueFrom:
                     fieldRef: { fieldPath: metadata.name }
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
               volumeMounts:
                 - { name: backups, mountPath: /backups }
                 - { name: secrets, mountPath: /secrets, readOnly: true }

@@ -54,6 +54,11 @@ describe("the Kubernetes manifest", { ignore: !isThorough || Deno.build.os !== "
     });
   }
 
+  /** Adds a pod to the headless Service. */
+  function publish(pod: string) {
+    for (const name of [`${pod}.raftfold-peers`, "raftfold-peers"]) hosts.publish(pod, name);
+  }
+
   async function stop(pod: string, signal: Deno.Signal = "SIGTERM") {
     const { child, done } = running.get(pod)!;
     running.delete(pod);
@@ -125,7 +130,7 @@ describe("the Kubernetes manifest", { ignore: !isThorough || Deno.build.os !== "
   it("bootstraps three pods whose names resolve late, and requires the token", async () => {
     PODS.slice(0, 3).forEach(start);
     await until("the first log line", () => logs !== "");
-    for (const pod of PODS) hosts.publish(pod, `${pod}.raftfold-peers`);
+    PODS.slice(0, 3).forEach(publish);
     writer = write();
     await settle();
     assertEquals(await curl(PODS[0], `/raw/default/k${acknowledged[0]}`), null);
@@ -141,6 +146,7 @@ describe("the Kubernetes manifest", { ignore: !isThorough || Deno.build.os !== "
 
   it("scales to five pods and back to three", async () => {
     PODS.slice(3).forEach(start);
+    PODS.slice(3).forEach(publish);
     await settle();
     for (const pod of PODS.slice(3)) {
       assert(await api(PODS[0], `/members/${await idOf(pod)}`, "-X", "DELETE") !== null, logs);
