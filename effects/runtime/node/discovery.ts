@@ -11,8 +11,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { type Clock, dateOf, systemClock } from "../clock/clock.ts";
-import { wait } from "../clock/wait.ts";
+import { type Clock, dateOf, systemClock, wait } from "../clock/clock.ts";
 import { groupBy } from "../group_by.ts";
 import { errorLogger } from "../logging/error_logger.ts";
 import { type Logger, silentLogger } from "../logging/logger.ts";
