@@ -21,6 +21,7 @@ type SharedType =
   | "Compact"
   | "LeaseRead"
   | "WitnessedRead"
+  | "MessageIgnored"
   | Fact["type"];
 
 /** The messages whose handling depends on the node's role. */

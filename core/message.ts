@@ -331,6 +331,24 @@ export interface WitnessedRead extends Tagged<"WitnessedRead"> {
   readonly term: number;
 }
 
+/**
+ * Why a host kept a peer's message from the reducer. None of these is an election rule.
+ *
+ * - `PeerRefused`: the sender belongs to another cluster, has lost its data or runs a version that is too old.
+ * - `PeerUnconfirmed`: the sender is new, and the host has not yet stored its identity durably.
+ * - `Backlog`: too many committed entries wait to be applied. The leader resends the entries later.
+ * - `Unexpected`: the host does not use this kind of message.
+ */
+export type WhyIgnored = "PeerRefused" | "PeerUnconfirmed" | "Backlog" | "Unexpected";
+
+/** Changes nothing. It lets a recording distinguish a message that the host ignored from one that never arrived. */
+export interface MessageIgnored extends Tagged<"MessageIgnored"> {
+  /** The message that arrived. Its entries may lack their data. */
+  readonly message: PeerMessage;
+  /** Why the host did not step it. */
+  readonly reason: WhyIgnored;
+}
+
 /** A fact that the host observed and that the election rules depend on. */
 export type Fact =
   | TimeElapsed
@@ -362,6 +380,7 @@ export type HostMessage =
   | Compact
   | LeaseRead
   | WitnessedRead
+  | MessageIgnored
   | Fact;
 
 /** The input of the reducer. */

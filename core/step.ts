@@ -10,7 +10,7 @@ import { stepApplied, stepPersisted } from "./durable.ts";
 import { stepFact } from "./facts.ts";
 import { stepFollower } from "./follower.ts";
 import { isWhole } from "./entry.ts";
-import { type Handled, refuse, type RoleMessage } from "./handled.ts";
+import { type Handled, noEffects, refuse, type RoleMessage } from "./handled.ts";
 import { stepLeader } from "./leader.ts";
 import type { Message, PeerMessage } from "./message.ts";
 import type { Node } from "./node.ts";
@@ -68,6 +68,8 @@ function dispatch(node: Node, message: Message): Handled {
       return stepLeaseRead(node, message);
     case "WitnessedRead":
       return stepWitnessedRead(node, message);
+    case "MessageIgnored":
+      return noEffects(node);
     case "TimeElapsed":
     case "PromiseInherited":
     case "OwnStatus":

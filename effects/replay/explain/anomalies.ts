@@ -3,12 +3,20 @@
  *
  * @module
  */
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { listInWords } from "../../runtime/words.ts";
+import {
+  describeMessage,
+  describeObjection,
+  describeRejection,
+  many,
+  position,
+  WHY_IGNORED,
+} from "../timeline/describe.ts";
 import { pushTo } from "../timeline/push_to.ts";
 import { MARKS, type Timeline, type TimelineStep } from "../timeline/timeline.ts";
-import { describeMessage, describeObjection, describeRejection, many, position } from "../timeline/describe.ts";
 import { findOverwrittenEntries } from "./overwritten_entries.ts";
 import { formatSteps, formatStepTime, Narrator, type Sentence } from "./sentence.ts";
-import { listInWords } from "../../runtime/words.ts";
 
 /** The maximum number of anomalies of one kind that are described in full. */
 const MAX_LISTED = 5;
@@ -96,17 +104,26 @@ function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
   );
 }
 
-/** Network loss and a stopped receiver are reported separately, because their remedies differ. */
+/** Network loss, a stopped receiver and ignored messages are reported separately, because their remedies differ. */
 function narrateLosses(timeline: Timeline, narrator: Narrator): void {
   const lost = new Map<string, number[]>();
   const down = new Map<string, number[]>();
   for (const { deliveries, node, number } of stepsWithMark(timeline, MARKS.lost)) {
-    for (const { fate, message, to } of deliveries) {
-      if (message.type === "Persisted" || to === node) continue;
+    for (const { fate, ignored, message, to } of deliveries) {
+      if (message.type === "Persisted" || to === node || ignored !== undefined) continue;
       if (fate === "lost") pushTo(lost, `from node ${node} to node ${to} never arrived`, number);
       else if (fate === "down") pushTo(down, `arrived while node ${to} was down`, number);
     }
   }
+  const ignored = new Map<string, number[]>();
+  timeline.columns.message.forEach((tag, i) => {
+    if (tag !== MESSAGE_TYPES.code("MessageIgnored")) return;
+    const { message, node } = timeline.step(i + 1);
+    if (message.type !== "MessageIgnored") return;
+    const what = `from node ${message.message.from} arrived, but node ${node} ignored them`;
+    pushTo(ignored, `${what}, because ${WHY_IGNORED[message.reason]}`, i + 1);
+  });
+  narrateLargestGroups(ignored, (rest) => `were ignored in ${many(rest, "other way")}`, narrator);
   narrateLargestGroups(lost, (rest) => `on ${many(rest, "other link")} never arrived either`, narrator);
   narrateLargestGroups(down, (rest) => `arrived while one of ${many(rest, "other node")} was down`, narrator);
 }

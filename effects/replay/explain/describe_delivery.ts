@@ -4,16 +4,21 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import type { Fate, Timeline } from "../timeline/timeline.ts";
+import { WHY_IGNORED } from "../timeline/describe.ts";
+import type { Delivery, Fate, Timeline } from "../timeline/timeline.ts";
 
 /** The receiver of a message and its delivery outcome. */
 export interface DeliveryOutcome {
   readonly to: NodeId;
   readonly fate: Fate;
+  readonly ignored?: Delivery["ignored"];
 }
 
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
-export function whyNotReceived({ nodes }: Timeline, { fate, to }: DeliveryOutcome): string {
+export function whyNotReceived({ nodes }: Timeline, { fate, ignored, to }: DeliveryOutcome): string {
+  if (ignored !== undefined) {
+    return `node ${to} ignored it in step ${ignored.step}, because ${WHY_IGNORED[ignored.reason]}`;
+  }
   if (fate === "down") return `node ${to} was down`;
   if (fate !== "unknown") return "it never arrived";
   return nodes.includes(to)
@@ -23,8 +28,8 @@ export function whyNotReceived({ nodes }: Timeline, { fate, to }: DeliveryOutcom
 
 /** Why several messages to one node have no recorded receipt. Claims a loss only if every outcome is known. */
 export function whyNoneReceived(timeline: Timeline, sent: readonly DeliveryOutcome[]): string {
-  const unknown = sent.find(({ fate }) => fate === "unknown");
-  if (unknown !== undefined) return whyNotReceived(timeline, unknown);
+  const notLost = sent.find(({ fate }) => fate === "unknown") ?? sent.findLast(({ ignored }) => ignored !== undefined);
+  if (notLost !== undefined) return whyNotReceived(timeline, notLost);
   const lost = sent.find(({ fate }) => fate === "lost");
   const known = lost ?? sent[0];
   return sent.length > 1 && lost !== undefined ? "none of the messages arrived" : whyNotReceived(timeline, known);

@@ -6,8 +6,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import type { Timeline } from "../timeline/timeline.ts";
-import { many } from "../timeline/describe.ts";
+import { many, WHY_IGNORED } from "../timeline/describe.ts";
+import type { Delivery, Timeline } from "../timeline/timeline.ts";
 import { describeRunEnd } from "./run_end.ts";
 import { formatStepDistance, formatSteps, type Narrator } from "./sentence.ts";
 
@@ -43,6 +43,7 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
   const lost: number[] = [];
   const late: number[] = [];
   const down: number[] = [];
+  const ignored: NonNullable<Delivery["ignored"]>[] = [];
   let taken = 0;
   const position = timeline.nodes.indexOf(leader);
   for (let number = Math.max(1, from); number < to; number++) {
@@ -50,7 +51,8 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
     taken++;
     for (const delivery of timeline.step(number).deliveries) {
       if (delivery.to !== node || delivery.message.type === "Persisted") continue;
-      if (delivery.fate === "lost") lost.push(number);
+      if (delivery.ignored !== undefined) ignored.push(delivery.ignored);
+      else if (delivery.fate === "lost") lost.push(number);
       else if (delivery.fate === "down") down.push(number);
       else if (delivery.received !== null && delivery.received > to) late.push(number);
     }
@@ -66,6 +68,11 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
       }).`,
       lost,
     );
+  }
+  if (ignored.length > 0) {
+    const steps = ignored.map(({ step }) => step);
+    const what = `${many(steps.length, "message")} from leader ${leader} (${formatSteps(steps)})`;
+    narrator.say(2, `It ignored ${what}, because ${WHY_IGNORED[ignored[0].reason]}.`, steps);
   }
   if (late.length > 0) {
     narrator.say(
@@ -89,7 +96,7 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
     return; // without timestamps, the steps of two nodes cannot be aligned
   } else if (taken === 0) {
     narrator.say(2, `Leader ${leader} took no steps meanwhile: its process or clock stalled.`);
-  } else if (lost.length + late.length + down.length === 0) {
+  } else if (lost.length + ignored.length + late.length + down.length === 0) {
     narrator.say(2, `Leader ${leader} took ${many(taken, "step")} meanwhile, but sent it nothing.`);
   }
 }

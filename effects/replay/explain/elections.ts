@@ -10,9 +10,9 @@ import type { Node } from "../../../core/node.ts";
 import type { RoleChanged, RoleChangeReason } from "../../../core/outbox.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { type Fate, MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
 import { describeNoVote, position } from "../timeline/describe.ts";
+import { type Delivery, type Fate, MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
 import { laterRun } from "./run_end.ts";
 import { unrecordedMembers } from "./unrecorded.ts";
 
@@ -33,6 +33,10 @@ export interface VoteResponse {
   readonly known: boolean;
   /** The delivery outcome of the request. */
   readonly fate: Fate;
+  /** Set if the request arrived, but the voter's host kept it from the reducer. */
+  readonly ignored?: Delivery["ignored"];
+  /** Set if the response arrived, but the candidate's host kept it from the reducer. */
+  readonly responseIgnored?: Delivery["ignored"];
 }
 
 /** The outcome of a campaign. */
@@ -189,9 +193,9 @@ function campaignOf(
   const type = preVote ? "RequestPreVote" : "RequestVote";
   const end = campaignOutcome(timeline, step, nextRoleChange(runAt(timeline, step), roleChanges, step));
   const answers: VoteResponse[] = [];
-  for (const { message, received, to, fate } of timeline.step(step).deliveries) {
+  for (const { fate, ignored, message, received, to } of timeline.step(step).deliveries) {
     if (message.type !== type) continue;
-    const answer = voteResponseOf(timeline, node, { message, to, received, known: fate !== "unknown", fate });
+    const answer = voteResponseOf(timeline, node, { message, to, received, known: fate !== "unknown", fate, ignored });
     answers.push(
       answer.known ? answer : { ...answer, ...responseSeenByCandidate(timeline, { node, voter: to, type, step, end }) },
     );
@@ -270,15 +274,16 @@ interface VoteRequest {
   readonly received: number | null;
   readonly known: boolean;
   readonly fate: Fate;
+  readonly ignored?: Delivery["ignored"];
 }
 
 function voteResponseOf(
   timeline: Timeline,
   candidate: NodeId,
-  { fate, known, message, received, to }: VoteRequest,
+  { fate, ignored, known, message, received, to }: VoteRequest,
 ): VoteResponse {
   const nothing = { voter: to, asked: received, known, fate, granted: null, heard: null, isResponseLost: false };
-  if (received === null) return { ...nothing, why: "" };
+  if (received === null) return { ...nothing, why: "", ...ignored && { ignored } };
   const before = timeline.before(received);
   const response = timeline.step(received).deliveries.find((delivery) => {
     return delivery.to === candidate && isVoteResponse(delivery.message);
@@ -287,11 +292,12 @@ function voteResponseOf(
     return { ...nothing, why: whyVoteIgnored(before, message) };
   }
   const { granted } = response.message;
-  const isResponseLost = response.fate === "lost" || response.fate === "down";
+  const isResponseLost = response.ignored === undefined && (response.fate === "lost" || response.fate === "down");
   return {
     ...nothing,
     granted,
     isResponseLost,
+    ...response.ignored && { responseIgnored: response.ignored },
     heard: response.received,
     why: granted ? "" : describeNoVote(before, message) ?? "",
   };

@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
+import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
 
 /** A message that carries or acknowledges the entry. */
 export interface EntryMessage {
@@ -18,6 +18,7 @@ export interface EntryMessage {
   /** The receiving step, or null. */
   readonly received: number | null;
   readonly fate: Fate;
+  readonly ignored?: Delivery["ignored"];
 }
 
 /**
@@ -161,15 +162,15 @@ class HistoryCollector implements IndexHistory {
   }
 
   #messages(step: TimelineStep, before: Node): void {
-    for (const { fate, message, received, to } of step.deliveries) {
+    for (const { fate, ignored, message, received, to } of step.deliveries) {
       const { node: from, number: sent } = step;
       if (to === from) continue;
       if (message.type === "Append") {
         const entry = message.entries.find((one) => one.index === this.#index);
-        if (entry !== undefined) this.#of(entry)?.sends.push({ from, to, sent, received, fate });
+        if (entry !== undefined) this.#of(entry)?.sends.push({ from, to, sent, received, fate, ignored });
       }
       if (message.type === "AppendResponse" && O.isNone(message.hint) && message.index >= this.#index) {
-        this.#acknowledged(step.message, before)?.acks.push({ from, to, sent, received, fate });
+        this.#acknowledged(step.message, before)?.acks.push({ from, to, sent, received, fate, ignored });
       }
     }
   }

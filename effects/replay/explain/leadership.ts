@@ -4,8 +4,11 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
+import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
+import { describeReason, many, WHY_IGNORED } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { describeReason, many } from "../timeline/describe.ts";
+import { whyNotReceived } from "./describe_delivery.ts";
+import { narrateElectionTimeout } from "./election_timeout.ts";
 import {
   type Campaign,
   type CampaignOutcome,
@@ -14,7 +17,6 @@ import {
   type Leadership,
   type VoteResponse,
 } from "./elections.ts";
-import { whyNotReceived } from "./describe_delivery.ts";
 import { describeRunEnd } from "./run_end.ts";
 import {
   formatStartTime,
@@ -24,8 +26,6 @@ import {
   Narrator,
   type Sentence,
 } from "./sentence.ts";
-import { narrateElectionTimeout } from "./election_timeout.ts";
-import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 
 /**
  * Explains every term that had a campaign or a leader. Only the last `limit` are explained in full; the default is all.
@@ -87,15 +87,17 @@ function narrateLeaderlessTerms(
   );
   const answers = failed.flatMap((campaign) => campaign.answers);
   const refused = answers.filter(({ granted }) => granted === false).length;
-  const unasked = answers.filter(({ asked, known }) => known && asked === null);
+  const unasked = answers.filter(({ asked, ignored, known }) => known && asked === null && ignored === undefined);
   const down = unasked.filter(({ fate }) => fate === "down").length;
   const whileDown = down === 0 ? "" : `${down} arrived while the voter was down, `;
+  const ignored = answers.filter(({ ignored }) => ignored !== undefined).length;
+  const whileIgnored = ignored === 0 ? "" : `${ignored} arrived and ${ignored === 1 ? "was" : "were"} ignored, `;
   const unheard = answers.filter(({ isResponseLost }) => isResponseLost).length;
   narrator.say(
     1,
-    `Of ${many(answers.length, "vote request")}, ${unasked.length - down} never arrived, ${whileDown}${refused} ${
-      refused === 1 ? "was" : "were"
-    } refused, ` +
+    `Of ${many(answers.length, "vote request")}, ${
+      unasked.length - down
+    } never arrived, ${whileDown}${whileIgnored}${refused} ${refused === 1 ? "was" : "were"} refused, ` +
       `and ${many(unheard, "answer")} never arrived.`,
   );
 }
@@ -239,7 +241,11 @@ function narrateVotes(
     );
   }
   narrateUnreachedVoters(timeline, answers, narrator);
-  for (const { asked, granted, isResponseLost, known, voter, why, heard } of answers) {
+  for (const { asked, granted, ignored, isResponseLost, known, responseIgnored, voter, why, heard } of answers) {
+    if (ignored !== undefined) {
+      const { reason, step } = ignored;
+      narrator.say(2, `Node ${voter} ignores the request in step ${step}, because ${WHY_IGNORED[reason]}.`, [step]);
+    }
     if (!known && granted === false) {
       narrator.say(2, `Node ${voter} refuses (received in step ${heard}).`, [heard]);
     }
@@ -249,7 +255,11 @@ function narrateVotes(
       narrator.say(2, `Node ${voter} refuses in step ${asked}: ${why}.${never}`, [asked]);
     } else if (granted === null) narrator.say(2, `Node ${voter} does not answer in step ${asked}: ${why}.`, [asked]);
     else if (heard === null) {
-      const result = isResponseLost
+      const result = responseIgnored !== undefined
+        ? `the candidate ignores the answer in step ${responseIgnored.step}, because ${
+          WHY_IGNORED[responseIgnored.reason]
+        }`
+        : isResponseLost
         ? "the answer never arrived"
         : "the candidate's recording does not cover the answer";
       narrator.say(2, `Node ${voter} ${votes[0]} for it in step ${asked}, but ${result}.`, [asked]);
@@ -267,7 +277,7 @@ function narrateUnreachedVoters(timeline: Timeline, answers: readonly VoteRespon
     );
     narrator.say(2, `What node ${voter} said is not known: ${why}.`);
   }
-  const unasked = answers.filter(({ asked, known }) => known && asked === null);
+  const unasked = answers.filter(({ asked, ignored, known }) => known && asked === null && ignored === undefined);
   const down = unasked.filter(({ fate }) => fate === "down").map(({ voter }) => voter);
   const lost = unasked.filter(({ fate }) => fate !== "down").map(({ voter }) => voter);
   if (lost.length > 0) narrator.say(2, `The request never reached ${nodesInWords(lost)}.`);

@@ -56,6 +56,7 @@ export interface ReadOutcome {
 /** A heartbeat sent to confirm leadership. */
 export interface SentHeartbeat {
   readonly fate: Delivery["fate"];
+  readonly ignored?: Delivery["ignored"];
   readonly to: NodeId;
   /** The sending step. */
   readonly sent: number;
@@ -174,9 +175,9 @@ class ReadTracker {
       this.#position = after.own.reads.confirmed + place + 1;
       this.#end.round = number;
     }
-    for (const { fate, message, received, to } of this.#timeline.step(number).deliveries) {
+    for (const { fate, ignored, message, received, to } of this.#timeline.step(number).deliveries) {
       if (message.type !== "Heartbeat" || O.isNone(message.read) || message.read.value < this.#position) continue;
-      this.#heartbeats.push({ to, sent: number, received, fate });
+      this.#heartbeats.push({ to, sent: number, received, fate, ignored });
     }
   }
 

@@ -4,12 +4,12 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
+import { listInWords } from "../../runtime/words.ts";
+import { many, position, WHY_IGNORED } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { many, position } from "../timeline/describe.ts";
+import { whyNoneReceived } from "./describe_delivery.ts";
 import type { EntryCopy, EntryHistory, EntryMessage } from "./entry_history.ts";
 import { formatSteps, type Narrator } from "./sentence.ts";
-import { whyNoneReceived } from "./describe_delivery.ts";
-import { listInWords } from "../../runtime/words.ts";
 
 export function narrateReplication(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {
   const { copies, sends, acks, appended } = history;
@@ -98,7 +98,13 @@ function narrateCopy(
     const earlier = sends.filter(({ fate, to, sent }) =>
       to === node && (fate === "lost" || fate === "down") && sent < (send?.sent ?? 0)
     );
-    const tries = earlier.length === 0 ? "" : `, after ${many(earlier.length, "message")} that never arrived`;
+    const ignored = earlier.find(({ ignored }) => ignored !== undefined)?.ignored;
+    const why = ignored === undefined
+      ? "that never arrived"
+      : `that did not reach its reducer (it ignored one in step ${ignored.step}, because ${
+        WHY_IGNORED[ignored.reason]
+      })`;
+    const tries = earlier.length === 0 ? "" : `, after ${many(earlier.length, "message")} ${why}`;
     parts.push(
       send === undefined
         ? `wrote it in step ${written}`

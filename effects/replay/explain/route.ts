@@ -16,6 +16,7 @@ export interface Hop {
   /** The receiving step, or null. */
   readonly received: number | null;
   readonly fate: Fate;
+  readonly ignored?: Delivery["ignored"];
 }
 
 /** The end of a route: a step that handled the request, or whose forwarding message has no recorded receipt. */
@@ -63,8 +64,8 @@ function deliveriesOf({ deliveries }: TimelineStep, type: ForwardedType): readon
   return deliveries.filter(({ message }) => message.type === type);
 }
 
-function hopOf({ node, number }: TimelineStep, { fate, received, to }: Delivery): Hop {
-  return { from: node, to, sent: number, received, fate };
+function hopOf({ node, number }: TimelineStep, { fate, ignored, received, to }: Delivery): Hop {
+  return { from: node, to, sent: number, received, fate, ignored };
 }
 
 /** The earliest recorded step on the route of the request in step `number`. */

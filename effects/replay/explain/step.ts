@@ -3,13 +3,13 @@
  *
  * @module
  */
-import * as O from "fp-ts/lib/Option.js";
 import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import { campaign } from "../../../core/campaign.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import { nodesInWords } from "../../runtime/words.ts";
 import { changesOf, describeChanged, type Difference } from "../diff/difference.ts";
-import type { Delivery, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import {
   addressed,
   describeConfiguration,
@@ -22,13 +22,13 @@ import {
   position,
   roleInWords,
 } from "../timeline/describe.ts";
-import { whyVoteIgnored } from "./elections.ts";
-import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
+import type { Delivery, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
+import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { narrateProposalOrigin, narrateProposalOutcome } from "./describe_proposal.ts";
 import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
+import { whyVoteIgnored } from "./elections.ts";
 import { formatStepTime, Narrator, type Sentence } from "./sentence.ts";
-import { nodesInWords } from "../../runtime/words.ts";
 
 /** Explains a step: its input, the state changes, the effects, and the delivery of its messages. */
 export function explainStep(timeline: Timeline, number: number, options: DescribeOptions = {}): readonly Sentence[] {
@@ -68,8 +68,8 @@ export function describeNode({ role, term, lead, vote, log, commit, applied, sta
 
 function narrateSender(timeline: Timeline, { cause, message, node, number }: TimelineStep, narrator: Narrator): void {
   if (cause !== null) {
-    const own = "from" in message ? message.from === node : true;
-    const who = own ? "The node itself" : `Node ${"from" in message ? message.from : node}`;
+    const sender = timeline.step(cause).node;
+    const who = sender === node ? "The node itself" : `Node ${sender}`;
     const found = timeline.step(cause).deliveries.find((one) =>
       one.received === number || one.duplicates.includes(number)
     );
@@ -162,13 +162,17 @@ function narrateEffects(timeline: Timeline, { deliveries, outbox }: TimelineStep
   if (messages.length === 0) return;
   narrator.say(1, "Delivery of its messages:");
   for (const delivery of messages) {
-    narrator.say(2, describeDelivery(timeline, delivery), [delivery.received, ...delivery.duplicates]);
+    narrator.say(2, describeDelivery(timeline, delivery), [
+      delivery.ignored?.step ?? delivery.received,
+      ...delivery.duplicates,
+    ]);
   }
 }
 
 function describeDelivery(timeline: Timeline, delivery: Delivery): string {
   const { duplicates, fate, message, received } = delivery;
   const what = "to" in message ? addressed(message) : describeMessage(message);
+  if (delivery.ignored !== undefined) return `${what}: ${whyNotReceived(timeline, delivery)}`;
   switch (fate) {
     case "received":
     case "late": {

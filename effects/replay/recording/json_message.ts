@@ -17,7 +17,7 @@ import {
   ORIGIN,
   type Proposal,
 } from "../../../core/entry.ts";
-import type { Message, MessageType } from "../../../core/message.ts";
+import type { Message, MessageType, PeerMessage } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { fieldsOf, isPeerType, type Kind, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
 import { type Field, optional, recordedStruct, required, type struct } from "./json_struct.ts";
@@ -67,8 +67,14 @@ const DEFAULTS_BY_NAME: Readonly<Record<string, Field<number> | Field<boolean>>>
 };
 
 export function messageCodecs(dialect: JsonDialect): MessageCodecs {
-  const kinds = fieldsByKind(dialect);
-  const variant = (type: MessageType): JsonCodec<Message> => {
+  const peerMessage = t.recursion<PeerMessage, unknown>(
+    "peer message",
+    () => unionOf<PeerMessage>(MESSAGE_TYPES.names.filter(isPeerType)),
+  );
+  const kinds = fieldsByKind(dialect, peerMessage);
+  const unionOf = <M extends Message>(types: readonly M["type"][]): JsonCodec<M> =>
+    taggedUnion("message", Object.fromEntries(types.map((type) => [type, variant<M>(type)])));
+  const variant = <M extends Message>(type: MessageType): JsonCodec<M> => {
     const fields = Object.entries(fieldsOf(type)).map(([name, kind]) => [name, DEFAULTS_BY_NAME[name] ?? kinds[kind]]);
     return dialect.struct(`${/^[AEIOU]/.test(type) ? "an" : "a"} ${type}`, {
       type: required(t.literal(type)),
@@ -77,7 +83,7 @@ export function messageCodecs(dialect: JsonDialect): MessageCodecs {
     });
   };
   return {
-    message: taggedUnion("message", Object.fromEntries(MESSAGE_TYPES.names.map((type) => [type, variant(type)]))),
+    message: unionOf(MESSAGE_TYPES.names),
     position: kinds.position.codec,
     entries: kinds.entries.codec,
     configuration: kinds.configuration.codec,
@@ -87,6 +93,7 @@ export function messageCodecs(dialect: JsonDialect): MessageCodecs {
 
 function fieldsByKind(
   { bytes, entry, option, payload, proposal, struct }: JsonDialect,
+  peerMessage: JsonCodec<PeerMessage>,
 ): { readonly [K in Kind]: Field<Values[K]> } {
   const id = { index: required(nonNegativeInteger), term: required(nonNegativeInteger) };
   const position = struct<EntryId>("a position", id);
@@ -127,6 +134,8 @@ function fieldsByKind(
     snapshot: required(struct<Snapshot>("a snapshot", { ...id, configuration, data: optional(bytes, NO_BYTES) })),
     configuration,
     confChange: required(confChange),
+    peerMessage: required(peerMessage),
+    whyIgnored: required(t.keyof({ PeerRefused: null, PeerUnconfirmed: null, Backlog: null, Unexpected: null })),
     "whole?": optional(option(nonNegativeInteger), O.none),
     "position?": optional(option(position), O.none),
   };

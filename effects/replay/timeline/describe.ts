@@ -3,16 +3,16 @@
  *
  * @module
  */
-import { listInWords } from "../../runtime/words.ts";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { Message, OwnStatus, RequestPreVote, RequestVote } from "../../../core/message.ts";
+import type { Message, OwnStatus, RequestPreVote, RequestVote, WhyIgnored } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
 import { whyNoVote } from "../../../core/vote.ts";
+import { listInWords } from "../../runtime/words.ts";
 
 /** A position as index and term: `5/2`. */
 export function position({ index, term }: EntryId): string {
@@ -34,6 +34,14 @@ export function roleInWords(role: RoleName): string {
 export function many(count: number, one: string, more: string = `${one}s`): string {
   return `${count.toLocaleString("en")} ${count === 1 ? one : more}`;
 }
+
+/** Each reason for ignoring a message, as a clause that follows "because". */
+export const WHY_IGNORED: Readonly<Record<WhyIgnored, string>> = {
+  PeerRefused: "the sender was refused as a member of this cluster",
+  PeerUnconfirmed: "the sender's identity was not yet stored durably",
+  Backlog: "too many committed entries were waiting to be applied",
+  Unexpected: "a running node does not use this kind of message",
+};
 
 /** Describes a message in one line. */
 export function describeMessage(message: Message): string {
@@ -113,6 +121,8 @@ export function detailsOf(message: Message): string {
       return `up to ${position(message.last)}`;
     case "EntriesRecovered":
       return `[${positions(message.entries)}] after ${position(message.previous)}`;
+    case "MessageIgnored":
+      return `(${describeMessage(message.message)}), because ${WHY_IGNORED[message.reason]}`;
     case "TermAnnounced":
       return `${message.term}, for ${milliseconds(message.ms)}`;
     case "ClusterFound":

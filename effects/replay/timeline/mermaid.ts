@@ -109,7 +109,11 @@ function drawUnreceived(timeline: Timeline, { deliveries, node, number }: Timeli
     if (!isFromPeer(message) || !timeline.nodes.includes(delivery.to)) return [];
     const { fate } = delivery;
     if (fate === "lost" || fate === "down") {
-      return [`n${node}-xn${delivery.to}: ${escapeMermaid(`${number}. ${messageLabel(message)} (${fate})`)}`];
+      return [
+        `n${node}-xn${delivery.to}: ${
+          escapeMermaid(`${number}. ${messageLabel(message)} (${delivery.ignored === undefined ? fate : "ignored"})`)
+        }`,
+      ];
     }
     if (received === null || received <= to) return [];
     return [

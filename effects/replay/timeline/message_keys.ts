@@ -117,10 +117,10 @@ export class MessageKeys {
 function hashEntryPositions(hasher: Hasher, entries: readonly Entry[]): void {
   hasher.word(entries.length);
   for (let i = 0; i < entries.length; i++) {
-    const { index, term, type, data } = entries[i];
+    const { index, term, type, size } = entries[i];
     hasher.number(index);
     hasher.number(term);
     hasher.word(typeCode(type));
-    hasher.number(data.length);
+    hasher.number(size);
   }
 }

@@ -8,8 +8,13 @@ import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Place } from "../recording/record.ts";
 import { countUpTo, lastUpTo } from "./binary_search.ts";
+import { BlockReplayer } from "./block.ts";
+import { columnsOf, evidenceOf } from "./columns.ts";
+import { NodeUptime } from "./node_uptime.ts";
+import type { StepOrder } from "./order.ts";
 import type {
   Delivery,
   Fate,
@@ -19,10 +24,6 @@ import type {
   TimelineRun,
   TimelineStep,
 } from "./timeline.ts";
-import { BlockReplayer } from "./block.ts";
-import { columnsOf, evidenceOf } from "./columns.ts";
-import { NodeUptime } from "./node_uptime.ts";
-import type { StepOrder } from "./order.ts";
 import { forEachSent, type PackedTrack, type Track } from "./track.ts";
 
 /** The number of replayed blocks cached per node. */
@@ -216,15 +217,22 @@ class PackedStep implements TimelineStep {
       message++;
       const to = "to" in sent ? sent.to : this.node;
       if (received === 0 && sent.type === "Persisted") return;
-      deliveries.push({
-        message: sent,
-        to,
-        fate: this.#fateOf(sent, received, late),
-        received: received === 0 ? null : received,
-        duplicates,
-      });
+      const ignored = this.#ignoredIn(received);
+      deliveries.push(
+        ignored === null
+          ? { message: sent, to, fate: this.#fateOf(sent, received, late), received: received || null, duplicates }
+          : { message: sent, to, fate: "lost", received: null, duplicates, ignored },
+      );
     });
     return deliveries;
+  }
+
+  /** Checks the column first, because reading a step's message may replay its block. */
+  #ignoredIn(step: number): Delivery["ignored"] | null {
+    if (step === 0 || this.#parts.columns.message[step - 1] !== MESSAGE_TYPES.code("MessageIgnored")) return null;
+    const { at, block } = this.#locate(step - 1);
+    const message = block.message(at);
+    return message.type === "MessageIgnored" ? { step, reason: message.reason } : null;
   }
 
   #fateOf(sent: PeerMessage | Persisted, received: number, late: ReadonlySet<number>): Fate {

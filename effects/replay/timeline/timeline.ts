@@ -5,7 +5,7 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
+import type { Message, PeerMessage, Persisted, WhyIgnored } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
@@ -70,7 +70,7 @@ export interface TimelineStep {
  * The delivery outcome of a message:
  * - "received": delivered in order.
  * - "late": overtaken by a later message. Responses that wait for an fsync are compared only with each other.
- * - "lost": never received, although the receiver was running.
+ * - "lost": never stepped, although the receiver was running. It either never arrived, or has {@linkcode Delivery.ignored}.
  * - "down": the receiver was not running.
  * - "unknown": no recording of the receiver covers that time.
  */
@@ -88,6 +88,13 @@ export interface Delivery {
   readonly received: number | null;
   /** The steps that received a duplicate. */
   readonly duplicates: readonly number[];
+  /** Set if the message arrived, but the receiver's host kept it from the reducer. */
+  readonly ignored?: {
+    /** The step that recorded the decision. */
+    readonly step: number;
+    /** Why the message was ignored. */
+    readonly reason: WhyIgnored;
+  } | undefined;
 }
 
 /**

@@ -152,14 +152,15 @@ export class Track {
       this.places.push(place);
     }
     this.#writer.add(message);
-    this.receives.push(isSent(message) ? this.#keys.of(message, this.node) : NO_KEY);
+    const arrived = message.type === "MessageIgnored" ? message.message : message;
+    this.receives.push(isSent(arrived) ? this.#keys.of(arrived, this.node) : NO_KEY);
     this.sendsBefore.push(this.sends.length);
     forEachSent(outbox, (sent, waits) => {
       this.sends.push(this.#keys.of(sent, this.node));
       this.receivers.push("to" in sent ? sent.to : 0);
       this.waits.push(waits ? 1 : 0);
     });
-    this.senders.push("from" in message && message.from !== this.node ? message.from : 0);
+    this.senders.push("from" in arrived && arrived.from !== this.node ? arrived.from : 0);
     this.unapplied.push(after.log.last.index - after.applied);
     this.unappliedKib.push(unappliedKibOf(after));
     this.tags.push(MESSAGE_TYPES.code(message.type));

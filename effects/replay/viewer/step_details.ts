@@ -58,6 +58,7 @@ export interface SentMessageView {
   readonly what: string;
   readonly to: NodeId;
   readonly fate: Fate;
+  readonly ignored?: Delivery["ignored"];
   /** The step that received the message. */
   readonly received: number | null;
 }
@@ -169,8 +170,14 @@ function describeEntries(message: Message): readonly string[] {
 }
 
 /** Self-addressed reports may arrive in any order, so they never count as late. */
-function sentMessageViews(node: NodeId, { fate, message, received, to }: Delivery): SentMessageView {
-  return { what: describeMessage(message), to, fate: fate === "late" && to === node ? "received" : fate, received };
+function sentMessageViews(node: NodeId, { fate, ignored, message, received, to }: Delivery): SentMessageView {
+  return {
+    what: describeMessage(message),
+    to,
+    fate: fate === "late" && to === node ? "received" : fate,
+    received,
+    ...ignored && { ignored },
+  };
 }
 
 /** A node is down after a run ends, if it shut down gracefully or restarts later. */

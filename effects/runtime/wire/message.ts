@@ -14,12 +14,15 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Header, HostMessage, Message, PeerMessage } from "../../../core/message.ts";
+import { BOOLEAN, BYTES, type Codec, FLOAT64, option, OPTIONAL_VARINT, VARINT } from "./codec.ts";
+import { readConfChange, writeConfChange } from "./conf_change.ts";
+import { readConfiguration, writeConfiguration } from "./configuration.ts";
 import { readEntries, readEntryId, readProposals, writeEntries, writeEntryId, writeProposals } from "./entry.ts";
 import { buildMessage, forEachField } from "./message_fields.ts";
-import { isPeerType, MESSAGE_TYPES } from "./message_table.ts";
-import { CODECS } from "./message_values.ts";
+import { IGNORE_REASONS, isPeerType, type Kind, MESSAGE_TYPES, type Values } from "./message_table.ts";
 import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "./option.ts";
 import { decode, type Reader } from "./reader.ts";
+import { readSnapshot, writeSnapshot } from "./snapshot.ts";
 import type { WireError } from "./wire_error.ts";
 import type { Writer } from "./writer.ts";
 
@@ -149,3 +152,22 @@ function writeHeader(writer: Writer, tag: number, { from, to, term }: Header): v
   writer.varint(to);
   writer.varint(term);
 }
+
+/** The codec of each field kind. */
+const CODECS: { readonly [K in Kind]: Codec<Values[K]> } = {
+  whole: VARINT,
+  real: FLOAT64,
+  node: VARINT,
+  boolean: BOOLEAN,
+  bytes: BYTES,
+  position: { write: writeEntryId, read: readEntryId },
+  entries: { write: (writer, value) => writeEntries(writer, value), read: (reader) => readEntries(reader) },
+  proposals: { write: writeProposals, read: readProposals },
+  snapshot: { write: writeSnapshot, read: readSnapshot },
+  configuration: { write: writeConfiguration, read: readConfiguration },
+  confChange: { write: writeConfChange, read: readConfChange },
+  peerMessage: { write: writeMessage, read: readPeerMessage },
+  whyIgnored: IGNORE_REASONS,
+  "whole?": OPTIONAL_VARINT,
+  "position?": option({ write: writeEntryId, read: readEntryId }),
+};

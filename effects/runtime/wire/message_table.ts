@@ -12,7 +12,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Bytes, Entry, EntryId, NodeId, Proposal } from "../../../core/entry.ts";
-import type { Header, HostMessage, MessageType, PeerMessage } from "../../../core/message.ts";
+import type { Header, HostMessage, MessageType, PeerMessage, WhyIgnored } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { Enumeration } from "./enumeration.ts";
 
@@ -31,6 +31,8 @@ export interface Values {
   readonly snapshot: Snapshot;
   readonly configuration: ConfigurationIds;
   readonly confChange: ConfChange;
+  readonly peerMessage: PeerMessage;
+  readonly whyIgnored: WhyIgnored;
   readonly "whole?": Option<number>;
   readonly "position?": Option<EntryId>;
 }
@@ -88,6 +90,14 @@ export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("message 
   TermAnnounced: 87,
   LeaseRead: 88,
   WitnessedRead: 89,
+  MessageIgnored: 90,
+});
+
+export const IGNORE_REASONS: Enumeration<WhyIgnored> = new Enumeration("reason for ignoring a message", {
+  PeerRefused: 0,
+  PeerUnconfirmed: 1,
+  Backlog: 2,
+  Unexpected: 3,
 });
 
 /** The non-header fields of each peer message. */
@@ -140,6 +150,7 @@ export const HOST_FIELDS: {
   TermAnnounced: { term: "whole", ms: "real" },
   LeaseRead: { ticket: "whole", elapsedMs: "real" },
   WitnessedRead: { ticket: "whole", witness: "node", term: "whole" },
+  MessageIgnored: { message: "peerMessage", reason: "whyIgnored" },
 };
 
 const FIELDS: Readonly<Record<MessageType, Readonly<Record<string, Kind>>>> = { ...PEER_FIELDS, ...HOST_FIELDS };

@@ -51,6 +51,8 @@ const FIELD_PERMUTERS: { readonly [K in Kind]: (names: Permutation, value: Value
   snapshot: permuteSnapshot,
   configuration: permuteIds,
   confChange: permuteChange,
+  peerMessage: permuteMessage,
+  whyIgnored: unchanged,
   whole: unchanged,
   real: unchanged,
   boolean: unchanged,

@@ -160,6 +160,11 @@ export function arbitraries(number: fc.Arbitrary<number>): Arbitraries {
     }),
     EntriesLost: record({ ...host("EntriesLost"), last: entryId }),
     EntriesRecovered: append.map(({ entries, prev }) => ({ type: "EntriesRecovered", previous: prev, entries })),
+    MessageIgnored: record({
+      ...host("MessageIgnored"),
+      message: append,
+      reason: fc.constantFrom("PeerRefused", "PeerUnconfirmed", "Backlog", "Unexpected"),
+    }),
     ClusterFound: record(host("ClusterFound")),
     TermAnnounced: record({ ...host("TermAnnounced"), term: number, ms: number }),
   };

@@ -22,6 +22,7 @@ const HOST: readonly MessageType[] = [
   ...["Unreachable", "SnapshotStatus", "ApplyConfChange", "Persisted", "Applied", "SnapshotAvailable"] as const,
   ...["SnapshotUnavailable", "Compact", "LeaseRead", "WitnessedRead", "TimeElapsed", "PromiseInherited"] as const,
   ...["OwnStatus", "PeerStatus", "EntriesLost", "EntriesRecovered", "ClusterFound", "TermAnnounced"] as const,
+  "MessageIgnored",
 ];
 
 Deno.test("A message round-trips:", async (t) => {

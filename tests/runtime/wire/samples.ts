@@ -109,6 +109,11 @@ export const MESSAGES: { readonly [K in MessageType]: Extract<Message, { type: K
   EntriesRecovered: { type: "EntriesRecovered", previous: { index: 1000, term: 69 }, entries: ENTRIES },
   ClusterFound: { type: "ClusterFound" },
   TermAnnounced: { type: "TermAnnounced", term: 90, ms: 2000 },
+  MessageIgnored: {
+    type: "MessageIgnored",
+    message: { type: "TimeoutNow", from: 1, to: 2, term: 3 },
+    reason: "Backlog",
+  },
 };
 
 /** An effect of every type. */

@@ -51,10 +51,11 @@ function drawSent(
 ): void {
   const { colours, context, lanes: { nodes }, y } = canvas;
   const [lost, crosses] = [new Path2D(), new Path2D()];
-  for (const { fate, received, to } of sent) {
+  for (const { fate, ignored, received, to } of sent) {
+    const arrived = ignored?.step ?? received;
     const lane = nodes.indexOf(to);
     if (lane < 0 || y[lane] === from.y) continue;
-    if (received !== null) addArrow(lines, heads, from, { x: canvas.x(received), y: y[lane] });
+    if (arrived !== null) addArrow(lines, heads, from, { x: canvas.x(arrived), y: y[lane] });
     else if (fate === "lost" || fate === "down") {
       const end = { x: from.x + 26, y: from.y + (y[lane] - from.y) * 0.62 };
       addArrow(lost, null, from, end);

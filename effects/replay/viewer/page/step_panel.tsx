@@ -4,11 +4,12 @@
  * @module
  */
 import type { ComponentChildren, JSX } from "preact";
+import { WHY_IGNORED } from "../../timeline/describe.ts";
 import type { Fate } from "../../timeline/timeline.ts";
 import type { SentMessageView } from "../step_details.ts";
 import { formatTime } from "./format_time.ts";
-import { branch, selectedDetails } from "./store.ts";
 import { jumpToStep } from "./navigation.ts";
+import { branch, selectedDetails } from "./store.ts";
 
 export function StepPanel(): JSX.Element {
   const { value } = selectedDetails;
@@ -77,7 +78,15 @@ const UNDELIVERED_LABELS: Readonly<Partial<Record<Fate, string>>> = {
   unknown: "outcome unknown",
 };
 
-function deliveryLine({ what, to, fate, received }: SentMessageView): JSX.Element {
+function deliveryLine({ what, to, fate, ignored, received }: SentMessageView): JSX.Element {
+  if (ignored !== undefined) {
+    const link = <StepLink number={ignored.step}>step {ignored.step}</StepLink>;
+    return (
+      <>
+        {what} to {to}: <b class="late">ignored</b> in {link}, because {WHY_IGNORED[ignored.reason]}
+      </>
+    );
+  }
   const end = received === null
     ? <b class={fate === "unknown" ? "none" : "bad"}>{UNDELIVERED_LABELS[fate] ?? "lost"}</b>
     : (

@@ -80,6 +80,7 @@ const EXEMPT_PAIRS: Readonly<Partial<Record<MessageType, ExemptRoles>>> = {
   PeerStatus: rare("a peer's condition changes", ...ALL_ROLES),
   LeaseRead: rare("only a leader with `leaseReads` asks", ...ALL_ROLES),
   WitnessedRead: rare("only a leader asks", ...ALL_ROLES),
+  MessageIgnored: rare("the inbound gate keeps a message from the reducer", ...ALL_ROLES),
   ForgetLeader: unreachable("only tests send this message"),
   SnapshotStatus: rare(LATE_WORK, "follower", "preCandidate", "candidate"),
   ApplyConfChange: rare(LATE_WORK, "preCandidate", "candidate"),
