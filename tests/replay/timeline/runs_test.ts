@@ -80,7 +80,11 @@ Deno.test("recordings of two clusters, or two of one node, are an error that nam
   for (
     const [other, reason] of [
       [of("b", 2), "this recording belongs to a different cluster than the previous ones"],
-      [of("a", 1), "this is another recording of node 1: pass one recording per node"],
+      [
+        of("a", 1),
+        "this is another recording of node 1: pass one recording per node. If both nodes ran at the same time, there are " +
+        "two clusters: pass the recordings of one, and run doctor with a node of each",
+      ],
     ] as const
   ) {
     const result = left(
