@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { open, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import type { Bytes } from "../../../core/entry.ts";
+import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { readLines } from "../../runtime/input/reader.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
@@ -14,7 +15,7 @@ import { type FileKind, HEAD_BYTES, kindOfContent } from "./content_kind.ts";
 export async function kindOfFile(path: string): Promise<FileKind> {
   const info = await stat(path);
   return info.isFile() && info.size > 0
-    ? await kindOfContent(await readHead(path), () => readFirstLine(path))
+    ? await kindOfContent(await contentHead(path), () => readFirstLine(path))
     : "other";
 }
 
@@ -32,21 +33,10 @@ async function readFirstLine(path: string): Promise<string> {
   return "";
 }
 
-/** The first bytes of a file, decompressed if it is gzipped. */
-export async function readHead(path: string, length = HEAD_BYTES): Promise<Bytes> {
-  const file = await open(path).catch(() => null);
-  if (file === null) return new Uint8Array(0);
-  try {
-    const head = new Uint8Array(length);
-    const { bytesRead: read } = await file.read(head);
-    if (!isGzip(head)) return head.subarray(0, read);
-    const beginning = new Uint8Array(1 << 16);
-    beginning.set(head.subarray(0, read));
-    const { bytesRead: more } = await file.read(beginning, read);
-    return await gunzip(beginning.subarray(0, read + more));
-  } finally {
-    await file.close();
-  }
+/** The first bytes of a file, decompressed if it is gzipped. An unreadable file has none. */
+async function contentHead(path: string): Promise<Bytes> {
+  const head = await readFirstBytes(path, HEAD_BYTES).catch(() => new Uint8Array(0));
+  return isGzip(head) ? await gunzip(await readFirstBytes(path, 1 << 16)) : head;
 }
 
 async function gunzip(bytes: Uint8Array<ArrayBuffer>): Promise<Bytes> {

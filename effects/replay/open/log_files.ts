@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { open, readdir, stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { readChunks } from "../../runtime/input/file_chunks.ts";
+import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeFileError } from "../../runtime/input/file_error.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
@@ -37,7 +37,7 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
 export async function* readLogLines(path: string): AsyncGenerator<readonly string[]> {
   const text = new TextLines({ fatal: false, longest: MAX_LINE_CHARS });
-  const compressed = isGzip(await readHead(path));
+  const compressed = isGzip(await readFirstBytes(path, 2));
   try {
     for await (const chunk of readChunks(path, compressed)) yield text.push(chunk);
   } catch (error) {
@@ -60,14 +60,6 @@ async function logsIn(folder: string, depth: number): Promise<readonly string[]>
 
 /** Excludes binary files such as Raft log segments, which have zero bytes near the start. */
 async function isText(path: string): Promise<boolean> {
-  const head = await readHead(path);
+  const head = await readFirstBytes(path, 512);
   return isGzip(head) || (head.length > 0 && (encodingOf(head) !== "utf-8" || !head.includes(0)));
-}
-
-async function readHead(path: string): Promise<Uint8Array> {
-  const file = await open(path).catch((error) => {
-    throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
-  });
-  const { buffer, bytesRead } = await file.read(new Uint8Array(512)).finally(() => file.close());
-  return buffer.subarray(0, bytesRead);
 }

@@ -8,7 +8,8 @@ import * as O from "fp-ts/lib/Option.js";
 import { groupBy } from "../../runtime/group_by.ts";
 import { readRecording } from "../recording/reader.ts";
 import { sequenceOf } from "../recording/segment_name.ts";
-import { hasLogHeader, kindOfFile, readHead } from "./file_kind.ts";
+import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
+import { hasLogHeader, kindOfFile } from "./file_kind.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 
 /** The subdirectory of a data directory that `start` records into. */
@@ -123,7 +124,7 @@ async function segmentsIn(folder: string, names: readonly string[]): Promise<rea
 /** The node that wrote a segment. A corrupt file is reported later, when it is read in full. */
 async function nodeOf(name: string): Promise<number | undefined> {
   try {
-    const head = await readHead(name, SEGMENT_HEAD_BYTES);
+    const head = await readFirstBytes(name, SEGMENT_HEAD_BYTES);
     for await (const [{ record }] of readRecording([{ name, chunks: () => [head] }])) {
       return record.type === "Segment" ? record.node : undefined;
     }

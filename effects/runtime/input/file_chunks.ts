@@ -1,14 +1,28 @@
 /**
- * Streams the bytes of a plain or gzipped file.
+ * Reads the bytes of a plain or gzipped file.
  *
  * @module
  */
 import type { Buffer } from "node:buffer";
 import { createReadStream } from "node:fs";
+import { open } from "node:fs/promises";
 import { createGunzip } from "node:zlib";
+import { BadInput } from "./bad_input.ts";
+import { describeFileError } from "./file_error.ts";
 import type { ReadCount } from "./read_count.ts";
 
 const CHUNK_BYTES = 1 << 18;
+
+/** Reads up to `length` bytes from the start of a file, without decompressing them. Throws {@linkcode BadInput}. */
+export async function readFirstBytes(path: string, length: number): Promise<Uint8Array<ArrayBuffer>> {
+  try {
+    const file = await open(path);
+    const { buffer, bytesRead } = await file.read(new Uint8Array(length)).finally(() => file.close());
+    return buffer.subarray(0, bytesRead);
+  } catch (error) {
+    throw new BadInput(`${path}: this file cannot be read (${describeFileError(error)}). Check its permissions.`);
+  }
+}
 
 /** Yields the decompressed contents. The file is closed when the generator ends, even if the caller stops early. */
 export async function* readChunks(

@@ -3,10 +3,10 @@
  *
  * @module
  */
-import { open, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { reasonOf } from "../problem.ts";
 import { BadInput } from "./bad_input.ts";
-import { readChunks } from "./file_chunks.ts";
+import { readChunks, readFirstBytes } from "./file_chunks.ts";
 import { isGzip } from "./gzip.ts";
 import type { ReadCount } from "./read_count.ts";
 import { TextLines, type TextLinesOptions } from "./text_lines.ts";
@@ -18,7 +18,7 @@ export async function* readLines(
   options: TextLinesOptions = {},
 ): AsyncGenerator<readonly string[]> {
   await checkFile(path);
-  const compressed = isGzip(await readFirstBytes(path));
+  const compressed = isGzip(await readFirstBytes(path, 2));
   const text = new TextLines(options);
   let line = 0;
   const fail = (what: string): never => {
@@ -51,13 +51,4 @@ export async function checkFile(path: string): Promise<number> {
   if (info.isDirectory()) throw new BadInput(`${path}: this is a directory. Pass the files in it instead.`);
   if (info.size === 0) throw new BadInput(`${path}: the file is empty. Record the run again, or copy the file again.`);
   return info.size;
-}
-
-/** Reads up to two bytes from the start of the file. */
-async function readFirstBytes(path: string): Promise<Uint8Array> {
-  const file = await open(path).catch((error) => {
-    throw new BadInput(`${path}: this file cannot be read (${error.message}). Check its permissions.`);
-  });
-  const { buffer, bytesRead } = await file.read(new Uint8Array(2)).finally(() => file.close());
-  return buffer.subarray(0, bytesRead);
 }
