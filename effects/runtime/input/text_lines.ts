@@ -1,6 +1,6 @@
 /**
- * Splits a byte stream into lines. Accepts byte order marks, UTF-16 (written by `>` in PowerShell) and CRLF. Also runs
- * in browsers.
+ * Splits a byte stream into lines. Accepts byte order marks, UTF-16 (written by `>` in PowerShell) and any line ending.
+ * Also runs in browsers.
  *
  * @module
  */
@@ -28,24 +28,25 @@ export class TextLines {
     const { fatal = true, longest = Infinity } = this.#options;
     this.#decoder ??= new TextDecoder(encodingOf(bytes), { fatal });
     const text = this.#rest + this.#decoder.decode(bytes, { stream: true });
-    const lines: string[] = [];
-    let from = 0;
-    for (let to = text.indexOf("\n"); to >= 0; to = text.indexOf("\n", from)) {
-      lines.push(text.slice(from, text.charCodeAt(to - 1) === CARRIAGE_RETURN ? to - 1 : to));
-      from = to + 1;
-    }
-    this.#rest = text.slice(from, from + longest);
+    // The next chunk may start with the LF of a CRLF.
+    const end = text.length - (text.endsWith("\r\r") ? 2 : text.endsWith("\r") ? 1 : 0);
+    const lines = splitLines(text.slice(0, end));
+    this.#rest = (lines.pop() ?? "").slice(0, longest) + text.slice(end);
     return lines;
   }
 
   /** Returns the final line if it has no line break. */
   end(): string[] {
-    const last = (this.#rest + (this.#decoder?.decode() ?? "")).replace(/\r$/, "");
+    const last = (this.#rest + (this.#decoder?.decode() ?? "")).replace(/\r{1,2}$/, "");
     return last === "" ? [] : [last];
   }
 }
 
-const CARRIAGE_RETURN = 0x0d;
+/** Splits at LF, CRLF and CR. A terminal that translates LF turns CRLF into CR CR LF, which is one line break too. */
+export function splitLines(text: string): string[] {
+  return text.includes("\r") ? text.split(/\r{0,2}\n|\r/) : text.split("\n");
+}
+
 const OPEN_BRACE = 0x7b;
 
 /** Whether a line is only whitespace, with a fast path for lines that start a JSON object. */

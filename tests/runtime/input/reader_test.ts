@@ -4,10 +4,22 @@ import { ReadStream } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { readLogLines } from "../../../effects/replay/open/log_files.ts";
 import { readLines } from "../../../effects/runtime/input/reader.ts";
+import { TextLines } from "../../../effects/runtime/input/text_lines.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { testsThatNeed } from "../../permissions.ts";
 
 const test = testsThatNeed("read", "write");
+
+Deno.test("lines end in LF, CRLF or CR, wherever the chunks end", () => {
+  for (const ending of ["\n", "\r\n", "\r", "\r\r\n"]) {
+    const bytes = new TextEncoder().encode(["a", "", "bc", "d", ""].join(ending));
+    for (let cut = 0; cut <= bytes.length; cut++) {
+      const text = new TextLines();
+      const lines = [...text.push(bytes.subarray(0, cut)), ...text.push(bytes.subarray(cut)), ...text.end()];
+      assertEquals(lines, ["a", "", "bc", "d"], `${JSON.stringify(ending)} cut at ${cut}`);
+    }
+  }
+});
 
 for (const read of [readLines, readLogLines]) {
   for (const format of ["plain", "gzipped"]) {
