@@ -31,6 +31,7 @@ import { isObject, previewJson } from "../recording/json_struct.ts";
 const MAX_TICKS = 10_000;
 
 const PEER_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter(isPeerType));
+const LOCAL_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter((type) => !isPeerType(type)));
 
 export class LogReader implements EventReader {
   readonly format = "raftfold";
@@ -115,6 +116,11 @@ export class LogReader implements EventReader {
   /** Returns the message and the number of times that it is delivered. */
   #decode(id: NodeId, json: unknown): readonly [Message, number] {
     let fields = expandShorthand(json);
+    if (isObject(fields) && fields.to === id && LOCAL_TYPES.has(fields.type)) {
+      // Only messages between peers have a receiver. On any other message, "to" stands for "node".
+      const { to: _, ...local } = fields;
+      fields = local;
+    }
     if (isObject(fields) && fields.type === "Tick") {
       const { ticks = 1, times = ticks, count = times, ...tick } = fields;
       if (!isId(count) || count > MAX_TICKS) {

@@ -43,6 +43,10 @@ describe("a handwritten log", () => {
     assertEquals(right(foldLog([HEADER, campaign(1), vote(1, 1), vote(2, 1), ack])).get(1)?.commit, 1);
   });
 
+  it('may name the node of a local message with "to"', () => {
+    assertEquals(right(foldLog([HEADER, '{"type":"Campaign","to":2}'])).get(2)?.role, "candidate");
+  });
+
   it("has its dates read as UTC unless they have an offset", () => {
     for (const at of ["2026-01-31T12:00", "2026/01/31 12:00:00", "2026-01-31T13:00:00+01:00"]) {
       assertEquals(
