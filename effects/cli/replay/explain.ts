@@ -57,7 +57,7 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
         TE.map((chapters): ExitCode => {
           const isOverview = !needsPayloads(options) && options.term === undefined;
           const all = [...preface, ...withSafetyReport(chapters, reports, isOverview)];
-          const violations = reports.flatMap(({ file, violations }) => violations.map((one) => ({ ...one, file })));
+          const violations = reports.flatMap(({ violations }) => violations);
           if (json) {
             output.out(JSON.stringify({ nodes: timeline.nodes, steps: timeline.length, chapters: all, violations }));
           } else for (const line of formatChapters(all)) output.out(line);

@@ -10,7 +10,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { describeNode } from "../../replay/explain/step.ts";
 import { linesOfSentences } from "../../replay/explain/sentence.ts";
-import { replayLog } from "../../replay/message_log/read_log.ts";
+import { type LogSource, replayLogs as replayFiles } from "../../replay/message_log/read_log.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
 import { type EventSample, LogSummary, type NotableEvent } from "../../replay/message_log/log_summary.ts";
 import { addSummary, emptySummary, summaryToJson } from "../../replay/recording/summary.ts";
@@ -26,9 +26,6 @@ import { describeSummary, replayResultToJson } from "./replay_report.ts";
 import { formatNumber } from "./summary_table.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
-/** A log is read once to survey it and once to replay it. */
-const FULL_PASSES = 2;
-
 /** The result for one log. */
 interface FoldedLog {
   readonly name: string;
@@ -36,6 +33,8 @@ interface FoldedLog {
   readonly report: LogReport;
   /** The final states of the nodes that received a message. */
   readonly nodes: readonly Node[];
+  /** Those nodes, as the log names them. */
+  readonly receivers: string;
 }
 
 /** Exits with 1 for a violation or a refused message, and with 2 if a log is unreadable. */
@@ -44,25 +43,24 @@ export function replayLogs(
   output: Output,
   step?: Reducer,
 ): TaskEither<Problem, ExitCode> {
-  const count = { bytes: 0 };
   const began = performance.now();
   return pipe(
     attempt(async () => (await Promise.all(files.map(checkFile))).reduce((sum, size) => sum + size, 0)),
-    TE.flatMap((bytes) =>
-      withProgress(
-        output,
-        FULL_PASSES * bytes,
-        (bar) => pipe(files, TE.traverseSeqArray((file) => attempt(() => foldFile(file, step, bar, count)))),
-      )
-    ),
+    TE.flatMap((bytes) => withProgress(output, bytes, (bar) => attempt(() => foldFiles(files, step, bar)))),
     TE.map((logs): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
       const total = emptySummary();
       for (const { story } of logs) addSummary(total, story.summary);
-      const violations = logs.flatMap(({ name, report }) => report.violations.map((one) => ({ ...one, file: name })));
+      const violations = logs.flatMap(({ report }) => report.violations);
+      const hints = logs.flatMap(({ report }) => report.hints);
       if (json) {
         output.out(
-          JSON.stringify({ ...replayResultToJson([], total, seconds), recordings: logs.map(toJson), violations }),
+          JSON.stringify({
+            ...replayResultToJson([], total, seconds),
+            recordings: logs.map(toJson),
+            violations,
+            hints,
+          }),
         );
       } else {
         // The totals count the reducer's steps, which say nothing about another implementation.
@@ -74,35 +72,48 @@ export function replayLogs(
   );
 }
 
-async function foldFile(
-  file: string,
+async function foldFiles(
+  files: readonly string[],
   step: Reducer | undefined,
   bar: Progress,
-  count: { bytes: number },
-): Promise<FoldedLog> {
-  const story = new LogSummary();
-  const active = new Set<NodeId>();
-  const { nodes, report } = await replayLog(file, async function* (options) {
-    for await (const lines of readLines(file, count, options)) {
-      yield lines;
-      await bar.update(count.bytes, story.summary.steps);
-    }
-  }, {
-    step,
-    onEvent: (event, steps, isExact) => {
-      story.begin(event);
-      if (steps.length > 0) active.add(event.node);
-      for (const step of steps) story.take(step, isExact);
+): Promise<readonly FoldedLog[]> {
+  const counts = files.map(() => ({ bytes: 0 }));
+  const sources = files.map((name, i): LogSource => ({
+    name,
+    async *open(options) {
+      const count = { bytes: 0 };
+      for await (const lines of readLines(name, count, options)) {
+        yield lines;
+        // A file is read several times, but only its longest pass counts.
+        counts[i].bytes = Math.max(counts[i].bytes, count.bytes);
+        await bar.update(counts.reduce((sum, { bytes }) => sum + bytes, 0), 0);
+      }
     },
+  }));
+  const folds: { readonly story: LogSummary; readonly active: Set<NodeId> }[] = [];
+  const logs = await replayFiles(sources, () => {
+    const { active, story } = folds[folds.push({ story: new LogSummary(), active: new Set() }) - 1];
+    return {
+      step,
+      onEvent: (event, steps, isExact) => {
+        story.begin(event);
+        if (steps.length > 0) active.add(event.node);
+        for (const step of steps) story.take(step, isExact);
+      },
+    };
   });
-  return { name: file, story, report, nodes: [...nodes.values()].filter(({ id }) => active.has(id)) };
+  return logs.map(({ nodes: all, report, story: { names } }, i) => {
+    const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
+    const receivers = names.inText(nodesInWords(nodes.map(({ id }) => id)));
+    return { name: report.file, story: folds[i].story, report, nodes, receivers };
+  });
 }
 
-function formatResult({ name, nodes, report, story }: FoldedLog): readonly string[] {
+function formatResult({ name, nodes, receivers, report, story }: FoldedLog): readonly string[] {
   const verdict = linesOfSentences(describeReport(report)).map((line) => `  ${line}`);
-  if (report.isIllustration) return [`${name}: messages to ${nodesInWords(nodes.map(({ id }) => id))}`, ...verdict];
+  if (report.isIllustration) return [nodes.length === 0 ? `${name}:` : `${name}: messages to ${receivers}`, ...verdict];
   return [
-    `${name}: ${many(story.summary.steps, "step")} of ${nodesInWords(nodes.map(({ id }) => id))}`,
+    `${name}: ${many(story.summary.steps, "step")} of ${receivers}`,
     ...describeSample(story.events),
     ...describeSample(story.ignored),
     ...describeSample(story.objections),
@@ -122,7 +133,7 @@ function describeSample({ count, first, last }: EventSample): readonly string[] 
 }
 
 function toJson({ name, nodes, report, story }: FoldedLog): object {
-  const { file: _file, violations: _violations, ...details } = report;
+  const { file: _file, violations: _violations, hints: _hints, ...details } = report;
   return {
     name,
     ...details,

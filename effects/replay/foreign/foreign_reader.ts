@@ -4,14 +4,20 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import { type EventReader, type LogEvent, type LogFormat, MAX_LINE_CHARS } from "../message_log/log_event.ts";
+import {
+  type EventReader,
+  type LogEvent,
+  type LogFormat,
+  MAX_LINE_CHARS,
+  NodeNames,
+} from "../message_log/log_event.ts";
 import { isTraceEvent, translateTraceEvent } from "./etcd_trace.ts";
 import { type Fields, MALFORMED } from "./fields.ts";
 import { parseGoJson } from "./go_json.ts";
 import { parseGoText } from "./go_text.ts";
 import { dialectOf, translateMessage } from "./raftpb.ts";
 
-/** Ids above this, such as etcd's 64-bit member ids, are renumbered from here. */
+/** etcd prints larger ids in hexadecimal. */
 const MAX_PLAIN_ID = 1_000_000;
 
 /** How many layers of structured logging may wrap a message. */
@@ -27,9 +33,9 @@ export class ForeignReader implements EventReader {
   format: LogFormat = "tinykv";
   messages = 0;
   skippedLines = 0;
-  /** The replacement of each large node id. */
-  readonly aliases = new Map<string, NodeId>();
   #line = 0;
+
+  constructor(readonly names: NodeNames = new NodeNames()) {}
 
   take(text: string): readonly LogEvent[] {
     const line = ++this.#line;
@@ -74,9 +80,7 @@ export class ForeignReader implements EventReader {
   readonly #idOf = (text: string): NodeId => {
     if (!/^\d{1,20}$/.test(text)) throw MALFORMED;
     if (Number(text) <= MAX_PLAIN_ID) return Number(text);
-    const alias = this.aliases.get(text) ?? MAX_PLAIN_ID + 1 + this.aliases.size;
-    this.aliases.set(text, alias);
-    return alias;
+    return this.names.idOf(BigInt(text).toString(16));
   };
 }
 

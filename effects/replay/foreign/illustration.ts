@@ -24,6 +24,9 @@ type Input = Pick<LogEvent, "happened" | "node">;
 /** Bounds the entries that one message can make the illustration invent or copy. */
 const MAX_ENTRIES = 1_024;
 
+/** A log of this length gets no further entries that no message carries. */
+const MAX_INVENTED_ENTRIES = 100_000;
+
 /** The states at the first line. Every node starts at the first log position that a message mentions. */
 export function initialStates({ nodes, opening }: Survey): readonly Node[] {
   const voters = [...nodes].sort((a, b) => a - b);
@@ -77,7 +80,8 @@ function inferCause(sender: Node, message: PeerMessage): readonly Input[] {
   }
   if (message.type !== "Append" || role !== "leader" || message.term !== term) return [];
   const length = message.prev.index + message.entries.length - log.last.index;
-  if (length <= 0 || length > MAX_ENTRIES + message.entries.length) return [];
+  const maxInvented = log.length < MAX_INVENTED_ENTRIES ? MAX_ENTRIES : 0;
+  if (length <= 0 || length > maxInvented + message.entries.length) return [];
   const entries = Array.from(
     { length },
     (_, i) => proposal(message.entries[message.entries.length - length + i]?.data ?? NO_BYTES),

@@ -6,7 +6,9 @@
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { ProofLine } from "../safety/rules.ts";
+import { isFromPeer } from "../run/message_origin.ts";
+import type { TracedStep } from "../safety/figure_2.ts";
+import type { ProofLine, SafetyViolation } from "../safety/rules.ts";
 
 /**
  * The origin of a message log. `tinykv`, `etcd` and `raft-rs` are those libraries' messages, and `figure-2` is any RPC
@@ -36,11 +38,15 @@ export interface LogEvent {
   readonly node: NodeId;
   /** The time in milliseconds, if logged. */
   readonly at: number | null;
-  /** The line, from 1. When files are merged, this is the line of the merged log, which the report maps back. */
+  /** The line, from 1. Merged files are numbered one after the other, so only event order shows what came first. */
   readonly line: number;
   readonly happened:
     /** The node received a message. */
     | { readonly message: Message }
+    /** The line proves a violation by itself, as a panic can. */
+    | { readonly violation: SafetyViolation }
+    /** The node finished a step that the log traces with its states and sent messages. */
+    | { readonly step: TracedStep }
     /** The node started in a state. An inferred state corrects an illustration and is not a restart. */
     | { readonly state: Node; readonly isInferred?: true }
     /** The node sent a message, which may never have been delivered. `isDropped` means that the log says so. */
@@ -51,6 +57,11 @@ export interface LogEvent {
     | { readonly remark: Remark }
     /** The node started or restarted in an unknown state, a message is unreadable, or the next Go test begins. */
     | { readonly marker: "start" | "restart" | "unreadable" | "newCluster" };
+}
+
+/** The message that the event delivers from one node to another, if any. */
+export function peerMessageOf({ happened }: LogEvent): PeerMessage | null {
+  return "message" in happened && isFromPeer(happened.message) ? happened.message : null;
 }
 
 /** What a node says about itself. A field that the line does not give is omitted. */
@@ -99,12 +110,15 @@ export interface EventReader {
   /** Remarks for the report, such as lines that were only half understood. */
   readonly notes?: readonly string[];
   take(text: string): readonly LogEvent[];
-  /** Call after the last line. */
-  finish(): void;
+  /** Call after the last line. It may return events that were waiting for further lines. */
+  finish(): readonly LogEvent[] | void;
 }
 
-/** Positive integers up to this limit stand for themselves. All other names get the ids above it. */
+/** Positive integers up to this limit stand for themselves. */
 const MAX_PLAIN_ID = 1_000_000;
+
+/** All other names get the ids after this one, which fit into 32 bits and are too large to be taken for an index. */
+const ALIAS_BASE = 2_100_000_000;
 
 /** Numbers the nodes of a log and remembers how the log writes them. The readers of merged files share one instance. */
 export class NodeNames {
@@ -114,19 +128,25 @@ export class NodeNames {
   /** The id of the node that the log calls `name`, such as `3`, `0`, `node-a` or `bfe768987c06012c`. Never 0. */
   readonly idOf = (name: string): NodeId => {
     if (/^[1-9]\d{0,6}$/.test(name) && Number(name) <= MAX_PLAIN_ID) return Number(name);
-    const id = this.#ids.get(name) ?? MAX_PLAIN_ID + this.#names.push(name);
+    const id = this.#ids.get(name) ?? ALIAS_BASE + this.#names.push(name);
     this.#ids.set(name, id);
     return id;
   };
 
-  readonly nameOf = (id: NodeId): string => this.#names[id - MAX_PLAIN_ID - 1] ?? String(id);
+  readonly nameOf = (id: NodeId): string => this.#names[id - ALIAS_BASE - 1] ?? String(id);
+
+  /** Replaces the ids in a text by their names. */
+  readonly inText = (text: string): string => text.replace(/\b2100\d{6}\b/g, (id) => this.nameOf(Number(id)));
 }
+
+/** `unfinished` means that the log ends, or the process crashes, during the test. */
+export type TestOutcome = "passed" | "failed" | "skipped" | "unfinished";
 
 /** The events of one Raft group, within one test if the log has tests. */
 export interface LogGroup {
   readonly format: LogFormat;
-  /** The Go test, and its outcome. `unfinished` means that the log ends, or the process panics, during the test. */
-  readonly test: { readonly name: string; readonly outcome: "passed" | "failed" | "skipped" | "unfinished" } | null;
+  /** The Go test, and its outcome. */
+  readonly test: { readonly name: string; readonly outcome: TestOutcome } | null;
   /** In order. */
   readonly events: readonly LogEvent[];
   /** Every node that sends, receives or reports something, in ascending order. */

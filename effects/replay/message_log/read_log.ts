@@ -1,5 +1,8 @@
 /**
- * Reads, checks and replays a whole message log in any supported format.
+ * Reads, checks and replays whole message logs in any supported format.
+ *
+ * Each line is parsed once, into events that are kept in memory. The text is not kept: a last pass fetches the lines
+ * that the report quotes.
  *
  * @module
  */
@@ -8,13 +11,16 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
-import { ForeignReader } from "../foreign/foreign_reader.ts";
-import { ClusterReplay, MAX_VIOLATIONS, type ReplayHooks, type Results } from "./cluster_replay.ts";
-import { MAX_LINE_CHARS } from "./log_event.ts";
+import { lastUpTo } from "../timeline/binary_search.ts";
+import type { ReplayHooks } from "./check_group.ts";
+import { type CheckedGroup, checkEvents, type ParsedLog } from "./check_log.ts";
+import { chooseReader, noMessagesError, type Pass } from "./choose_reader.ts";
+import { GoTestReader } from "./go_tests.ts";
+import { type EventReader, type LogEvent, MAX_LINE_CHARS, NodeNames } from "./log_event.ts";
 import { LogReader } from "./log_reader.ts";
+import { mergeStreams } from "./merge.ts";
 import type { Node } from "./node.ts";
-import { noMessagesError, outlineLog, type Pass, readEvents } from "./outline.ts";
-import type { LogReport, LogViolation } from "./report.ts";
+import { buildReport, citedLines, type LogReport } from "./report.ts";
 
 /** The lines of a text, in batches. */
 export type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
@@ -22,13 +28,43 @@ export type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly s
 /** Opens a log from its start. Called once per pass. */
 export type OpenLines = (options: TextLinesOptions) => LineBatches;
 
+export interface LogSource {
+  readonly name: string;
+  readonly open: OpenLines;
+}
+
+/**
+ * What the lines of a log show, for `explain` and the viewer.
+ *
+ * @internal
+ */
+export interface LogStory {
+  readonly groups: readonly CheckedGroup[];
+  readonly names: NodeNames;
+  /** The file and the line within it. */
+  readonly locate: (line: number) => { readonly file: string; readonly line: number };
+  /** `line 12`, or `node1.log:12` if files were merged. */
+  readonly describeLine: (line: number) => string;
+}
+
 export interface ReplayedLog {
   readonly report: LogReport;
-  /** The states after the last line. */
+  readonly story: LogStory;
+  /** The reducer's states after the last line. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }
 
-const MAX_EXCERPT_CHARS = 240;
+/** A pass over the file with this index. */
+type FilePass = Pass & { readonly file: number };
+
+interface ParsedFile {
+  readonly name: string;
+  readonly index: number;
+  readonly reader: EventReader;
+  readonly goTest: GoTestReader;
+  readonly events: readonly LogEvent[];
+  readonly lines: number;
+}
 
 /**
  * Runs every message of a log through the reducer and returns the final states. The log may be a string, the bytes of a
@@ -50,7 +86,7 @@ export function foldLog(log: string | Bytes | Iterable<string>): Either<Problem,
 }
 
 /**
- * Checks a raftfold, TinyKV or etcd message log for violations of Raft's safety rules. The log may be a string, the
+ * Checks a message log of any supported format for violations of Raft's safety rules. The log may be a string, the
  * bytes of a file, or lines. Returns a `Left` if it is unreadable or has no messages.
  *
  * ```ts
@@ -67,12 +103,20 @@ export function checkLog(log: string | Bytes | Iterable<string>): Either<Problem
   return attemptNow(() => requireMessages(replayText(log)).report);
 }
 
-/** Checks and replays a log without holding its text in memory. Throws a `RecordingError`. */
-export async function replayLog(file: string, open: OpenLines, hooks: ReplayHooks = {}): Promise<ReplayedLog> {
-  const passes = passesOver(file, hooks);
+/**
+ * Checks and replays files. The logs of another implementation's nodes are merged into one, and any other file is a log
+ * of its own. `hooksFor` is called once for each resulting log. Throws a `RecordingError`.
+ */
+export async function replayLogs(
+  sources: readonly LogSource[],
+  hooksFor: () => ReplayHooks = () => ({}),
+): Promise<readonly ReplayedLog[]> {
+  const passes = passesOver(sources.map(({ name }) => name), hooksFor);
   for (let next = passes.next();; next = passes.next()) {
-    if (next.done) return requireMessages(next.value);
-    for await (const lines of open(decodingFor(next.value))) if (!lines.every(next.value.take)) break;
+    if (next.done) return next.value.map(requireMessages);
+    for await (const lines of sources[next.value.file].open(decodingFor(next.value))) {
+      if (!lines.every(next.value.take)) break;
+    }
   }
 }
 
@@ -82,9 +126,9 @@ function replayText(log: string | Bytes | Iterable<string>): ReplayedLog {
     : log instanceof Uint8Array
     ? log
     : [...log];
-  const passes = passesOver("log", {});
+  const passes = passesOver(["log"], () => ({}));
   for (let next = passes.next();; next = passes.next()) {
-    if (next.done) return next.value;
+    if (next.done) return next.value[0];
     (Array.isArray(source) ? source : decodeLines(source, next.value)).every(next.value.take);
   }
 }
@@ -103,60 +147,150 @@ function decodeLines(bytes: Bytes, pass: Pass): readonly string[] {
 }
 
 function requireMessages(replayed: ReplayedLog): ReplayedLog {
-  const { file, messages, violations } = replayed.report;
-  if (messages + violations.length === 0) throw noMessagesError(file);
+  const { report: { file, isIllustration, messages, violations }, story: { groups } } = replayed;
+  if (messages + violations.length === 0 && !(isIllustration && groups.length > 0)) throw noMessagesError(file);
   return replayed;
 }
 
-function* passesOver(file: string, hooks: ReplayHooks): Generator<Pass, ReplayedLog> {
-  const outline = yield* outlineLog(file);
-  const { format, isIllustration, surveys } = outline;
-  const results: Results = { violations: [], leaders: [], skippedRules: [], notes: [...outline.notes] };
-  const reader = format === "raftfold" ? new LogReader(file) : new ForeignReader();
-  let cluster = new ClusterReplay(outline, surveys[0], results, hooks);
-  let [clusters, hasMessages] = [1, false];
-  yield* readEvents(reader, (event) => {
-    const { happened } = event;
-    hasMessages ||= "message" in happened;
-    if (!("marker" in happened)) cluster.take(event);
-    else if (happened.marker === "newCluster" && hasMessages && surveys[clusters]?.nodes.size > 0) {
-      cluster = new ClusterReplay(outline, surveys[clusters++], results, hooks);
-      hasMessages = false;
-    }
-  });
-  cluster.finish();
-  const { messages, skippedLines } = reader;
-  if (cluster.nodes.size + results.violations.length === 0) throw noMessagesError(file);
-  if (results.violations.length === MAX_VIOLATIONS) {
-    results.notes.push(`Checking stopped after ${MAX_VIOLATIONS} violations.`);
+function* passesOver(
+  fileNames: readonly string[],
+  hooksFor: () => ReplayHooks,
+): Generator<FilePass, readonly ReplayedLog[]> {
+  const names = new NodeNames();
+  const files: ParsedFile[] = [];
+  for (const [index, name] of fileNames.entries()) files.push(yield* parseFile(name, index, names));
+  const replayed: ReplayedLog[] = [];
+  for (const some of areLogsOfNodes(files) ? [files] : files.map((file) => [file])) {
+    replayed.push(yield* replayFiles(some, names, hooksFor()));
   }
-  const violations = yield* addExcerpts(results.violations);
-  return {
-    report: { file, format, isIllustration, messages, skippedLines, ...results, violations },
-    nodes: cluster.nodes,
-  };
+  return replayed;
 }
 
-function* addExcerpts(violations: Results["violations"]): Generator<Pass, readonly LogViolation[]> {
-  if (violations.length === 0) return [];
-  const wanted = new Set(violations.flatMap((violation) => [violation, ...violation.evidence]).map(({ line }) => line));
-  const excerpts = new Map<number, string>();
-  let line = 0;
+function* parseFile(name: string, index: number, names: NodeNames): Generator<FilePass, ParsedFile> {
+  const choice = chooseReader(name, names);
+  let next = choice.next();
+  for (; !next.done; next = choice.next()) yield { ...next.value, file: index };
+  const reader: EventReader = next.value;
+  const goTest = new GoTestReader(reader);
+  const lineReader = reader instanceof LogReader ? reader : goTest;
+  const events: LogEvent[] = [];
+  let lines = 0;
   yield {
-    isStrict: false,
-    take: (text) => {
-      if (wanted.has(++line)) excerpts.set(line, excerptOf(text.trim()));
-      return excerpts.size < wanted.size;
+    file: index,
+    isStrict: reader instanceof LogReader,
+    take: (line) => {
+      lines++;
+      for (const event of lineReader.take(line)) events.push(event);
+      return true;
     },
   };
-  const withText = <A extends { readonly line: number }>(one: A): A & { readonly text: string } => ({
-    ...one,
-    text: excerpts.get(one.line) ?? "",
-  });
-  return violations.map((violation) => ({ ...withText(violation), evidence: violation.evidence.map(withText) }));
+  for (const event of reader.finish() ?? []) events.push(event);
+  return { name, index, reader, goTest, events, lines };
 }
 
-/** Replaces control characters, so that a log cannot send escape sequences to the terminal. */
-function excerptOf(text: string): string {
-  return text.slice(0, MAX_EXCERPT_CHARS).replace(/\p{C}/gu, " ") + (text.length > MAX_EXCERPT_CHARS ? "…" : "");
+/** Files in which the same node appears are separate runs. */
+function areLogsOfNodes(files: readonly ParsedFile[]): boolean {
+  if (files.some(({ goTest, reader }) => reader instanceof LogReader || goTest.tests.length > 0)) return false;
+  const owners = files.flatMap(({ events }) => [...new Set(events.map(({ node }) => node))].filter((id) => id !== 0));
+  return new Set(owners).size === owners.length;
+}
+
+function* replayFiles(
+  files: readonly ParsedFile[],
+  names: NodeNames,
+  hooks: ReplayHooks,
+): Generator<FilePass, ReplayedLog> {
+  const [{ goTest, reader }] = files;
+  const isMerged = files.length > 1;
+  let total = 0;
+  const offsets = files.map(({ lines }) => (total += lines) - lines);
+  const locate: LogStory["locate"] = (line) => {
+    const at = lastUpTo(files.length, (i) => offsets[i], line - 1);
+    return { file: files[at].name, line: line - offsets[at] };
+  };
+  const describeLine = (line: number): string =>
+    isMerged ? `${locate(line).file}:${locate(line).line}` : `line ${line}`;
+  const streams = files.map(({ events }, i) => i === 0 ? events : events.map((event) => shifted(event, offsets[i])));
+  const events = isMerged ? mergeStreams(streams) : streams[0];
+  const { format } = reader;
+  const { native, notes } = reader instanceof LogReader ? describeNative(reader, events) : { native: null, notes: [] };
+  const gaps = files.flatMap(({ reader }) => reader.gap ?? []);
+  const log: ParsedLog = {
+    name: files.map(({ name }) => name).join(", "),
+    format,
+    gap: gaps.at(0) ?? (format === "etcd-trace" ? "a trace omits the terms and data of entries" : null),
+    exactTerms: format === "raftfold" || format === "etcd-trace" || files.every(({ reader }) => reader.exactTerms),
+    ...{ native, events, names, isMerged, describeLine },
+    tests: goTest.tests,
+    sections: goTest.sections,
+    hasTestOutput: goTest.hasOutput,
+  };
+  const checked = checkEvents(log, hooks);
+  if (checked.groups.length === 0) throw noMessagesError(log.name);
+  const wanted = citedLines(checked);
+  const excerpts = new Map<number, string>();
+  for (const [i, { index, lines }] of files.entries()) {
+    let line = offsets[i];
+    const last = [...wanted].reduce((max, one) => one <= line + lines ? Math.max(max, one) : max, 0);
+    if (last <= line) continue;
+    yield {
+      file: index,
+      isStrict: false,
+      take: (text) => {
+        if (wanted.has(++line)) excerpts.set(line, text);
+        return line < last;
+      },
+    };
+  }
+  const story = { groups: checked.groups, names, locate, describeLine };
+  const report = buildReport(log, checked, story, excerpts, {
+    messages: files.reduce((sum, { goTest, reader }) => sum + reader.messages - goTest.sends, 0),
+    skippedLines: files.reduce((sum, { reader }) => sum + reader.skippedLines, 0),
+    notes: [
+      ...notes,
+      ...goTest.notes,
+      ...files.flatMap(({ name, reader }) => (reader.notes ?? []).map((note) => isMerged ? `${name}: ${note}` : note)),
+    ],
+  });
+  return { report, story, nodes: checked.nodes };
+}
+
+function shifted(event: LogEvent, offset: number): LogEvent {
+  const shift = <A extends { readonly line: number }>(one: A): A => ({ ...one, line: one.line + offset });
+  const { happened } = event;
+  if ("violation" in happened) {
+    const violation = { ...shift(happened.violation), evidence: happened.violation.evidence.map(shift) };
+    return { ...shift(event), happened: { violation } };
+  }
+  if (!("step" in happened)) return shift(event);
+  const { afterLine, sent } = happened.step;
+  return {
+    ...shift(event),
+    happened: { step: { ...shift(happened.step), sent: sent.map(shift), afterLine: afterLine + offset } },
+  };
+}
+
+/** How to replay a log in this library's format, and remarks on what its author may have forgotten. */
+function describeNative(
+  reader: LogReader,
+  events: readonly LogEvent[],
+): Pick<ParsedLog, "native"> & Pick<LogReport, "notes"> {
+  if (reader.lacksHeader) {
+    const note = 'The log has no header such as {"nodes":[1,2,3]}, so its nodes and their states are inferred.';
+    return { native: null, notes: [note] };
+  }
+  const types = new Set(events.map(({ happened }) => "message" in happened ? happened.message.type : null));
+  const disk = reader.disk ?? (types.has("Persisted") ? "logged" : "instant");
+  const notes: string[] = [];
+  if ((types.has("RequestVote") || types.has("RequestVoteResponse")) && !types.has("Campaign") && !types.has("Tick")) {
+    notes.push(
+      'No line starts an election, so the reducer elects no leader. Add {"node":1,"type":"Campaign"} before the vote requests of node 1.',
+    );
+  }
+  if (disk === "logged" && reader.disk === null) {
+    notes.push(
+      'The log has Persisted messages, so it must also list each node\'s own votes and acknowledgements. Put "disk":"instant" in the header to have them added.',
+    );
+  }
+  return { native: { disk, isRecorded: reader.disk === "logged", isStartAssumed: reader.isStartAssumed }, notes };
 }

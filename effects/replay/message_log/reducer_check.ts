@@ -55,10 +55,14 @@ export class LatestSends {
   }
 
   /** Describes what the reducer did in place of sending `logged`. */
-  describe(logged: PeerMessage, { commit, id, role, term }: Node): string {
+  describe(
+    logged: PeerMessage,
+    { commit, id, role, term }: Node,
+    describeLine = (line: number) => `line ${line}`,
+  ): string {
     const sent = this.counterpart(logged);
     return sent !== undefined && sent.message.term >= logged.term
-      ? `at line ${sent.line}, node ${id} sends ${addressed(sent.message)}`
+      ? `at ${describeLine(sent.line)}, node ${id} sends ${addressed(sent.message)}`
       : `node ${id} is a ${roleInWords(role)} in term ${term} with commit index ${commit}, and sends no such message`;
   }
 }

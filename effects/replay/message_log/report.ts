@@ -4,26 +4,35 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
+import { groupBy } from "../../runtime/group_by.ts";
 import { Narrator, type Sentence } from "../explain/sentence.ts";
 import type { ProofLine, SafetyRule, SafetyViolation } from "../safety/rules.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
 import { many } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
+import { type GroupViolation, MAX_VIOLATIONS } from "./check_group.ts";
+import { type CheckedLog, hasFailed, type ParsedLog } from "./check_log.ts";
+import type { GoTest } from "./go_tests.ts";
 import type { LogFormat } from "./log_event.ts";
+import type { LogStory } from "./read_log.ts";
 
 /** A safety violation with excerpts from the log. Excerpts are truncated and contain no control characters. */
 export interface LogViolation extends SafetyViolation {
+  /** The file of the offending line. */
+  readonly file: string;
   /** The text of the offending line. */
   readonly text: string;
-  /** The earlier lines of the proof, with their text. */
-  readonly evidence: readonly (ProofLine & { readonly text: string })[];
+  /** The other lines of the proof, with their file and text. */
+  readonly evidence: readonly (ProofLine & { readonly file: string; readonly text: string })[];
   /** What the reducer does in the sender's place, if that is different. */
   readonly reducer?: string;
+  /** The Go test, if the log has tests. */
+  readonly test?: string;
 }
 
 /** The result of checking a message log. */
 export interface LogReport {
-  /** The name of the log. */
+  /** The name of the log, or the names of the merged files. */
   readonly file: string;
   /** The detected format. */
   readonly format: LogFormat;
@@ -33,13 +42,32 @@ export interface LogReport {
   readonly messages: number;
   /** The number of non-blank lines that held no readable message. */
   readonly skippedLines: number;
-  /** Each node that sent a leader's message in a term, with the first such line. */
-  readonly leaders: readonly { readonly term: number; readonly node: NodeId; readonly line: number }[];
-  /** Up to 100 violations in line order. An empty list does not prove that the run was correct. */
+  /** Each node that acted as leader of a term, with the first such line. `name` is the node as the log writes it. */
+  readonly leaders: readonly {
+    readonly term: number;
+    readonly node: NodeId;
+    readonly name: string;
+    readonly line: number;
+  }[];
+  /** Up to 100 violations in the order of events. An empty list does not prove that the run was correct. */
   readonly violations: readonly LogViolation[];
+  /** Likely reasons why a test failed or a cluster made no progress, most likely first. They prove no bug. */
+  readonly hints:
+    readonly (Pick<LogViolation, "cause" | "evidence" | "message" | "test"> & { readonly kind: string })[];
+  /** The tests of `go test -v`, with the first lines that each failed one reported. */
+  readonly tests: readonly {
+    readonly name: string;
+    readonly outcome: "passed" | "failed" | "skipped" | "unfinished";
+    readonly line: number;
+    readonly assertions: readonly { readonly line: number; readonly text: string }[];
+  }[];
   /** The rules that could not be checked, and why. */
-  readonly skippedRules: readonly { readonly rules: readonly SafetyRule[]; readonly reason: string }[];
-  /** Hints about how the log was interpreted. */
+  readonly skippedRules: readonly {
+    readonly rules: readonly SafetyRule[];
+    readonly reason: string;
+    readonly test?: string;
+  }[];
+  /** Remarks on how the log was interpreted. */
   readonly notes: readonly string[];
 }
 
@@ -56,46 +84,198 @@ const FORMAT_NAMES: Readonly<Record<LogFormat, string>> = {
   "figure-2": "Figure 2 RPCs",
 };
 
+const MAX_EXCERPT_CHARS = 320;
+
+/** The violations that fit into the report. Those of failed tests are the last to be dropped. */
+function keptViolations({ groups }: CheckedLog): readonly (readonly [GroupViolation, GoTest | null])[] {
+  const all = groups.flatMap(({ result, test }) => result.violations.map((one) => [one, test] as const));
+  const rank = ([, test]: typeof all[number]): number => test === null || hasFailed(test) ? 0 : 1;
+  const kept = new Set(all.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_VIOLATIONS));
+  return all.filter((one) => kept.has(one));
+}
+
+/** The lines whose text {@linkcode buildReport} needs. */
+export function citedLines(checked: CheckedLog): ReadonlySet<number> {
+  const violations = keptViolations(checked).flatMap(([one]) => [one, ...one.evidence]);
+  return new Set([...violations, ...checked.hints.flatMap(({ evidence }) => evidence)].map(({ line }) => line));
+}
+
+export function buildReport(
+  log: ParsedLog,
+  checked: CheckedLog,
+  { locate, names }: LogStory,
+  excerpts: ReadonlyMap<number, string>,
+  read: Pick<LogReport, "messages" | "notes" | "skippedLines">,
+): LogReport {
+  const say = (text: string): string => printable(names.inText(text));
+  const quote = (line: number) => ({ ...locate(line), text: excerptOf(excerpts.get(line) ?? "") });
+  const explain = ({ evidence, message }: Pick<SafetyViolation, "evidence" | "message">) => ({
+    message: say(message),
+    evidence: evidence.map(({ line, note }) => ({ ...quote(line), note: say(note) })),
+  });
+  const nameOf = (test: GoTest | null) => test === null ? {} : { test: printable(test.name) };
+  const violations = keptViolations(checked).map(([one, test]) => ({
+    ...one,
+    ...quote(one.line),
+    ...explain(one),
+    ...one.reducer === undefined ? {} : { reducer: say(one.reducer) },
+    ...nameOf(test),
+  }));
+  const limit = violations.length === MAX_VIOLATIONS ? [`The report stops after ${MAX_VIOLATIONS} violations.`] : [];
+  return {
+    file: log.name,
+    format: log.format,
+    isIllustration: log.native === null,
+    ...read,
+    leaders: checked.groups.flatMap(({ result }) => result.leaders)
+      .map(({ line, node, term }) => ({ term, node, name: say(String(node)), line: locate(line).line })),
+    violations,
+    hints: checked.hints.map((hint) => ({
+      kind: hint.kind,
+      ...explain(hint),
+      cause: say(hint.cause),
+      ...nameOf(hint.test),
+    })),
+    tests: log.tests.map((test) => ({
+      ...test,
+      name: printable(test.name),
+      assertions: hasFailed(test) ? test.assertions.map(({ line, text }) => ({ line, text: excerptOf(text) })) : [],
+    })),
+    skippedRules: checked.groups.flatMap(({ result, test }) =>
+      result.skippedRules.map(({ reason, rules }) => ({ rules, reason: say(reason), ...nameOf(test) }))
+    ),
+    notes: [...read.notes, ...checked.notes, ...limit].map(say),
+  };
+}
+
+/** Replaces control characters, so that a log cannot send escape sequences to the terminal. */
+function printable(text: string): string {
+  return text.replace(/\p{C}/gu, " ");
+}
+
+/** The `XXX_` fields of generated Go structs take up a third of a line and say nothing. */
+function excerptOf(line: string): string {
+  const text = line.trim().slice(0, 4 * MAX_EXCERPT_CHARS).replace(/ XXX_\w+:(?:\{\}|\[\]|\d+)/g, "");
+  return printable(text.slice(0, MAX_EXCERPT_CHARS)) + (text.length > MAX_EXCERPT_CHARS ? "…" : "");
+}
+
 /** Later violations usually follow from the first, so only a few are shown. */
 const MAX_SHOWN = 3;
 const MAX_LEADERS_SHOWN = 12;
+const MAX_TESTS_SHOWN = 5;
+const MAX_NAMES_SHOWN = 8;
+const MAX_ASSERTIONS_SHOWN = 2;
+const NO_CAUSE = "The log does not show a cause. The trace lines in docs/guides/tinykv.md show more of a TinyKV test.";
 
 export function describeReport(report: LogReport): readonly Sentence[] {
-  const { file, format, leaders, messages, notes, skippedLines, skippedRules, violations } = report;
+  const { format, hints, leaders, messages, notes, skippedLines, skippedRules, tests, violations } = report;
   const narrator = new Narrator();
   narrator.say(
     0,
     `Checked ${many(messages, "message")} (${FORMAT_NAMES[format]}); skipped ${many(skippedLines, "line")}.`,
   );
-  if (leaders.length > 0) {
-    const shown = leaders.slice(-MAX_LEADERS_SHOWN).map(({ node, term }) => `node ${node} in term ${term}`);
+  if (leaders.length > 0 && tests.length <= 1) {
+    const shown = leaders.slice(-MAX_LEADERS_SHOWN).map(({ name, term }) => `node ${name} in term ${term}`);
     const earlier = leaders.length > shown.length ? `${many(leaders.length - shown.length, "earlier one")}, then ` : "";
     narrator.say(0, `Leaders: ${earlier}${shown.join(", ")}.`);
   }
-  for (const note of notes) narrator.say(0, note);
-  for (const { reason, rules } of skippedRules.slice(0, MAX_SHOWN)) {
-    narrator.say(0, `Rules skipped because ${reason}: ${rules.join(", ")}.`);
-  }
-  if (skippedRules.length > MAX_SHOWN) {
-    narrator.say(0, `Rules were also skipped in ${many(skippedRules.length - MAX_SHOWN, "more test")}.`);
-  }
-  if (violations.length === 0) narrator.say(0, "No safety violation is provable from these messages.");
-  for (const { cause, evidence, line, message, reducer, rule, section, text } of violations.slice(0, MAX_SHOWN)) {
-    narrator.say(0, `${file}:${line}: violation of Raft ${section} (${rule}): ${message}.`);
-    for (const proof of [...evidence, { line, note: "the violation", text }]) {
-      narrator.say(1, `line ${proof.line}: ${proof.note}`);
-      narrator.say(2, proof.text);
+  const remarks = [
+    ...notes,
+    ...tests.length > 1 || skippedRules.length > MAX_SHOWN
+      ? describeSkippedGroups(report)
+      : skippedRules.map(({ reason, rules }) => `Rules skipped because ${reason}: ${rules.join(", ")}.`),
+    ...violations.length === 0 ? ["No safety violation is provable from these messages."] : [],
+  ];
+  if (tests.length > 0) narrateTests(report, narrator);
+  for (const remark of remarks) narrator.say(0, remark);
+  const outsideTests = ({ test }: { readonly test?: string }): boolean => test === undefined;
+  narrateViolations(report, violations.filter(outsideTests), MAX_SHOWN, narrator);
+  for (const hint of hints.filter(outsideTests)) narrateHint(report, hint, narrator);
+  return narrator.sentences;
+}
+
+function describeSkippedGroups({ skippedRules }: LogReport): readonly string[] {
+  const tests = new Set(skippedRules.flatMap(({ test }) => test ?? [])).size;
+  const where = tests > 0 ? many(tests, "test") : many(skippedRules.length, "group");
+  return skippedRules.length === 0 ? [] : [`Some rules were skipped in ${where}; replay --json says why.`];
+}
+
+/** One bug usually fails many tests, so tests with the same first finding are shown once. */
+function narrateTests(report: LogReport, narrator: Narrator): void {
+  const { tests } = report;
+  const counts = [...groupBy(tests, ({ outcome }) => outcome)].sort(([a], [b]) => a.localeCompare(b));
+  narrator.say(
+    0,
+    `${many(tests.length, "Go test")}: ${counts.map(([word, all]) => `${all.length} ${word}`).join(", ")}.`,
+  );
+  const violations = groupBy(report.violations, ({ test }) => test);
+  const hints = groupBy(report.hints, ({ test }) => test);
+  const findingOf = (name: string): string => violations.get(name)?.[0].cause ?? hints.get(name)?.[0].kind ?? "";
+  const rankOf = (name: string): number => violations.has(name) ? 0 : hints.has(name) ? 1 : 2;
+  const failedNames = new Set(tests.filter(hasFailed).map(({ name }) => name));
+  // A parent test fails with its subtests, and has nothing to add.
+  const parents = new Set([...failedNames].map((name) => name.slice(0, Math.max(0, name.lastIndexOf("/")))));
+  const failed = tests.filter((test) => hasFailed(test) && (!parents.has(test.name) || findingOf(test.name) !== ""));
+  const passed = tests.filter(({ name }) => !failedNames.has(name) && findingOf(name) !== "");
+  for (const some of [failed, passed]) {
+    const alike = [...groupBy(some, ({ name }) => findingOf(name) || name).values()]
+      .sort((a, b) => rankOf(a[0].name) - rankOf(b[0].name) || b.length - a.length);
+    for (const [{ assertions, line, name, outcome }, ...others] of alike.slice(0, MAX_TESTS_SHOWN)) {
+      const verdict = outcome === "unfinished" ? "did not finish" : outcome;
+      narrator.say(0, `${name} ${verdict} (from line ${line}):`);
+      for (const { text } of assertions.slice(0, MAX_ASSERTIONS_SHOWN)) narrator.say(1, text);
+      const inner = narrator.deeper(1);
+      narrateViolations(report, violations.get(name) ?? [], 1, inner);
+      const shown = violations.has(name) ? 0 : tests.length === 1 ? MAX_SHOWN : 1;
+      for (const hint of (hints.get(name) ?? []).slice(0, shown)) narrateHint(report, hint, inner);
+      if (findingOf(name) === "") inner.say(0, NO_CAUSE);
+      if (others.length > 0) inner.say(0, `The same finding in ${listTests(others)}.`);
     }
+    const rest = alike.slice(MAX_TESTS_SHOWN).flat();
+    if (rest.length > 0) narrator.say(0, `Also see ${listTests(rest)}; replay --json has the details.`);
+  }
+}
+
+function listTests(tests: LogReport["tests"]): string {
+  const more = tests.length > MAX_NAMES_SHOWN ? ` and ${tests.length - MAX_NAMES_SHOWN} more` : "";
+  return tests.slice(0, MAX_NAMES_SHOWN).map(({ name }) => name).join(", ") + more;
+}
+
+function narrateViolations(
+  report: LogReport,
+  violations: readonly LogViolation[],
+  max: number,
+  narrator: Narrator,
+): void {
+  for (const { cause, evidence, file, line, message, reducer, rule, section, text } of violations.slice(0, max)) {
+    narrator.say(0, `${file}:${line}: violation of Raft ${section} (${rule}): ${message}.`);
+    narrateEvidence(report, [...evidence, { file, line, note: "the violation", text }], narrator);
     if (reducer !== undefined) narrator.say(1, `With the reducer: ${reducer}.`);
     narrator.say(1, `Usual cause: ${cause}`);
   }
-  if (violations.length > MAX_SHOWN) {
-    narrator.say(
-      0,
-      `${many(violations.length - MAX_SHOWN, "later violation")} may result from these; replay --json lists them.`,
-    );
+  if (violations.length <= max) return;
+  const these = max === 1 ? "this one" : "these";
+  narrator.say(
+    0,
+    `${many(violations.length - max, "later violation")} may result from ${these}; replay --json lists them.`,
+  );
+}
+
+function narrateHint(
+  report: LogReport,
+  { cause, evidence, kind, message }: LogReport["hints"][number],
+  narrator: Narrator,
+): void {
+  narrator.say(0, `Hint (${kind}): ${message}.`);
+  narrateEvidence(report, evidence, narrator);
+  narrator.say(1, cause);
+}
+
+function narrateEvidence(report: LogReport, evidence: LogViolation["evidence"], narrator: Narrator): void {
+  for (const { file, line, note, text } of evidence) {
+    narrator.say(1, `${file === report.file ? "line " : `${file}:`}${line}: ${note}`);
+    narrator.say(2, text);
   }
-  return narrator.sentences;
 }
 
 /** The step that delivers the message on `line`, or else the nearest earlier step, in the timeline of a single log. */

@@ -9,8 +9,8 @@ import { type Input, type Run, runOf } from "../run/run.ts";
 import { recordsOf } from "../run/write_run.ts";
 import type { OrderedPlace } from "../timeline/order.ts";
 import type { Node } from "./node.ts";
-import { noMessagesError } from "./outline.ts";
-import { type LineBatches, type OpenLines, replayLog } from "./read_log.ts";
+import { noMessagesError } from "./choose_reader.ts";
+import { type LineBatches, type LogSource, type LogStory, type OpenLines, replayLogs } from "./read_log.ts";
 import type { LogReport } from "./report.ts";
 
 /** The recording of one node in a log. */
@@ -23,6 +23,7 @@ export interface LoggedNode {
   readonly timed: boolean;
   /** The result of checking the whole log. */
   readonly report: LogReport;
+  readonly story: LogStory;
   records(): Iterable<readonly PlacedRecord[]>;
 }
 
@@ -44,32 +45,45 @@ interface EventPosition {
 
 const BATCH_SIZE = 256;
 
-/** Returns the recordings of the nodes that received a message. Throws a `RecordingError`. */
-export async function translateLog(file: string, lines: LineBatches | OpenLines): Promise<readonly LoggedNode[]> {
-  const nodes = new Map<NodeId, RunPart[]>();
-  const moments: EventPosition[] = [];
-  const { report } = await replayLog(file, typeof lines === "function" ? lines : await bufferLines(lines), {
-    onEvent: ({ at, happened, line, node: id }, steps) => {
-      const ms = moments.push({ line, at: at ?? moments.at(-1)?.at ?? null }) - 1;
-      const parts = nodes.get(id) ?? [];
-      nodes.set(id, parts);
-      if ("state" in happened) parts.push(nextPart(parts, happened.state, line, happened.isInferred ?? false));
-      for (const { message } of steps) parts[parts.length - 1].inputs.push({ message, ms });
-    },
-  });
-  const firstTime = moments.find(({ at }) => at !== null)?.at ?? null;
-  const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
-  if (active.length === 0) throw noMessagesError(file);
-  return active.map(([id, parts]) => ({
-    name: nodes.size === 1 ? file : `${file}/node-${id}`,
-    sequenced: true,
-    timed: firstTime !== null,
-    report,
-    records: () => batches(recordsWithPositions(file, parts, moments, firstTime ?? 0)),
-  }));
+/** Returns the recordings of the nodes in one log. Throws a `RecordingError`. */
+export async function translateLog(name: string, lines: LineBatches | OpenLines): Promise<readonly LoggedNode[]> {
+  return await translateLogs([{ name, open: typeof lines === "function" ? lines : await bufferLines(lines) }]);
 }
 
-async function bufferLines(lines: LineBatches): Promise<OpenLines> {
+/** Returns the recordings of the nodes in the logs of one cluster. Throws a `RecordingError`. */
+export async function translateLogs(sources: readonly LogSource[]): Promise<readonly LoggedNode[]> {
+  const collected: { readonly nodes: Map<NodeId, RunPart[]>; readonly moments: EventPosition[] }[] = [];
+  const logs = await replayLogs(sources, () => {
+    const { moments, nodes } = collected[collected.push({ nodes: new Map(), moments: [] }) - 1];
+    return {
+      onEvent: ({ at, happened, line, node: id }, steps) => {
+        const ms = moments.push({ line, at: at ?? moments.at(-1)?.at ?? null }) - 1;
+        const parts = nodes.get(id) ?? [];
+        nodes.set(id, parts);
+        if ("state" in happened) parts.push(nextPart(parts, happened.state, line, happened.isInferred ?? false));
+        for (const { message } of steps) parts[parts.length - 1].inputs.push({ message, ms });
+      },
+    };
+  });
+  return logs.flatMap(({ report, story }, i) => {
+    const [{ moments, nodes }, { file }] = [collected[i], report];
+    const firstTime = moments.find(({ at }) => at !== null)?.at ?? null;
+    const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
+    // A log of role changes gives the reducer nothing to do, but it still has a report and a story.
+    const listed = active.length === 0 && report.isIllustration ? [...nodes] : active;
+    if (listed.length === 0) throw noMessagesError(file);
+    return listed.map(([id, parts]): LoggedNode => ({
+      name: nodes.size === 1 ? file : `${file}/node-${id}`,
+      sequenced: true,
+      timed: firstTime !== null,
+      report,
+      story,
+      records: () => batches(recordsWithPositions(file, parts, moments, firstTime ?? 0)),
+    }));
+  });
+}
+
+export async function bufferLines(lines: LineBatches): Promise<OpenLines> {
   const all: (readonly string[])[] = [];
   for await (const batch of lines) all.push(batch);
   return () => all;

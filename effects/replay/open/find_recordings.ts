@@ -62,6 +62,10 @@ export function findRecordings(
     findAll(paths),
     TE.flatMapEither((found): Either<Problem, readonly FoundRecording[]> => {
       const etcd = found.find(({ format }) => format === "etcd");
+      if (found.length > 1 && found.every(({ format }) => format === "log") && run === undefined) {
+        const files = found.flatMap(({ files }) => files);
+        return E.right([{ name: files.join(", "), format: "log", files }]);
+      }
       if (etcd === undefined) return run === undefined ? E.right(found) : refused(RUN_NEEDS_ETCD);
       if (found.length === 1) return E.right([run === undefined ? etcd : { ...etcd, run }]);
       return refused(

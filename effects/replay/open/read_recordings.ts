@@ -6,9 +6,9 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { translateRun } from "../etcd/translate.ts";
 import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
-import type { OpenLines } from "../message_log/read_log.ts";
+import type { LogStory, OpenLines } from "../message_log/read_log.ts";
 import type { LogReport } from "../message_log/report.ts";
-import { translateLog } from "../message_log/translate.ts";
+import { bufferLines, translateLogs } from "../message_log/translate.ts";
 import { readJsonLines } from "../recording/read_jsonl.ts";
 import { readRecording, type RecordingFile } from "../recording/reader.ts";
 import type { Records } from "../recording/record.ts";
@@ -18,7 +18,7 @@ import type { ReadCount } from "../../runtime/input/read_count.ts";
 export interface FoundRecording {
   /** The directory or file name. */
   readonly name: string;
-  /** One node's binary segments or JSON Lines, an etcd conformance recording, or a message log. */
+  /** One node's binary segments or JSON Lines, an etcd conformance recording, or the message logs of a cluster. */
   readonly format: "segments" | "lines" | "etcd" | "log";
   /** The file paths, in order. */
   readonly files: readonly string[];
@@ -52,6 +52,8 @@ export interface NodeRecording {
   readonly sharesId?: boolean;
   /** The result of the safety check, if the recording comes from a message log. */
   readonly report?: LogReport;
+  /** @internal */
+  readonly story?: LogStory;
   /** Returns the records and adds the bytes read to `count`. Iterating may throw a `RecordingError`. */
   records(count?: ReadCount): Records;
 }
@@ -79,9 +81,11 @@ export async function readRecordings(
     case "etcd":
       return (await translateRun(name, reader.lines(file, count), { run, verify })).recordings;
     case "log":
-      return await translateLog(
-        name,
-        reader.canReread ? reopenPerPass(file, reader, count) : reader.lines(file, count),
+      return await translateLogs(
+        await Promise.all(files.map(async (one) => ({
+          name: files.length === 1 ? name : reader.nameOf(one),
+          open: reader.canReread ? reopenPerPass(one, reader, count) : await bufferLines(reader.lines(one, count)),
+        }))),
       );
   }
 }
@@ -91,12 +95,15 @@ export function reportsOf(recordings: readonly NodeRecording[]): readonly LogRep
   return [...new Set(recordings.flatMap(({ report }) => report ?? []))];
 }
 
-/** Opens a file once per pass. Every pass restarts the byte count, so that progress never exceeds the file size. */
+/** Opens a file once per pass. Every pass restarts its byte count, so that progress never exceeds the file size. */
 function reopenPerPass(file: string, reader: FileReader, count: ReadCount = { bytes: 0 }): OpenLines {
-  const start = count.bytes;
-  return (options) => {
-    count.bytes = start;
-    return reader.lines(file, count, options);
+  let counted = 0;
+  return async function* (options) {
+    const start = count.bytes -= counted;
+    for await (const lines of reader.lines(file, count, options)) {
+      counted = count.bytes - start;
+      yield lines;
+    }
   };
 }
 

@@ -38,7 +38,11 @@ export function checkMessage(
 ): readonly [Evidence, readonly SafetyViolation[]] {
   // Messages do not show when each node switches to a new configuration, so majorities are unknown from here on.
   const assumptions = changesMembership(message) ? { ...evidence.assumptions, voters: [] } : evidence.assumptions;
-  const current = { ...evidence, assumptions, line };
+  return checkWithVoters({ ...evidence, assumptions, line }, message);
+}
+
+/** Checks the message at `current.line`. The caller clears the voters when the membership changes. */
+export function checkWithVoters(current: Evidence, message: Message): CheckResult {
   const unchanged: CheckResult = [current, []];
   if (!isFromPeer(message)) return unchanged;
   if (message.type === "RequestVoteResponse") return message.granted ? checkGrantedVote(current, message) : unchanged;

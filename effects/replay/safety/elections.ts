@@ -82,7 +82,7 @@ export function creditVote(evidence: Evidence, { from, term, to }: Header): Evid
   return updateNode(evidence, to, term, { votesFrom: [...votesFrom, { node: from, line: evidence.line }] });
 }
 
-function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, term: number): CheckResult {
+export function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, term: number): CheckResult {
   const { line } = evidence;
   const { votedFor } = nodeFacts(evidence, voter, term);
   if (votedFor.some(({ node }) => node === candidate)) return [evidence, []];

@@ -28,6 +28,8 @@ export interface SafetyAssumptions {
 export interface Evidence {
   /** `voters` becomes empty at the first membership change. */
   readonly assumptions: Required<SafetyAssumptions>;
+  /** Whether a leader's appends prove that it holds their entries. They do not if it may restart unnoticed. */
+  readonly trustsAppends: boolean;
   /** The line of the latest message. */
   readonly line: number;
   /** By term. */
@@ -120,7 +122,15 @@ export function initialEvidence(
   { complete = false, exactTerms = false, restarted = [], voters = [] }: SafetyAssumptions = {},
 ): Evidence {
   const assumptions = { complete, exactTerms, restarted, voters };
-  return { assumptions, line: 0, terms: EMPTY_MAP, nodes: EMPTY_MAP, links: EMPTY_MAP, snapshots: EMPTY_MAP };
+  return {
+    assumptions,
+    trustsAppends: true,
+    line: 0,
+    terms: EMPTY_MAP,
+    nodes: EMPTY_MAP,
+    links: EMPTY_MAP,
+    snapshots: EMPTY_MAP,
+  };
 }
 
 export function termFacts({ terms }: Evidence, term: number): TermFacts {

@@ -51,7 +51,8 @@ export function newerEntryHeld(
   term: number,
   last: EntryId,
 ): Observed<EntryId> | null {
-  if (!evidence.assumptions.complete) return null;
+  // Some implementations give term 0 to an entry that they have compacted, so such a position cannot be compared.
+  if (!evidence.assumptions.complete || (last.term === 0 && last.index > 0)) return null;
   const laterTerms: (readonly [number, NodeFacts])[] = [];
   const surviving = (shown: Observed<EntryId> | null): Observed<EntryId> | null => {
     if (shown === null || !isNewer(shown, last)) return null;

@@ -44,10 +44,8 @@ export function checkAppend(before: Evidence, message: Append): CheckResult {
   if (last.index > termFacts(evidence, term).lastIndex) {
     evidence = updateTerm(evidence, term, { lastIndex: last.index });
   }
-  return [
-    evidence.assumptions.restarted.includes(from) ? evidence : recordHeld(evidence, from, term, last),
-    violations,
-  ];
+  const isDurable = evidence.trustsAppends && !evidence.assumptions.restarted.includes(from);
+  return [isDurable ? recordHeld(evidence, from, term, last) : evidence, violations];
 }
 
 function checkEntry(evidence: Evidence, entry: Entry, previousTerm: number | null, receiver: NodeId): CheckResult {

@@ -4,7 +4,7 @@
  * @module
  */
 
-/** The name of a safety rule. The last two come from replaying a native log through the reducer. */
+/** The name of a safety rule. The last three come from comparing a log with the reducer. */
 export type SafetyRule =
   | "two-leaders"
   | "two-votes"
@@ -15,6 +15,7 @@ export type SafetyRule =
   | "false-ack"
   | "commit-without-majority"
   | "commit-of-older-term"
+  | "figure-2"
   | "contradicts-reducer"
   | "invariant";
 
@@ -94,6 +95,7 @@ const RULES: Readonly<Record<SafetyRule, readonly [section: string, cause: strin
     "§5.4.2",
     "The leader counts replicas without checking that the entry is from its own term (Figure 8).",
   ],
+  "figure-2": ["Figure 2", "The handler of this message differs from the paper."],
   "contradicts-reducer": [
     "Figure 2",
     "The line was edited, an earlier line is missing, or the sender ran a different reducer.",
@@ -104,7 +106,7 @@ const RULES: Readonly<Record<SafetyRule, readonly [section: string, cause: strin
   ],
 };
 
-/** Creates a violation. Proof lines that are unknown (0) or not earlier than `line` are omitted. */
+/** Creates a violation. Proof lines that are unknown (0) or equal to `line` are omitted. */
 export function violation(
   rule: SafetyRule,
   line: number,
@@ -112,6 +114,6 @@ export function violation(
   proof: readonly ProofLine[],
 ): SafetyViolation {
   const [section, cause] = RULES[rule];
-  const evidence = proof.filter((one) => one.line > 0 && one.line < line).sort((a, b) => a.line - b.line);
+  const evidence = proof.filter((one) => one.line > 0 && one.line !== line).sort((a, b) => a.line - b.line);
   return { line, rule, section, message, evidence, cause };
 }

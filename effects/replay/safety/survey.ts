@@ -1,14 +1,14 @@
 /**
  * Decides, in a first pass over a log, what the safety checker may assume about it.
  *
- * No log says whether it is complete. It counts as complete if it starts with an election among empty logs and every
- * response has a request. Even then its first lines may be missing, so the nodes are credited with every vote and
- * acknowledgement that such lines could have held.
+ * No log says whether it is complete. It counts as complete if it starts with an election and every response has a
+ * request. Entries older than that election may be on any node, and may be committed. Even then the first lines may be
+ * missing, so the nodes are credited with every vote and acknowledgement that such lines could have held.
  *
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import type { EntryId, NodeId } from "../../../core/entry.ts";
+import { type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
 import type {
   Append,
   AppendResponse,
@@ -21,11 +21,14 @@ import type {
 import { isFromPeer } from "../run/message_origin.ts";
 import { changesMembership } from "./check_message.ts";
 import { creditVote } from "./elections.ts";
-import { digestOf, type Evidence, initialEvidence, updateNode } from "./evidence.ts";
+import { digestOf, type Evidence, initialEvidence, updateNode, updateTerm } from "./evidence.ts";
 import { creditAck, creditEntries } from "./replication.ts";
 
 /** Proposals only date the entries near the start of a log, so later ones need not be kept. */
 const MAX_PROPOSALS = 1_000;
+
+/** TinyKV's store starts every region with a snapshot at this index and term. */
+export const TINYKV_BOOTSTRAP = 5;
 
 /** The traffic from one node to another. */
 interface LinkTraffic {
@@ -55,6 +58,10 @@ export class Survey {
   opening: RequestVote | Append | null = null;
   membershipChangeLine: number | null = null;
   usesPreVote = false;
+  /** The highest index and term among the entries that are older than the first election. */
+  readonly #inherited = { index: 0, term: 0 };
+  #firstTerm = Infinity;
+  readonly #describeLine: (line: number) => string;
   #gap: string | null = null;
   #hasDuplicates = false;
   #hasAcks = false;
@@ -67,6 +74,16 @@ export class Survey {
   /** An upper bound on each node's term at the first line: the lowest term in which it answered a logged request. */
   readonly #initialTerms = new Map<NodeId, number>();
 
+  constructor(describeLine: (line: number) => string) {
+    this.#describeLine = describeLine;
+  }
+
+  /** Whether the nodes start with nothing but bootstrap entries. Any other old entry might change the membership. */
+  get isBootstrapped(): boolean {
+    const { index, term } = this.#inherited;
+    return term <= 1 || (term === TINYKV_BOOTSTRAP && index === TINYKV_BOOTSTRAP);
+  }
+
   /** Marks the log as partial. The first reason is kept. */
   markPartial(reason: string): void {
     this.#gap ??= reason;
@@ -75,7 +92,7 @@ export class Survey {
   add(node: NodeId, message: Message, line: number): void {
     this.nodes.add(node);
     this.receivers.add(node);
-    if (changesMembership(message)) this.membershipChangeLine ??= line;
+    if (this.#changesMembership(message)) this.membershipChangeLine ??= line;
     if ((message.type === "Propose" || message.type === "ForwardedPropose") && this.#proposals.size < MAX_PROPOSALS) {
       for (const { data } of message.entries) if (data.length > 0) this.#proposals.add(digestOf(data));
       this.#proposals.delete(null);
@@ -100,8 +117,18 @@ export class Survey {
 
   /** The checker's initial state for this log. `voters` defaults to the nodes that take part in elections. */
   evidence(complete: boolean, exactTerms: boolean, voters: readonly NodeId[] = [...this.#voters]): Evidence {
-    const evidence = initialEvidence({ complete, exactTerms, voters, restarted: [...this.restarted] });
-    return complete ? this.#creditMissingStart(evidence) : evidence;
+    const restarted = [...this.restarted];
+    const evidence = initialEvidence({ complete, exactTerms, voters: this.isBootstrapped ? voters : [], restarted });
+    if (!complete) return evidence;
+    const { index } = this.#inherited;
+    const held = [...this.nodes].reduce((evidence, node) => creditEntries(evidence, node, index), evidence);
+    return this.#creditMissingStart(updateTerm(held, 0, { commit: index }));
+  }
+
+  /** The configuration entries that a cluster starts with change nothing. */
+  #changesMembership(message: Message): boolean {
+    if (message.type !== "Append") return changesMembership(message);
+    return message.entries.some((entry) => isConfChange(entry) && entry.index > this.#inherited.index);
   }
 
   #creditMissingStart(evidence: Evidence): Evidence {
@@ -147,6 +174,7 @@ export class Survey {
 
   #addVoteRequest({ from, last, term, to }: RequestVote, line: number): void {
     this.#addPosition(last, line);
+    this.#firstTerm = Math.min(term, this.#firstTerm);
     const { requests } = this.#term(term);
     const reached = requests.get(from) ?? new Set();
     this.#hasDuplicates ||= reached.has(to);
@@ -155,7 +183,7 @@ export class Survey {
   }
 
   #addLeaderMessage(message: Append | Heartbeat | InstallSnapshot, link: LinkTraffic, line: number): void {
-    if (this.#terms.size === 0) return this.markPartial(`line ${line} comes from a leader, before any election`);
+    if (this.#terms.size === 0) return this.#markPartialAt(line, "comes from a leader, before any election");
     const term = this.#term(message.term);
     term.leader ??= message.from;
     link.unanswered++;
@@ -177,7 +205,12 @@ export class Survey {
   #addPosition({ index, term }: EntryId, line: number): void {
     const known = this.#terms.get(term);
     if (known !== undefined) known.lastIndex = Math.max(known.lastIndex, index);
-    else if (index > 0) this.markPartial(`line ${line} refers to an entry of term ${term}, whose election is missing`);
+    else if (index > 0 && term < this.#firstTerm) {
+      Object.assign(this.#inherited, {
+        index: Math.max(index, this.#inherited.index),
+        term: Math.max(term, this.#inherited.term),
+      });
+    } else if (index > 0) this.#markPartialAt(line, `refers to an entry of term ${term}, whose election is missing`);
   }
 
   #addResponse(message: PeerMessage, line: number): void {
@@ -187,7 +220,11 @@ export class Survey {
       (message.type === "AppendResponse"
         ? this.#matchAck(message, requests)
         : message.type !== "RequestVoteResponse" || !message.granted || requests.maxVoteTerm >= Math.max(1, term));
-    if (!hasRequest) this.markPartial(`line ${line} answers a request that is missing`);
+    // In a log that starts with old entries, a response from an old term belongs to a request before the first line.
+    const isOld = term > 0 && term < this.#firstTerm && this.#inherited.index > 0 &&
+      !message.type.includes("PreVote") &&
+      !(term === TINYKV_BOOTSTRAP && this.#inherited.index === TINYKV_BOOTSTRAP);
+    if (!hasRequest || isOld) this.#markPartialAt(line, "answers a request that is missing");
     if (term > 0) this.#initialTerms.set(from, Math.min(term, this.#initialTerms.get(from) ?? term));
   }
 
@@ -200,6 +237,10 @@ export class Survey {
     this.#hasAcks = true;
     link.lastAck = { index: Math.max(index, link.lastAck.index), term: Math.max(term, link.lastAck.term) };
     return --link.unanswered >= 0;
+  }
+
+  #markPartialAt(line: number, reason: string): void {
+    this.markPartial(`${this.#describeLine(line)} ${reason}`);
   }
 
   /** Links are stored by receiver, then by sender. */

@@ -115,7 +115,10 @@ describe("foreign log reader", () => {
 
   it("distinguishes 64-bit node ids", () => {
     const lines = ["0", "1"].map((last) => `{"type":8,"to":1,"from":1027665774393297543${last},"term":2}`);
-    assertEquals(right(checkLog(lines)).violations[0].message, "nodes 1000001 and 1000002 both lead term 2");
+    assertEquals(
+      right(checkLog(lines)).violations[0].message,
+      "nodes 8e9e05c521646946 and 8e9e05c521646947 both lead term 2",
+    );
   });
 
   it("checks each test of go test -v separately", () => {

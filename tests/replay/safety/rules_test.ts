@@ -109,7 +109,7 @@ describe("partial logs", () => {
       const [lines, reason] of [
         [START.slice(1), "line 2 answers a request that is missing"],
         [START.slice(4), "before any election"],
-        [[request("1>2", 7, [3, 6])], "term 6, whose election is missing"],
+        [[request("1>2", 5), request("1>2", 7, [3, 6])], "term 6, whose election is missing"],
         [START.filter((text) => text.includes("to:2")), "no message to leader 1"],
         [[...START, append("1>3", 1).slice(0, -3)], "line 6 is unreadable"],
         [

@@ -1,0 +1,332 @@
+/**
+ * Checks the events of one Raft group against the safety rules, and folds them through the reducer.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../core/entry.ts";
+import type { Message, PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import { initialStates, inputsFor } from "../foreign/illustration.ts";
+import { isFromPeer } from "../run/message_origin.ts";
+import type { Reducer } from "../run/run.ts";
+import { checkWithVoters } from "../safety/check_message.ts";
+import { castVote, checkLeader } from "../safety/elections.ts";
+import { type CheckResult, type Evidence, nodeFacts } from "../safety/evidence.ts";
+import { type Deviation, StepChecker } from "../safety/figure_2.ts";
+import {
+  COMPLETE_LOG_RULES,
+  MAJORITY_RULES,
+  type SafetyRule,
+  type SafetyViolation,
+  violation,
+} from "../safety/rules.ts";
+import { Survey } from "../safety/survey.ts";
+import { addressed } from "../timeline/describe.ts";
+import { isStart, nodesOf } from "./groups.ts";
+import type { LogEvent, LogFormat, NodeStatus } from "./log_event.ts";
+import { LogFold, type LogStep } from "./log_fold.ts";
+import type { DiskMode } from "./log_line.ts";
+import { LatestSends, ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
+import type { LogReport, LogViolation } from "./report.ts";
+
+/** Checking stops after this many violations. */
+export const MAX_VIOLATIONS = 100;
+
+/** The work per message grows with the number of nodes. */
+export const MAX_NODES = 100;
+
+export interface ReplayHooks {
+  /** The reducer to use. Default: the core's. */
+  readonly step?: Reducer | undefined;
+  /** Called for each state and reducer input. `isExact` is false if the steps only illustrate the log. */
+  readonly onEvent?: (event: LogEvent, steps: readonly LogStep[], isExact: boolean) => void;
+}
+
+/** What is known about a group before its events are checked. */
+export interface GroupOptions extends ReplayHooks {
+  readonly format: LogFormat;
+  /** Why deliveries may be missing, if the format or the test already says so. */
+  readonly gap: string | null;
+  readonly exactTerms: boolean;
+  /** The nodes whose messages a test may have made up. */
+  readonly played: ReadonlySet<NodeId>;
+  /** Null if the reducer can only illustrate the log. */
+  readonly native: {
+    /** Whether a program wrote the log. */
+    readonly isRecorded: boolean;
+    readonly isStartAssumed: boolean;
+    readonly disk: DiskMode;
+  } | null;
+  readonly describeLine: (line: number) => string;
+}
+
+export type GroupViolation = SafetyViolation & Pick<LogViolation, "reducer">;
+
+type GroupLeader = Omit<LogReport["leaders"][number], "name">;
+
+export interface GroupResult {
+  readonly gap: string | null;
+  readonly violations: readonly GroupViolation[];
+  /** The differences from Figure 2 that are not violations, the first few of each kind. */
+  readonly deviations: readonly Deviation[];
+  readonly leaders: readonly GroupLeader[];
+  readonly skippedRules: LogReport["skippedRules"];
+  readonly notes: readonly string[];
+  /** The reducer's states after the last event. */
+  readonly nodes: ReadonlyMap<NodeId, Node>;
+}
+
+export function checkGroup(events: readonly LogEvent[], options: GroupOptions): GroupResult {
+  const check = new GroupCheck(events, options);
+  for (const event of events) check.take(event);
+  check.finish();
+  return check;
+}
+
+/** The rules that rely on a node to keep its state. */
+const DURABILITY_RULES: readonly SafetyRule[] = ["two-votes", "vote-for-stale-log", "acked-entry-lost"];
+
+const MAX_DEVIATIONS_PER_KIND = 100;
+
+class GroupCheck implements GroupResult {
+  readonly gap: string | null;
+  readonly violations: GroupViolation[] = [];
+  readonly deviations: Deviation[] = [];
+  readonly leaders: GroupLeader[] = [];
+  readonly skippedRules: LogReport["skippedRules"][number][] = [];
+  readonly notes: string[] = [];
+  readonly #options: GroupOptions;
+  readonly #survey: Survey;
+  /**
+   * For a log that may be merged from per-node recordings: the line of the last input of each node's first run. A killed
+   * process loses its unflushed steps, so what it sends after that line can have causes that the log lacks.
+   */
+  readonly #recordingEnds = new Map<NodeId, number>();
+  readonly #fold: LogFold;
+  readonly #sends = new LatestSends();
+  readonly #reducerCheck: ReducerCheck | null;
+  readonly #steps = new StepChecker();
+  readonly #isTraced: boolean;
+  readonly #reported = new Set<string>();
+  readonly #deviationCounts = new Map<string, number>();
+  readonly #playedLines = new Set<number>();
+  /** The peers that TinyKV has destroyed. It may create them again, empty, under the same id. */
+  readonly #removed = new Set<NodeId>();
+  #unexplained: { readonly message: PeerMessage; readonly line: number } | null = null;
+  #evidence: Evidence;
+  /** The peer message that is being checked. */
+  #current: PeerMessage | null = null;
+
+  constructor(events: readonly LogEvent[], options: GroupOptions) {
+    const { describeLine, exactTerms, format, native } = options;
+    this.#options = options;
+    const survey = this.#survey = new Survey(describeLine);
+    const voters = this.#surveyEvents(events);
+    this.#isTraced = events.some(({ happened }) => "step" in happened);
+    this.gap = options.gap ?? survey.whyPartial(format === "raftfold" && !native?.isRecorded);
+    if (this.gap !== null) this.#skip(COMPLETE_LOG_RULES, `the log is partial (${this.gap})`);
+    else if (!survey.isBootstrapped) this.#skip(MAJORITY_RULES, "earlier entries may have changed the membership");
+    else if (survey.membershipChangeLine !== null) {
+      this.#skip(MAJORITY_RULES, `membership may change from ${describeLine(survey.membershipChangeLine)} on`);
+    }
+    const evidence = survey.evidence(this.gap === null, exactTerms, native === null ? undefined : voters);
+    // raft-rs logs no restarts, and its leaders send entries before they have persisted them.
+    this.#evidence = { ...evidence, trustsAppends: format !== "raft-rs" };
+    this.#fold = new LogFold(native?.disk ?? "instant", options.step);
+    this.#reducerCheck = native === null ? null : new ReducerCheck({
+      ...native,
+      isComplete: () => this.#evidence.assumptions.complete,
+      receivers: survey.receivers,
+      sends: this.#sends,
+      report: (violation) => this.#report(violation),
+      note: (text) => this.notes.push(text),
+    });
+  }
+
+  get nodes(): ReadonlyMap<NodeId, Node> {
+    return this.#fold.nodes;
+  }
+
+  take(event: LogEvent): void {
+    const { at, happened, line, node } = event;
+    if (this.#reducerCheck !== null) {
+      if ("message" in happened) this.#checkDelivery(happened.message, line);
+      if ("state" in happened) this.#reducerCheck.started(happened.state, line);
+      return this.#apply(event);
+    }
+    if (this.nodes.size === 0) {
+      for (const state of initialStates(this.#survey)) {
+        this.#apply({ node: state.id, at, line: line - 1, happened: { state } });
+      }
+    }
+    if ("sent" in happened) this.#checkSend(happened.sent, line);
+    if ("status" in happened) this.#checkStatus(node, happened.status, line);
+    if ("violation" in happened) this.#report(happened.violation);
+    if ("step" in happened) this.#steps.check(happened.step).forEach((one) => this.#addDeviation(one));
+    if (!("message" in happened)) return;
+    for (const input of inputsFor(this.nodes, node, happened.message, this.#survey.usesPreVote)) {
+      this.#apply({ node: input.node, at, line, happened: input.happened });
+    }
+    this.#checkDelivery(happened.message, line);
+  }
+
+  finish(): void {
+    if (this.#unexplained === null || this.#reducerCheck?.hasWrongStart !== false) return;
+    const { line, message } = this.#unexplained;
+    if (this.#reducerCheck.isUnsent(message)) this.#report(unsentMessageViolation(message, line));
+    this.violations.sort((a, b) => a.line - b.line);
+  }
+
+  /** Returns the initial voters, if the log states them. */
+  #surveyEvents(events: readonly LogEvent[]): readonly NodeId[] | undefined {
+    const survey = this.#survey;
+    const started = new Set<NodeId>();
+    let voters: readonly NodeId[] | undefined;
+    let [unreadableLine, hasDisks] = [0, false];
+    for (const event of events) {
+      const { at, happened, line, node } = event;
+      if ("message" in happened) {
+        // An unreadable last line is only a truncated file, which hides nothing that came before.
+        if (unreadableLine > 0) survey.markPartial(`${this.#options.describeLine(unreadableLine)} is unreadable`);
+        if (at !== null && !survey.restarted.has(node)) this.#recordingEnds.set(node, line);
+        hasDisks ||= happened.message.type === "Persisted";
+        survey.add(node, happened.message, line);
+      } else if ("state" in happened) {
+        const { configuration, log, term } = happened.state;
+        voters ??= configuration.voters;
+        const isFresh = term === 0 && log.last.index === 0;
+        if (survey.receivers.has(node) || !isFresh) survey.restarted.add(node);
+        if (!survey.receivers.has(node) && !isFresh) survey.markPartial(`node ${node} starts with existing state`);
+      } else if (isStart(event)) {
+        if (started.has(node) || ("marker" in happened && happened.marker === "restart")) survey.restarted.add(node);
+      } else if ("marker" in happened && happened.marker === "unreadable") unreadableLine ||= line;
+      if ("status" in happened || "sent" in happened) { for (const id of nodesOf(event)) survey.nodes.add(id); }
+      if (isStart(event) || "message" in happened || "sent" in happened) started.add(node);
+    }
+    if (!hasDisks) this.#recordingEnds.clear();
+    return voters;
+  }
+
+  #apply(event: LogEvent): void {
+    const steps = this.#fold.take(event);
+    for (const step of steps) {
+      this.#sends.add(step);
+      this.#reducerCheck?.stepped(step);
+    }
+    this.#options.onEvent?.(event, steps, this.#reducerCheck?.hasWrongStart === false);
+  }
+
+  #checkDelivery(message: Message, line: number): void {
+    if (line === this.#survey.membershipChangeLine) this.#assume({ voters: [] });
+    if (this.#options.format === "tinykv") { for (const id of removedPeers(message)) this.#removed.add(id); }
+    if (!isFromPeer(message) || this.violations.length >= MAX_VIOLATIONS) return;
+    if (this.#options.played.has(message.from)) this.#playedLines.add(line);
+    this.#checkMerge(message, line);
+    this.#current = message;
+    this.#check(message.from, message.term, line, (evidence) => checkWithVoters(evidence, message));
+    this.#reducerCheck?.delivered(message, this.nodes.get(message.from), line);
+    this.#current = null;
+  }
+
+  /** In a complete log, a send must not count as a delivery. A traced send is checked with its step. */
+  #checkSend(message: PeerMessage, line: number): void {
+    // A send is logged before the fsync that the message waits for, so a crash may have cancelled it.
+    if (this.gap === null || this.#isTraced || this.#survey.restarted.has(message.from)) return;
+    this.#check(message.from, message.term, line, (evidence) => checkWithVoters(evidence, message));
+  }
+
+  #checkStatus(node: NodeId, { role, term = 0, vote = 0 }: NodeStatus, line: number): void {
+    if (term === 0) return;
+    if (role === "leader") {
+      return this.#check(node, term, line, (evidence) => checkLeader(evidence, { from: node, term }));
+    }
+    const candidate = role === "candidate" ? node : vote;
+    if (candidate === 0 || this.#survey.restarted.has(node)) return;
+    this.#check(node, term, line, (evidence) => castVote(evidence, node, candidate, term));
+  }
+
+  /** Runs a check of what `node` did in `term`. */
+  #check(node: NodeId, term: number, line: number, check: (evidence: Evidence) => CheckResult): void {
+    const before = this.#evidence;
+    const [after, violations] = check({ ...before, line });
+    this.#evidence = after;
+    if (nodeFacts(after, node, term).hasLed && !nodeFacts(before, node, term).hasLed) {
+      this.leaders.push({ term, node, line });
+    }
+    for (const found of violations) {
+      const isMadeUp = [found, ...found.evidence].some(({ line }) => this.#playedLines.has(line));
+      if (!isMadeUp && !(this.#removed.has(node) && DURABILITY_RULES.includes(found.rule))) this.#report(found);
+    }
+  }
+
+  /**
+   * A log that was merged from per-node recordings is complete only until a recording ends, or until a message precedes
+   * its send, which inexact clocks can cause. Whether that message is ever sent is decided by {@linkcode finish}.
+   */
+  #checkMerge(message: PeerMessage, line: number): void {
+    const end = this.#recordingEnds.get(message.from);
+    if (!this.#evidence.assumptions.complete || end === undefined) return;
+    if (line <= end && !this.#reducerCheck?.isUnsent(message)) return;
+    if (line <= end) this.#unexplained = { message, line };
+    this.#assume({ complete: false });
+    this.#skip(
+      COMPLETE_LOG_RULES,
+      `inputs of node ${message.from} may be missing or out of order from line ${line} on`,
+    );
+  }
+
+  #assume(change: Partial<Evidence["assumptions"]>): void {
+    this.#evidence = { ...this.#evidence, assumptions: { ...this.#evidence.assumptions, ...change } };
+  }
+
+  #skip(rules: readonly SafetyRule[], reason: string): void {
+    this.skippedRules.push({ rules, reason });
+  }
+
+  #addDeviation(deviation: Deviation): void {
+    const { cause, input, isUnsafe, kind, line, message, reducer } = deviation;
+    const count = this.#deviationCounts.get(kind) ?? 0;
+    this.#deviationCounts.set(kind, count + 1);
+    if (!isUnsafe && count < MAX_DEVIATIONS_PER_KIND) this.deviations.push(deviation);
+    if (!isUnsafe || count > 0) return;
+    this.#report({
+      ...violation("figure-2", line, message, [input]),
+      cause,
+      ...reducer === undefined ? {} : { reducer },
+    });
+  }
+
+  #report(violation: GroupViolation): void {
+    const { violations } = this;
+    // Retransmissions repeat a violation, and a broken rule says more than the contradiction that comes with it.
+    const isRedundant = violation.rule === "contradicts-reducer" && violations.at(-1)?.line === violation.line;
+    if (isRedundant || this.#reported.has(violation.message) || violations.length >= MAX_VIOLATIONS) return;
+    this.#reported.add(violation.message);
+    const reducer = this.#current === null ? null : this.#describeAlternative(this.#current);
+    violations.push(reducer === null ? violation : { ...violation, reducer });
+  }
+
+  #describeAlternative(logged: PeerMessage): string | null {
+    const sender = this.nodes.get(logged.from);
+    if (sender === undefined || !this.#survey.receivers.has(sender.id)) return null;
+    const sent = this.#sends.counterpart(logged)?.message;
+    if (sent !== undefined && addressed(sent) === addressed(logged)) return null;
+    // An illustration's state is a guess, so only its answer to the same request is worth showing.
+    const isAnswer = logged.type.endsWith("Response") && sent?.term === logged.term;
+    return isAnswer || this.#reducerCheck !== null
+      ? this.#sends.describe(logged, sender, this.#options.describeLine)
+      : null;
+  }
+}
+
+/** Decodes eraftpb's `ConfChange`: field 1 is 1 for a removal, and field 2 is the peer as a varint. */
+function removedPeers(message: Message): readonly NodeId[] {
+  return (message.type === "Append" ? message.entries : []).flatMap(({ data, type }) => {
+    if (type === "normal" || data[0] !== 0x08 || data[1] !== 1 || data[2] !== 0x10) return [];
+    const varint = [...data.subarray(3, 7)];
+    return varint.slice(0, varint.findIndex((byte) => byte < 128) + 1).reduceRight(
+      (id, byte) => id * 128 + byte % 128,
+      0,
+    );
+  });
+}

@@ -1,0 +1,47 @@
+/**
+ * Detects whether a message log is in this library's format or in another implementation's.
+ *
+ * @module
+ */
+import { BadInput } from "../../runtime/input/bad_input.ts";
+import { ForeignReader } from "../foreign/foreign_reader.ts";
+import { RecordingError } from "../recording/record.ts";
+import { type NodeNames, SUPPORTED_FORMATS } from "./log_event.ts";
+import { LogReader } from "./log_reader.ts";
+
+/** One pass over the lines of a file, which avoids holding its text in memory. */
+export interface Pass {
+  /** Whether invalid UTF-8 is an error. Other programs' logs may contain any bytes. */
+  readonly isStrict: boolean;
+  /** Returns false to end the pass early. */
+  readonly take: (line: string) => boolean;
+}
+
+export function noMessagesError(file: string): BadInput {
+  return new BadInput(`${file}: no Raft messages found. ${SUPPORTED_FORMATS}.`);
+}
+
+/** The first message decides the format. Without one, a log that looks native gets the native reader's error. */
+export function* chooseReader(file: string, names: NodeNames): Generator<Pass, LogReader | ForeignReader> {
+  const [native, foreign] = [new LogReader(file), new ForeignReader()];
+  let [isValidNative, looksNative] = [true, false];
+  yield {
+    isStrict: false,
+    take: (line) => {
+      try {
+        if (isValidNative) native.take(line);
+      } catch (error) {
+        if (!(error instanceof RecordingError)) throw error;
+        isValidNative = false;
+      }
+      looksNative ||= /^[\s[]*\{?\W?(?:nodes?|type|version|voters)["']?:/.test(line.slice(0, 100));
+      if (!isValidNative) foreign.take(line);
+      return native.messages + foreign.messages === 0;
+    },
+  };
+  if (native.messages === 0 && (foreign.messages > 0 || foreign.format === "etcd-trace")) {
+    return new ForeignReader(names);
+  }
+  if (isValidNative || looksNative || native.messages > 0) return new LogReader(file);
+  throw noMessagesError(file);
+}

@@ -1,0 +1,221 @@
+/**
+ * Reads what `go test -v` adds to a message log: the tests with their outcomes and assertions, and the trace lines that
+ * `docs/guides/tinykv.md` adds to `Step`. Every other line goes to the reader of the log's format.
+ *
+ * @module
+ */
+import type { EntryId, NodeId } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import { isFromPeer } from "../run/message_origin.ts";
+import type { TracedState, TracedStep } from "../safety/figure_2.ts";
+import type { EventReader, LogEvent, TestOutcome } from "./log_event.ts";
+
+/** One run of a test or subtest. */
+export interface GoTest {
+  readonly name: string;
+  /** The line that starts it. */
+  readonly line: number;
+  outcome: TestOutcome;
+  /** The first lines that it reported with `t.Errorf` and the like, or its panic. */
+  readonly assertions: { readonly line: number; readonly text: string }[];
+}
+
+/** The output from `line` up to the next section. `test` is null outside of tests. */
+export interface Section {
+  readonly line: number;
+  readonly test: GoTest | null;
+  /** Whether the lines of several tests are mixed, because the tests ran in parallel or without `-v`. */
+  isMixed: boolean;
+}
+
+const MAX_ASSERTIONS = 20;
+const MAX_ASSERTION_CHARS = 2_000;
+
+const OUTCOMES: Readonly<Record<string, TestOutcome>> = { PASS: "passed", FAIL: "failed", SKIP: "skipped" };
+/** By first letter, because solutions rename the roles. */
+const ROLES: Readonly<Record<string, TracedState["role"]>> = { f: "follower", c: "candidate", l: "leader" };
+
+const TEST_OUTPUT = /^(?:=== RUN |--- FAIL: |PASS$|FAIL$|ok {2}\t)/;
+const TEST_START = /^=== (RUN|CONT|PAUSE) +(\S{1,500})/;
+const TEST_END = /^ {0,40}--- (PASS|FAIL|SKIP): (\S{1,500})/;
+const ASSERTION = /^\s{1,40}[\w.-]{1,100}\.go:\d{1,9}: /;
+const CRASH = /^(?:panic|fatal error): |^.{0,100}\[fatal\] /;
+const STACK_FRAME = /^\t(?:\S{0,500}\/)?([\w.-]{1,100}\/[\w.-]{1,100}\.go:\d{1,9})/;
+const TRACE = /\braft-(before|sent|after) id=(\d{1,6}) /;
+const STATE =
+  /role=(?:State)?([FCL])[\w-]{0,20} term=(\d{1,15}) vote=(\d{1,15}) elapsed=(-?\d{1,15}) commit=(\d{1,20}) last=(\d{1,20}) log=\[([\d/ ]*)\] match=map\[([\d: ]*)\]/iy;
+
+/** A call of `Step` that has not returned yet. */
+interface OpenStep extends Pick<TracedStep, "before" | "line"> {
+  readonly message: TracedStep["message"] | null;
+  readonly sent: { readonly message: PeerMessage; readonly line: number }[];
+  /** The calls of `Step` from within this one. They are part of it, so their lines are skipped. */
+  nested: number;
+}
+
+export class GoTestReader {
+  readonly tests: GoTest[] = [];
+  readonly sections: Section[] = [{ line: 0, test: null, isMixed: false }];
+  /** The number of lines that the inner reader counted as messages, although they were sends. */
+  sends = 0;
+  /** Whether any line comes from `go test`. */
+  hasOutput = false;
+  readonly #reader: EventReader;
+  readonly #byName = new Map<string, GoTest>();
+  readonly #parallel = new Set<GoTest>();
+  readonly #steps = new Map<NodeId, OpenStep>();
+  readonly #states = new Map<NodeId, TracedState>();
+  #line = 0;
+  #unreadableLine = 0;
+  /** The test that assertions belong to. */
+  #current: GoTest | null = null;
+  /** What the next line may continue. */
+  #continues: "assertion" | "crash" | null = null;
+
+  constructor(reader: EventReader) {
+    this.#reader = reader;
+  }
+
+  get notes(): readonly string[] {
+    const advice = "Copy the trace functions from docs/guides/tinykv.md.";
+    return this.#unreadableLine === 0 ? [] : [`The state in line ${this.#unreadableLine} is unreadable. ${advice}`];
+  }
+
+  take(raw: string): readonly LogEvent[] {
+    this.#line++;
+    const text = raw.startsWith('{"Time":') || raw.startsWith('{"Action":') ? outputOfJson(raw) : raw;
+    const trace = text.includes("raft-") ? TRACE.exec(text) : null;
+    if (trace !== null) return this.#readTrace(trace[1], Number(trace[2]), text, trace.index + trace[0].length);
+    const events = this.#reader.take(text);
+    // An assertion may print a message that was never delivered. Only its wording tells it from `t.Logf("%+v", m)`.
+    const isTestLine = events.length === 0 || text.startsWith("=== ") || CRASH.test(text) ||
+      (ASSERTION.test(text) && /\b(?:want|expected|got)\b/i.test(text));
+    if (!isTestLine) return events;
+    this.#readTestLine(text);
+    return CRASH.test(text) ? events : [];
+  }
+
+  #readTestLine(text: string): void {
+    const line = this.#line;
+    this.hasOutput ||= TEST_OUTPUT.test(text);
+    const [, verb, started] = TEST_START.exec(text) ?? [];
+    if (started !== undefined) return this.#start(verb, started);
+    const [, outcome, ended] = TEST_END.exec(text) ?? [];
+    if (ended !== undefined) return this.#end(OUTCOMES[outcome], ended);
+    const assertions = this.#current?.assertions ?? [];
+    const last = assertions.length - 1;
+    if (CRASH.test(text)) {
+      if (this.#continues === "crash" || this.#current === null) return;
+      // A crash after a test has passed comes from a goroutine that the test left behind.
+      if (this.#current.outcome !== "passed") assertions.push({ line, text: text.slice(0, MAX_ASSERTION_CHARS) });
+      this.#continues = this.#current.outcome === "passed" ? null : "crash";
+    } else if (this.#continues === "crash") {
+      const [, frame] = STACK_FRAME.exec(text) ?? [];
+      if (frame === undefined || /^(?:runtime|testing|log|time)\//.test(frame)) return;
+      assertions[last] = { ...assertions[last], text: `${frame}: ${assertions[last].text}` };
+      this.#continues = null;
+    } else if (ASSERTION.test(text)) {
+      this.#continues = this.#current !== null && assertions.length < MAX_ASSERTIONS ? "assertion" : null;
+      if (this.#continues !== null) assertions.push({ line, text: text.trim().slice(0, MAX_ASSERTION_CHARS) });
+    } else if (this.#continues === "assertion" && text.startsWith("        ")) {
+      if (text.includes("Error Trace:")) return;
+      const joined = `${assertions[last].text} ${text.trim().replace(/\s+/g, " ")}`;
+      assertions[last] = { ...assertions[last], text: joined.slice(0, MAX_ASSERTION_CHARS) };
+    } else this.#continues = null;
+  }
+
+  #start(verb: string, name: string): void {
+    const test = (verb === "RUN" ? undefined : this.#byName.get(name)) ?? this.#add(name);
+    if (verb === "PAUSE") return void this.#parallel.delete(test);
+    if (verb === "CONT") this.#parallel.add(test);
+    const isMixed = [...this.#parallel].some((other) => other !== test && !name.startsWith(`${other.name}/`));
+    if (isMixed) this.sections[this.sections.length - 1].isMixed = true;
+    this.sections.push({ line: this.#line, test, isMixed });
+    [this.#current, this.#continues] = [test, null];
+    this.#steps.clear();
+    this.#states.clear();
+  }
+
+  #end(outcome: TestOutcome, name: string): void {
+    const known = this.#byName.get(name);
+    // Without -v, only failed tests are named, and only when they end.
+    if (known === undefined) this.sections[this.sections.length - 1].isMixed ||= this.tests.length > 0;
+    const test = known ?? this.#add(name);
+    test.outcome = outcome;
+    this.#parallel.delete(test);
+    [this.#current, this.#continues] = [test, null];
+  }
+
+  #add(name: string): GoTest {
+    const test: GoTest = { name, line: this.#line, outcome: "unfinished", assertions: [] };
+    this.tests.push(test);
+    this.#byName.set(name, test);
+    return test;
+  }
+
+  /** The inner reader gets every line, if only as a blank one, because it counts them. */
+  #readTrace(kind: string, node: NodeId, text: string, start: number): readonly LogEvent[] {
+    const line = this.#line;
+    const open = this.#steps.get(node);
+    if (open !== undefined && (kind === "before" || open.nested > 0)) {
+      open.nested += kind === "before" ? 1 : kind === "after" ? -1 : 0;
+      return this.#reader.take("");
+    }
+    STATE.lastIndex = start;
+    const state = kind === "sent" ? null : stateOf(STATE.exec(text));
+    // Tests often leave out the receiver, and some solutions the sender.
+    const own = kind === "sent" ? "From" : "To";
+    const rest = text.slice(state === null ? start : STATE.lastIndex).replace(` ${own}:0 `, ` ${own}:${node} `);
+    const events = this.#reader.take(kind === "after" ? "" : text.slice(0, text.indexOf("raft-")) + rest);
+    const [message = null] = events.flatMap(({ happened }) => "message" in happened ? [happened.message] : []);
+    if (kind === "sent") {
+      if (message !== null) this.sends++;
+      if (message === null || !isFromPeer(message)) return [];
+      open?.sent.push({ message, line });
+      return [{ node, at: events[0].at, line, happened: { sent: message } }];
+    }
+    if (kind === "after") this.#steps.delete(node);
+    if (state === null) {
+      this.#unreadableLine ||= line;
+      return events;
+    }
+    const previous = this.#states.get(node);
+    this.#states.set(node, state);
+    if (kind === "after") {
+      if (open === undefined || open.message === null) return [];
+      const step = { ...open, message: open.message, node, after: state, afterLine: line };
+      return [{ node, at: null, line, happened: { step } }];
+    }
+    this.#steps.set(node, { before: state, line, message, sent: [], nested: 0 });
+    const isRebuilt = previous !== undefined && (state.term < previous.term || state.last < previous.last);
+    return isRebuilt ? [{ node, at: null, line, happened: { marker: "newCluster" } }, ...events] : events;
+  }
+}
+
+/** `go test -json` wraps each line of output in an object. */
+function outputOfJson(text: string): string {
+  try {
+    const { Action, Output = "" } = JSON.parse(text);
+    return typeof Action === "string" && typeof Output === "string" ? Output.trimEnd() : text;
+  } catch {
+    return text;
+  }
+}
+
+function stateOf(fields: RegExpExecArray | null): TracedState | null {
+  if (fields === null) return null;
+  const [term, vote, elapsed, commit, last] = fields.slice(2, 7).map(Number);
+  const pairs = (list: string): readonly (readonly [number, number])[] =>
+    [...list.matchAll(/\b(\d{1,15})[/:](\d{1,15})\b/g)].map(([, a, b]) => [Number(a), Number(b)]);
+  const entries = pairs(fields[7]).map(([index, term]): EntryId => ({ index, term }));
+  return {
+    role: ROLES[fields[1].toLowerCase()],
+    term,
+    vote,
+    elapsed,
+    commit,
+    last,
+    entries,
+    match: new Map(pairs(fields[8])),
+  };
+}

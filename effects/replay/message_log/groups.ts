@@ -1,0 +1,138 @@
+/**
+ * Splits the events of a log into the Raft groups that can be checked on their own.
+ *
+ * One log can hold many clusters under the same ids: one per test, one per row of a table-driven test, or one per
+ * deployment. It can also hold several groups at once, such as TinyKV's regions. Splitting too often only makes a group
+ * look like a log whose start is missing, which can hide a violation but not invent one.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../core/entry.ts";
+import { TINYKV_BOOTSTRAP } from "../safety/survey.ts";
+import { pushTo } from "../timeline/push_to.ts";
+import { type LogEvent, type LogFormat, peerMessageOf } from "./log_event.ts";
+
+/** The libraries whose own tests build nodes by hand and make up messages. */
+const STEPPED_FORMATS: readonly LogFormat[] = ["tinykv", "etcd", "etcd-log"];
+
+/** Whether the events of a Go test may come from a test that calls `Step` itself, rather than from running servers. */
+export function isUnitTest(format: LogFormat, events: readonly LogEvent[]): boolean {
+  const first = events.map(peerMessageOf).find((message) => message?.type === "RequestVote");
+  const isStore = first !== undefined && first.last.index === TINYKV_BOOTSTRAP && first.term > TINYKV_BOOTSTRAP;
+  return STEPPED_FORMATS.includes(format) && !isStore;
+}
+
+/** Splits a unit test where it builds its nodes again. */
+export function splitRows(events: readonly LogEvent[]): readonly (readonly LogEvent[])[] {
+  const rows: LogEvent[][] = [[]];
+  /** The highest term that each node has shown in this row. */
+  const terms = new Map<NodeId, number>();
+  events.forEach((event, i) => {
+    const { happened, node } = event;
+    const isCampaign = "message" in happened && happened.message.type === "Campaign";
+    const request = isCampaign ? events.slice(i + 1, i + MAX_LOOKAHEAD).map(peerMessageOf).find(Boolean) : null;
+    const repeatsTerm = (request?.type === "RequestVote" || request?.type === "RequestPreVote") &&
+      request.from === node && request.term <= (terms.get(node) ?? 0);
+    if (
+      repeatsTerm || (isStart(event) && terms.has(node)) || ("marker" in happened && happened.marker === "newCluster")
+    ) {
+      rows.push([]);
+      terms.clear();
+    }
+    rows[rows.length - 1].push(event);
+    const message = peerMessageOf(event);
+    if (isStart(event)) terms.set(node, 0);
+    if (message === null || message.type === "RequestPreVote" || message.type === "RequestPreVoteResponse") return;
+    terms.set(message.from, Math.max(message.term, terms.get(message.from) ?? 0));
+    terms.set(node, terms.get(node) ?? 0);
+  });
+  return rows;
+}
+
+/** The events between a campaign and its first delivered request: its sends, and the node's own remarks. */
+const MAX_LOOKAHEAD = 32;
+
+/**
+ * Splits a log where the whole cluster is created again. A single node that comes back without its state is a fault,
+ * provided that another node stayed up.
+ */
+export function splitDeployments(events: readonly LogEvent[]): readonly (readonly LogEvent[])[] {
+  const starts = [0];
+  const active = new Set<NodeId>();
+  let pending: { readonly at: number; readonly restarted: Set<NodeId> } | null = null;
+  for (const [i, event] of events.entries()) {
+    const { node } = event;
+    if (isFreshStart(event) && active.has(node)) (pending ??= { at: i, restarted: new Set() }).restarted.add(node);
+    else if (active.has(node) && !pending?.restarted.has(node) && !mayPrecedeStart(event)) pending = null;
+    if (node !== 0 && !isStart(event) && pending === null) active.add(node);
+    if (pending !== null && 2 * pending.restarted.size > active.size) {
+      starts.push(pending.at);
+      active.clear();
+      pending = null;
+    }
+  }
+  return starts.map((start, i) => events.slice(start, starts[i + 1]));
+}
+
+/** A starting process may log its role or its peers before the line that marks its start. */
+function mayPrecedeStart({ happened }: LogEvent): boolean {
+  return "remark" in happened || ("status" in happened && (happened.status.term ?? 0) <= 1);
+}
+
+export function isStart({ happened }: LogEvent): boolean {
+  return "status" in happened
+    ? happened.status.isStart === true
+    : "marker" in happened && (happened.marker === "start" || happened.marker === "restart");
+}
+
+/** A start that does not show an earlier term. A restore from a backup starts in term 1. */
+function isFreshStart(event: LogEvent): boolean {
+  const { happened } = event;
+  return isStart(event) &&
+    ("status" in happened ? (happened.status.term ?? 0) <= 1 : "marker" in happened && happened.marker === "start");
+}
+
+/** The nodes that an event names. */
+export function nodesOf(event: LogEvent): readonly NodeId[] {
+  const { happened, node } = event;
+  const message = "sent" in happened ? happened.sent : peerMessageOf(event);
+  const others = message !== null
+    ? [message.from, message.to]
+    : "status" in happened
+    ? happened.status.voters ?? []
+    : [];
+  return [node, ...others].filter((id) => id !== 0);
+}
+
+/** Splits events by the sets of nodes that talk to each other. A node that talks to nobody is no group of its own. */
+export function splitGroups(events: readonly LogEvent[]): readonly (readonly LogEvent[])[] {
+  const parents = new Map<NodeId, NodeId>();
+  const rootOf = (node: NodeId): NodeId => {
+    let root = node;
+    for (let parent; (parent = parents.get(root) ?? root) !== root;) root = parent;
+    if (root !== node) parents.set(node, root);
+    return root;
+  };
+  const linked = new Set<NodeId>();
+  for (const event of events) {
+    const [first, ...others] = nodesOf(event);
+    for (const other of others.filter((id) => id !== first)) {
+      linked.add(first).add(other);
+      parents.set(rootOf(other), rootOf(first));
+    }
+  }
+  const roots = new Set([...linked].map(rootOf));
+  if (roots.size <= 1) return [events];
+  const groups = new Map<NodeId, LogEvent[]>();
+  for (const event of events) {
+    // An unreadable line may belong to any group.
+    for (const root of event.node === 0 ? roots : [rootOf(event.node)]) pushTo(groups, root, event);
+  }
+  return [...groups.values()];
+}
+
+/** The nodes that send messages in a unit test and never receive one. The test itself may be playing them. */
+export function playedNodes(events: readonly LogEvent[]): ReadonlySet<NodeId> {
+  const receivers = new Set(events.map(({ node }) => node));
+  return new Set(events.flatMap((event) => peerMessageOf(event)?.from ?? []).filter((id) => !receivers.has(id)));
+}
