@@ -27,8 +27,11 @@ export const LOG_TIME_VERSION = 2;
 /** Adds the cluster record, and the entries and peer requests that were introduced with it. */
 export const RECORD_VERSION = 3;
 
+/** Adds the commands of `replicate` that hold changes instead of actions, and the fence base of `runOnLeader`. */
+export const CHANGES_VERSION = 4;
+
 /** The highest cluster version that this build supports. */
-export const SUPPORTED_VERSION = RECORD_VERSION;
+export const SUPPORTED_VERSION = CHANGES_VERSION;
 
 // ---- The record ----
 

@@ -1,8 +1,12 @@
 /**
- * Immutable JSON values that behave identically before and after a snapshot.
+ * Immutable JSON values: patches between them, and snapshots of them.
+ *
+ * Patches and snapshots preserve key order and shared objects, so a reducer that iterates or compares with `===` behaves
+ * the same in every process.
  *
  * @module
  */
+import type { TimeSlice } from "../clock/clock.ts";
 import { Problem } from "../problem.ts";
 
 /** A value that JSON would drop or change. */
@@ -10,90 +14,407 @@ export class NotJson extends Problem {
   override name = "NotJson";
 }
 
-/** A fixed limit, so that whether a value is accepted does not depend on a node's free stack. */
-const MAX_DEPTH = 200;
+/**
+ * JSON that builds a new value from its counterpart, the old value in the same place. Patches are stored in the log, so
+ * this format is permanent.
+ *
+ * ```text
+ * null, true, 1, "a"                 that value
+ * { key: patch }                     an object with these keys
+ * [SAME]                             the counterpart
+ * [EDIT, [key…], key, patch, …]      the counterpart without the listed keys, and then with the others set
+ * [ARRAY, item…]                     an array, where each item is a patch or one of:
+ *   [RANGE, start, count]              elements of the counterpart
+ *   [ELEMENT, index, patch]            a patch of one element of the counterpart
+ * [MOVED, key…]                      the object or array at this path of the old state
+ * [REPEATED, n]                      the nth object or array that this patch has completed
+ * ```
+ */
+export type Patch = null | boolean | number | string | Patch[] | { [key: string]: Patch };
+
+const [SAME, EDIT, ARRAY, RANGE, ELEMENT, MOVED, REPEATED] = [0, 1, 2, 3, 4, 5, 6];
 
 /** An object or array. */
-type Container = Record<string, unknown>;
+type Container = Record<string | number, unknown>;
 
-/** Validates, copies and freezes values. Parts that it froze earlier are reused, so the cost follows the change. */
+/** Creates deeply frozen values. It recognizes the parts that it created, so the cost follows the change. */
 export class FrozenJson {
   readonly #frozen = new WeakSet<object>();
 
-  /** Returns a deeply frozen copy. Throws `NotJson` with the path of an invalid value, starting at `name`. */
-  freeze<A>(value: A, name: string): A {
-    const path: (string | number)[] = [];
-    // Null marks an object that is still being copied, which reveals a cycle.
-    const copies = new Map<object, object | null>();
-    const fail = (found: string): never => {
-      const where = name + path.slice(0, 20).map((key) => typeof key === "number" ? `[${key}]` : `.${key}`).join("");
-      throw new NotJson(
-        `${where} must be JSON (plain object, array, string, finite number, boolean or null), got ${found}.`,
-      );
+  /** Returns the patch from the frozen value `old` to `next`. Throws `NotJson` with a path that starts at `name`. */
+  diff(old: unknown, next: unknown, name: string): Patch {
+    for (let known: ObjectSet = this.#frozen;;) {
+      const differ = new Differ(name, known);
+      const patch = differ.visit(next, { value: old, key: "", parent: null });
+      const reachable = differ.locateMoved(old);
+      if (reachable === null) return patch;
+      // `next` contains a part of some earlier state, which other processes no longer have.
+      known = reachable;
+    }
+  }
+
+  /** Returns the frozen value that `patch` builds from the frozen value `old`. */
+  apply(old: unknown, patch: Patch): unknown {
+    const built: object[] = [];
+    const finish = (container: object): object => {
+      this.#frozen.add(Object.freeze(container));
+      built.push(container);
+      return container;
     };
-    const child = (item: unknown, key: string | number): unknown => {
-      path.push(key);
-      const copy = visit(item);
-      path.pop();
-      return copy;
+    const build = (patch: Patch, counterpart: unknown): unknown => {
+      if (!isContainer(patch)) return patch;
+      if (!Array.isArray(patch)) {
+        return finish(mapValues({ ...patch }, (item, key) => build(item as Patch, childOf(counterpart, key))));
+      }
+      switch (patch[0]) {
+        case SAME:
+          return counterpart;
+        case EDIT:
+          return finish(editObject(counterpart as Container, patch, build));
+        case ARRAY:
+          return finish(editArray(Array.isArray(counterpart) ? counterpart : [], patch, build));
+        case MOVED:
+          return patch.slice(1).reduce<unknown>((parent, key) => childOf(parent, key as string), old);
+        case REPEATED:
+          return built[patch[1] as number];
+        default:
+          throw new Error(`unknown patch operation ${patch[0]}, possibly written by a newer release`);
+      }
     };
-    const visit = (item: unknown): unknown => {
-      if (item === null || typeof item === "string" || typeof item === "boolean") return item;
-      // Adding zero turns -0 into 0, as JSON does.
-      if (typeof item === "number") return Number.isFinite(item) ? item + 0 : fail(String(item));
-      if (typeof item !== "object") return fail(typeof item);
-      if (this.#frozen.has(item)) return item;
-      if (copies.has(item)) return copies.get(item) ?? fail("a circular reference");
-      const defect = path.length < MAX_DEPTH ? describeNonPlain(item) : `more than ${MAX_DEPTH} levels of nesting`;
-      if (defect !== undefined) return fail(defect);
-      copies.set(item, null);
-      const copy = Array.isArray(item) ? Array.from(item, child) : mapValues({ ...item }, child);
-      copies.set(item, copy);
-      this.#frozen.add(Object.freeze(copy));
-      return copy;
-    };
-    return visit(value) as A;
+    return build(patch, old);
+  }
+
+  /** Returns a frozen copy of `next`, which shares the unchanged parts of `old`. Throws `NotJson`. */
+  freeze<A>(next: A, name: string, old?: unknown): A {
+    return this.apply(old, this.diff(old, next, name)) as A;
   }
 
   /** Parses the output of {@linkcode serialize} into a frozen value. */
-  deserialize(text: string): unknown {
-    const table: Container[] = JSON.parse(text);
-    for (const row of table) {
-      mapValues(row, (item) => Array.isArray(item) ? table[item[0]] : item);
-      this.#frozen.add(Object.freeze(row));
+  async deserialize(text: string, slice: TimeSlice): Promise<unknown> {
+    const table: Container[] = [];
+    // Older releases wrote the whole table on one line.
+    for (const line of text.slice(1, -1).split("\n,")) {
+      for (const row of JSON.parse(`[${line}]`)) table.push(row);
+      if (slice.isOver) await slice.pause();
     }
-    return table[0].root;
+    const resolve = (item: unknown): unknown => Array.isArray(item) ? table[item[0]] : item;
+    for (const row of table) {
+      if (!Array.isArray(row)) mapValues(row, resolve);
+      else for (let i = 0; i < row.length; i++) row[i] = resolve(row[i]);
+      this.#frozen.add(Object.freeze(row));
+      if (slice.isOver) await slice.pause();
+    }
+    return table[0];
   }
 }
 
+/** Throws `NotJson` unless `value` survives JSON unchanged. Returns its JSON. */
+export function toJson(value: unknown, name: string): string {
+  new Differ(name, NO_OBJECTS).visit(value, null);
+  return JSON.stringify(value);
+}
+
+const LINE_LENGTH = 65_536;
+
 /**
- * Serializes a frozen value as a JSON array with one row per object or array, where `[n]` refers to row n. Nested JSON
- * would duplicate shared objects, so a reducer that compares with `===` would diverge on a restored replica.
+ * Serializes a value, line by line, as a JSON array with one row per object or array, where `[n]` refers to row n. Nested
+ * JSON would duplicate shared objects.
  */
-export function serialize(root: unknown): string {
-  const rows = new Map<object, number>([[{ root }, 0]]);
+export function* serialize(root: object): Generator<string> {
+  const rows = new Map<object, number>([[root, 0]]);
   const reference = (item: unknown): unknown => {
-    if (typeof item !== "object" || item === null) return item;
+    if (!isContainer(item)) return item;
     if (!rows.has(item)) rows.set(item, rows.size);
     return [rows.get(item)];
   };
-  const table: unknown[] = [];
+  let line = "";
   // The iterator also visits the rows that `reference` adds.
-  for (const row of rows.keys()) table.push(Array.isArray(row) ? row.map(reference) : mapValues({ ...row }, reference));
-  return JSON.stringify(table);
+  for (const row of rows.keys()) {
+    const flat = Array.isArray(row) ? Array.from(row).map(reference) : mapValues({ ...row }, reference);
+    line += (row === root ? "[" : ",") + JSON.stringify(flat);
+    if (line.length < LINE_LENGTH) continue;
+    yield `${line}\n`;
+    line = "";
+  }
+  yield `${line}]`;
+}
+
+/** A fixed limit, so that whether a value is accepted does not depend on a node's free stack. */
+const MAX_DEPTH = 200;
+
+/** From this length, each pass over an array counts. */
+const LONG_ARRAY_LENGTH = 1_000;
+
+/** After this many linear searches of one array, an index is cheaper. */
+const MAX_LINEAR_SEARCHES = 16;
+
+type ObjectSet = Pick<WeakSet<object>, "has">;
+
+const NO_OBJECTS: ObjectSet = new WeakSet();
+
+/** A value of the old state, and its path. */
+interface Place {
+  readonly value: unknown;
+  readonly key: string | number;
+  readonly parent: Place | null;
+}
+
+/** Validates one new value and computes its patch. */
+class Differ {
+  readonly #name: string;
+  /** The objects and arrays that may be parts of the old state. */
+  readonly #known: ObjectSet;
+  readonly #path: (string | number)[] = [];
+  /** The number of each completed object or array. Null marks one that is still being visited, which reveals a cycle. */
+  readonly #numbers = new Map<object, number | null>();
+  #completed = 0;
+  /** The `MOVED` operations whose paths are not known yet. */
+  readonly #moved = new Map<unknown, Patch[]>();
+  /** The old objects and arrays that have changed. A moved value usually comes from one of them. */
+  readonly #changed: Place[] = [];
+
+  constructor(name: string, known: ObjectSet) {
+    this.#name = name;
+    this.#known = known;
+  }
+
+  visit(item: unknown, old: Place | null): Patch {
+    if (item === null || typeof item === "string" || typeof item === "boolean") return item;
+    // Adding zero turns -0 into 0, as JSON does.
+    if (typeof item === "number") return Number.isFinite(item) ? item + 0 : this.#fail(String(item));
+    if (!isContainer(item)) return this.#fail(typeof item);
+    if (item === old?.value) return [SAME];
+    if (this.#known.has(item)) return this.#moved.get(item) ?? this.#move(item);
+    const number = this.#numbers.get(item);
+    if (number !== undefined) return number === null ? this.#fail("a circular reference") : [REPEATED, number];
+    this.#checkPlain(item, old?.value);
+    this.#numbers.set(item, null);
+    if (old !== null && isContainer(old.value)) this.#changed.push(old);
+    const patch = Array.isArray(item) ? this.#array(item, old) : this.#object(item, old);
+    this.#numbers.set(item, this.#completed++);
+    return patch;
+  }
+
+  /** Fills in the paths of moved values. If one is not in `root`, returns the objects and arrays that are. */
+  locateMoved(root: unknown): ObjectSet | null {
+    if (this.#moved.size === 0) return null;
+    const top: Place = { value: root, key: "", parent: null };
+    this.#found(top);
+    for (const place of this.#changed) this.#searchChildren(place, () => {});
+    const seen = new Set<unknown>([root]);
+    const queue = isContainer(root) ? [top] : [];
+    for (const place of queue) {
+      if (this.#moved.size === 0) return null;
+      this.#searchChildren(place, (value, key) => {
+        if (!seen.has(value)) queue.push({ value, key, parent: place });
+        seen.add(value);
+      });
+    }
+    return this.#moved.size === 0 ? null : seen;
+  }
+
+  #searchChildren(parent: Place, visit: (value: unknown, key: string | number) => void): void {
+    if (this.#moved.size === 0) return;
+    const container = parent.value as Container;
+    const keys = Array.isArray(container) ? null : Object.keys(container);
+    const values = keys?.map((key) => container[key]) ?? Array.from(container as unknown as unknown[]);
+    for (let i = 0; i < values.length && this.#moved.size > 0; i++) {
+      const value = values[i];
+      if (!isContainer(value)) continue;
+      if (this.#moved.has(value)) this.#found({ value, key: keys?.[i] ?? i, parent });
+      visit(value, keys?.[i] ?? i);
+    }
+  }
+
+  #found(place: Place): void {
+    const path: Patch[] = [];
+    for (let at = place; at.parent !== null; at = at.parent) path.push(at.key);
+    for (const key of path.reverse()) this.#moved.get(place.value)?.push(key);
+    this.#moved.delete(place.value);
+  }
+
+  #move(item: object): Patch {
+    const patch = [MOVED];
+    this.#moved.set(item, patch);
+    return patch;
+  }
+
+  #child(item: unknown, key: string | number, parent: Place | null, oldKey: string | number = key): Patch {
+    this.#path.push(key);
+    const value = isContainer(item) ? childOf(parent?.value, oldKey) : undefined;
+    const patch = this.visit(item, value === undefined ? null : { value, key: oldKey, parent });
+    this.#path.pop();
+    return patch;
+  }
+
+  #object(next: Container, place: Place | null): Patch {
+    const old = place?.value;
+    const edit = isContainer(old) && !Array.isArray(old) ? changedKeys(old, next) : null;
+    if (edit !== null) {
+      const patch: Patch[] = [EDIT, edit.removed];
+      for (const key of edit.set) patch.push(key, this.#child(next[key], key, place));
+      return patch;
+    }
+    return mapValues({ ...next }, (item, key) => this.#child(item, key, place)) as Patch;
+  }
+
+  #array(items: readonly unknown[], place: Place | null): Patch {
+    const old: readonly unknown[] = Array.isArray(place?.value) ? mirrorOf(place.value) : [];
+    const next = Object.isFrozen(items) ? Array.from(items) : items;
+    const find = searcher(old);
+    const patch: Patch[] = [ARRAY];
+    // `at` is the position in `old` that corresponds to `i`.
+    for (let i = 0, at = 0; i < next.length;) {
+      const item = next[i];
+      const isNew = isContainer(item) && !this.#known.has(item);
+      const mayHaveMoved = isContainer(item) ? !isNew : at < old.length && next[i + 1] !== old[at + 1];
+      const start = at < old.length && item === old[at] ? at : mayHaveMoved ? find(item, at) : -1;
+      if (start >= 0) {
+        const count = commonLength(next, i, old, start);
+        patch.push([RANGE, start, count]);
+        i += count;
+        at = start + count;
+        continue;
+      }
+      const replaces = at < old.length && next[i + 1] !== old[at];
+      const isEdit = replaces && isNew;
+      patch.push(isEdit ? [ELEMENT, at, this.#child(item, i, place, at)] : this.#child(item, i, null));
+      i++;
+      if (replaces) at++;
+    }
+    return patch;
+  }
+
+  #checkPlain(item: object, old: unknown): void {
+    if (this.#path.length >= MAX_DEPTH) this.#fail(`more than ${MAX_DEPTH} levels of nesting`);
+    const prototype = Object.getPrototypeOf(item);
+    if (prototype !== null && prototype !== (Array.isArray(item) ? Array.prototype : Object.prototype)) {
+      this.#fail(`an instance of ${prototype.constructor?.name || "a class"}`);
+    }
+    if (Array.isArray(item)) {
+      // Looking for named properties takes a pass. Without the check they are dropped, on every replica alike.
+      if (Array.isArray(old) && old.length >= LONG_ARRAY_LENGTH) return;
+      if (Object.values(item).length > item.length) this.#fail("an array with named properties");
+    }
+    if (Object.getOwnPropertySymbols(item).length > 0) this.#fail("an object with symbol keys");
+  }
+
+  #fail(found: string): never {
+    const path = this.#path.slice(0, 20).map((key) => typeof key === "number" ? `[${key}]` : `.${key}`).join("");
+    throw new NotJson(
+      `${this.#name}${path} must be JSON (plain object, array, string, finite number, boolean or null), got ${found}.`,
+    );
+  }
+}
+
+/** The keys to remove from `old` and then set. Null if that keeps nothing, or cannot produce the key order of `next`. */
+function changedKeys(old: Container, next: Container): { removed: string[]; set: string[] } | null {
+  const [oldKeys, keys] = [Object.keys(old), Object.keys(next)];
+  const [oldValues, values] = [Object.values(old), Object.values(next)];
+  const removed = new Set<string>();
+  const set: string[] = [];
+  let at = 0;
+  let hasAppended = false;
+  for (let i = 0; i < keys.length; i++) {
+    const key = keys[i];
+    if (key !== oldKeys[at]) {
+      if (!Object.hasOwn(old, key) || removed.has(key)) {
+        hasAppended ||= !isArrayIndex(key); // JavaScript sorts such keys, whenever they are added
+        set.push(key);
+        continue;
+      }
+      while (oldKeys[at] !== key) removed.add(oldKeys[at++]);
+    }
+    if (hasAppended) return null;
+    if (values[i] !== oldValues[at++]) set.push(key);
+  }
+  return set.length === keys.length ? null : { removed: [...removed, ...oldKeys.slice(at)], set };
+}
+
+function isArrayIndex(key: string): boolean {
+  return String(Number(key) >>> 0) === key && key !== "4294967295";
+}
+
+/** Returns a function that finds an element of `items`, preferably at or after `from`, or returns -1. */
+function searcher(items: readonly unknown[]): (item: unknown, from: number) => number {
+  let searches = 0;
+  let positions: Map<unknown, number> | undefined;
+  return (item, from) => {
+    if (from + 1 < items.length && items[from + 1] === item) return from + 1;
+    if (++searches > MAX_LINEAR_SEARCHES) {
+      positions ??= new Map(items.map((item, i) => [item, i]));
+      return positions.get(item) ?? -1;
+    }
+    const later = items.indexOf(item, from);
+    return later >= 0 ? later : items.indexOf(item);
+  };
+}
+
+function commonLength(a: readonly unknown[], aStart: number, b: readonly unknown[], bStart: number): number {
+  const max = Math.min(a.length - aStart, b.length - bStart);
+  let count = 0;
+  while (count < max && a[aStart + count] === b[bStart + count]) count++;
+  return count;
+}
+
+type Build = (patch: Patch, counterpart: unknown) => unknown;
+
+function editObject(old: Container, patch: readonly Patch[], build: Build): Container {
+  const result = { ...old };
+  for (const key of patch[1] as string[]) delete result[key];
+  for (let i = 2; i < patch.length; i += 2) {
+    const key = patch[i] as string;
+    const value = build(patch[i + 1], childOf(old, key));
+    if (key !== "__proto__") result[key] = value;
+    else Object.defineProperty(result, key, { value, enumerable: true, writable: true, configurable: true });
+  }
+  return result;
+}
+
+/**
+ * An unfrozen copy of each long array that has been edited. V8 reads a frozen array several times slower, and copying it
+ * for every comparison would cost as much as the reducer.
+ */
+const MIRRORS = new WeakMap<readonly unknown[], unknown[]>();
+
+function mirrorOf(frozen: readonly unknown[]): unknown[] {
+  return MIRRORS.get(frozen) ?? Array.from(frozen);
+}
+
+/** Edits the mirror of `old` in place, so that elements which keep their position are copied only once. */
+function editArray(old: readonly unknown[], patch: readonly Patch[], build: Build): unknown[] {
+  const result = mirrorOf(old);
+  MIRRORS.delete(old);
+  let source: readonly unknown[] | undefined;
+  let length = 0;
+  for (let i = 1; i < patch.length; i++) {
+    const item = patch[i];
+    if (Array.isArray(item) && item[0] === RANGE) {
+      const [, start, count] = item as number[];
+      if (start !== length) {
+        source ??= Array.from(old);
+        for (let k = 0; k < count; k++) result[length + k] = source[start + k];
+      }
+      length += count;
+    } else if (Array.isArray(item) && item[0] === ELEMENT) result[length++] = build(item[2], old[item[1] as number]);
+    else result[length++] = build(item, undefined);
+  }
+  result.length = length;
+  const copy = result.slice();
+  if (length >= LONG_ARRAY_LENGTH && old.length > 0) MIRRORS.set(copy, result);
+  return copy;
+}
+
+function isContainer(value: unknown): value is Container {
+  return typeof value === "object" && value !== null;
+}
+
+function childOf(parent: unknown, key: string | number): unknown {
+  return isContainer(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined;
 }
 
 /** Replaces each value in place. The keys are own properties already, so `__proto__` is an ordinary key. */
 function mapValues(container: Container, map: (item: unknown, key: string) => unknown): Container {
   for (const key of Object.keys(container)) container[key] = map(container[key], key);
   return container;
-}
-
-function describeNonPlain(item: object): string | undefined {
-  const prototype = Object.getPrototypeOf(item);
-  if (prototype !== null && prototype !== (Array.isArray(item) ? Array.prototype : Object.prototype)) {
-    return `an instance of ${prototype.constructor?.name || "a class"}`;
-  }
-  if (Array.isArray(item) && Object.values(item).length > item.length) return "an array with named properties";
-  return Object.getOwnPropertySymbols(item).length > 0 ? "an object with symbol keys" : undefined;
 }

@@ -1,11 +1,19 @@
 /**
- * Starts a node with durable defaults, for `runOnLeader` and `replicate`.
+ * A process's membership, for `runOnLeader` and `replicate`: starts a node with durable defaults, reports outages, and
+ * shuts it down.
  *
  * @module
  */
+import * as O from "fp-ts/lib/Option.js";
+import process from "node:process";
 import type { NodeId } from "../../../core/entry.ts";
+import { type Clock, systemClock, wait } from "../clock/clock.ts";
+import { errorLogger } from "../logging/error_logger.ts";
+import type { Logger } from "../logging/logger.ts";
+import { discoverCluster } from "../node/discovery.ts";
+import { CHANGES_VERSION, RECORD_VERSION } from "../node/cluster_record.ts";
 import { describeStop, StartFailure } from "../node/failures.ts";
-import type { RaftNode } from "../node/raft_node.ts";
+import type { RaftNode, Status } from "../node/raft_node.ts";
 import type { NodeSettings } from "../node/settings.ts";
 import { startNode } from "../node/start_node.ts";
 import type { StateMachine } from "../node/state_machine.ts";
@@ -23,17 +31,29 @@ export interface MemberOptions
   readonly id: NodeId;
   /** The `host:port` of every initial member, as an array or by id. It must be the same in every process. */
   readonly cluster: readonly Address[] | Readonly<Record<NodeId, Address>> | ReadonlyMap<NodeId, Address>;
-  /** The directory for this node's data. Default: `raftfold-data/job-ID-PORT` or `raftfold-data/store-ID-PORT`. */
+  /** The directory for this node's data. Default: `job-ID-PORT` or `store-ID-PORT` in `raftfold-data`. */
   readonly dataDir?: string;
-  /** The `host:port` to bind. Default: this node's address in `cluster`. */
+  /** The `host:port` to bind. Default: this node's address. */
   readonly listen?: Address;
+  /** Whether SIGINT and SIGTERM call `close`. A second signal ends the process at once. Default: false. */
+  readonly closeOnSignal?: boolean;
+}
+
+/** Options for a process that gets its id from discovery. It needs `address` or `listen`. */
+export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cluster" | "join"> {
+  /** Leave it out. */
+  readonly id?: undefined;
+  /** The `host:port` of every initial member. A process with another `address` joins them. */
+  readonly cluster: readonly Address[];
 }
 
 /** This process's membership in a cluster. Declare it with `await using`, or call `close`. */
 export interface ClusterMember {
   /** The underlying node, for status, membership changes and backups. */
   readonly node: Omit<RaftNode<never, unknown, never, unknown>, "propose" | "read" | "openSession" | "watch" | "close">;
-  /** Resolves after `close`. Rejects if the node stops by itself, for example after a disk failure. */
+  /** Whether this process leads now. It can change at any moment, so use `runOnLeader` for exclusive work. */
+  readonly isLeader: boolean;
+  /** Resolves after `close`. Rejects if the process can never serve again, for example after a disk failure. */
   readonly stopped: Promise<void>;
   /** Shuts down gracefully. A leader transfers leadership first. */
   close(): Promise<void>;
@@ -41,44 +61,41 @@ export interface ClusterMember {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-export function startMember<Command, Reply, Query, Answer>(
+export async function startMember<Command, Reply, Query, Answer>(
   kind: "job" | "store",
-  options: MemberOptions,
+  options: MemberOptions | DiscoveringMemberOptions,
   stateMachine: StateMachine<Command, Reply, Query, Answer>,
 ): Promise<RaftNode<Command, Reply, Query, Answer>> {
-  const { dataDir, insecure, listen, tls, ...settings } = options;
-  const { id, storage, transport } = options;
+  const { closeOnSignal: _, dataDir, insecure, listen, tls, ...settings } = options;
+  const { id } = options;
   const cluster = membersById(options.cluster);
-  if (storage && transport) return startNode({ ...settings, cluster, stateMachine, storage, transport });
-  const address = options.address ?? cluster.get(id);
-  if (typeof address !== "string") {
-    const given = typeof id === "string" ? `the string "${id}"` : id;
-    throw invalidSetting(
-      options.join
-        ? "A joining node must set address to its own host:port."
-        : `id must be one of ${[...cluster.keys()].join(", ")} (this process's entry in cluster), got ${given}.`,
-    );
+  const address = options.address ?? (id === undefined ? undefined : cluster.get(id));
+  const bound = listen ?? address;
+  if (!(options.storage && options.transport) && typeof (id === undefined ? bound : address) !== "string") {
+    throw invalidSetting(describeMissingAddress(options, cluster));
   }
   if (dataDir === "") throw invalidSetting("dataDir must be a directory path, got an empty string.");
   // The port separates clusters that share a working directory. It comes from `cluster`, which never changes.
-  const port = (cluster.get(id) ?? address).split(":").at(-1);
-  return startNode({
-    ...settings,
-    cluster,
-    stateMachine,
-    storage: storage ?? fileStorage(dataDir ?? `raftfold-data/${kind}-${id}-${port}`),
-    transport: transport ?? tcpTransport({ listen: listen ?? address, advertise: address, tls, insecure }),
-  });
+  const listed = id ?? [...cluster].find(([, member]) => member === address)?.[0];
+  const port = (cluster.get(listed ?? 0) ?? address ?? bound)?.split(":").at(-1);
+  const name = listed === undefined ? `${kind}-${port}` : `${kind}-${listed}-${port}`;
+  const storage = options.storage ?? fileStorage(dataDir ?? `raftfold-data/${name}`);
+  const transport = options.transport ?? tcpTransport({ listen: bound ?? "", advertise: address, tls, insecure });
+  const placement = id === undefined
+    ? await discoverCluster({ ...settings, peers: [...cluster.values()], storage, transport })
+    : { id, cluster, storage, transport };
+  return await startNode({ ...settings, ...placement, acceptJoins: options.acceptJoins ?? true, stateMachine });
 }
 
-export function clusterMember(node: ClusterMember["node"], shutDown: () => Promise<void>): ClusterMember {
-  const stopped = node.stopped.then((reason) => {
-    if (reason.type !== "Closed") throw new Problem(`Node ${node.id} stopped: ${describeStop(reason)}`);
-  });
-  stopped.catch(() => {}); // awaiting it is optional, and the node logs its own failure
-  let closing: Promise<void> | undefined;
-  const close = (): Promise<void> => closing ??= shutDown();
-  return { node, stopped, close, [Symbol.asyncDispose]: close };
+function describeMissingAddress(
+  options: MemberOptions | DiscoveringMemberOptions,
+  cluster: ReadonlyMap<NodeId, Address>,
+): string {
+  const { id } = options;
+  if ("join" in options && options.join) return "A joining node must set address to its own host:port.";
+  const ids = `one of ${[...cluster.keys()].join(", ")} (this process's entry in cluster)`;
+  if (id === undefined) return `Either address must be this process's host:port, or id must be ${ids}.`;
+  return `id must be ${ids}, got ${typeof id === "string" ? `the string "${id}"` : id}.`;
 }
 
 export function invalidSetting(message: string): StartFailure {
@@ -86,11 +103,153 @@ export function invalidSetting(message: string): StartFailure {
 }
 
 function membersById(cluster: MemberOptions["cluster"]): ReadonlyMap<NodeId, Address> {
-  if (cluster instanceof Map) return cluster;
-  const entries = typeof cluster === "object" && cluster !== null ? Object.entries(cluster) : [];
-  if (entries.length === 0 || entries.some(([, address]) => typeof address !== "string")) {
+  const offset = Array.isArray(cluster) ? 1 : 0;
+  const members: ReadonlyMap<NodeId, Address> = cluster instanceof Map ? cluster : new Map(
+    Object.entries(typeof cluster === "object" ? cluster ?? {} : {}).map(([key, at]) => [Number(key) + offset, at]),
+  );
+  const addresses = [...members.values()];
+  if (addresses.length === 0 || addresses.some((address) => typeof address !== "string")) {
     throw invalidSetting(`cluster must be a list of "host:port" addresses, got ${JSON.stringify(cluster)}.`);
   }
-  const offset = Array.isArray(cluster) ? 1 : 0;
-  return new Map(entries.map(([key, address]) => [Number(key) + offset, address]));
+  const padded = addresses.find((address) => /\s/.test(address));
+  if (padded !== undefined) {
+    throw invalidSetting(`An address in cluster must not contain whitespace, got ${JSON.stringify(padded)}.`);
+  }
+  const duplicate = addresses.find((address, i) => addresses.indexOf(address) < i);
+  if (duplicate !== undefined) throw invalidSetting(`cluster must list each address once, got ${duplicate} twice.`);
+  return members;
+}
+
+/**
+ * Which commands may be proposed. It is `legacy` while a member may run a release without cluster version 4, and
+ * `pending` while the leader is about to raise the version.
+ */
+export function formatOf({ clusterVersion = 0, members }: Status): "current" | "legacy" | "pending" {
+  if (clusterVersion >= CHANGES_VERSION) return "current";
+  // A new cluster does not wait for the members that have never connected.
+  const assumed = clusterVersion >= RECORD_VERSION ? 0 : CHANGES_VERSION;
+  return members.some(({ version = assumed }) => version < CHANGES_VERSION) ? "legacy" : "pending";
+}
+
+const SIGNALS = ["SIGINT", "SIGTERM"] as const;
+
+const CHECK_INTERVAL_MS = 1_000;
+
+/** A process reports an outage after this many election timeouts without a leader, and at least ten seconds. */
+const OUTAGE_TIMEOUTS = 10;
+
+type MemberNode = ClusterMember["node"] & { close(): Promise<void> };
+
+/** Watches over a running node. */
+export class Member {
+  readonly #node: MemberNode;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #finishWork: () => Promise<void>;
+  readonly #stopped: Promise<void>;
+  #closing: Promise<void> | undefined;
+  #failure: string | undefined;
+
+  /** `finishWork` is awaited before the node closes. */
+  constructor(node: MemberNode, options: Omit<MemberOptions, "id">, finishWork: () => Promise<void>) {
+    const { clock = systemClock, closeOnSignal = false, electionMs = 1_000, logger = errorLogger } = options;
+    this.#node = node;
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#finishWork = finishWork;
+    const stopping = new AbortController();
+    this.#stopped = node.stopped.then((reason) => {
+      stopping.abort();
+      const failure = this.#failure ?? (reason.type === "Closed" ? undefined : describeStop(reason));
+      if (failure !== undefined) throw new Problem(`Node ${node.id} stopped: ${failure}`);
+    });
+    this.#stopped.catch(() => {}); // awaiting it is optional, and the failure is logged
+    if (closeOnSignal) this.#closeOnSignal(stopping.signal);
+    void this.#reportOutages(OUTAGE_TIMEOUTS * Math.max(1_000, electionMs), stopping.signal);
+  }
+
+  /** Adds the fields of a `ClusterMember` to `fields`. */
+  handle<Fields extends object>(fields: Fields): Fields & ClusterMember {
+    const node = this.#node;
+    const close = (): Promise<void> => this.#close();
+    const member: ClusterMember = {
+      node,
+      get isLeader() {
+        return node.status().role === "leader";
+      },
+      stopped: this.#stopped,
+      close,
+      [Symbol.asyncDispose]: close,
+    };
+    return Object.defineProperties(fields, Object.getOwnPropertyDescriptors(member)) as Fields & ClusterMember;
+  }
+
+  /** Stops a process that can never serve again, and rejects `stopped`. */
+  fail(reason: string): void {
+    if (this.#closing !== undefined) return;
+    this.#failure = reason;
+    this.#logger.log("error", "This process can no longer serve, and stops.", { id: this.#node.id, reason });
+    void this.#close();
+  }
+
+  #close(): Promise<void> {
+    return this.#closing ??= this.#finishWork().then(() => this.#node.close());
+  }
+
+  #closeOnSignal(stopping: AbortSignal): void {
+    const unlisten = (): void => SIGNALS.forEach((name) => process.off(name, listener));
+    const listener = (): void => {
+      unlisten();
+      void this.#close();
+    };
+    for (const name of SIGNALS) process.on(name, listener);
+    stopping.addEventListener("abort", unlisten);
+  }
+
+  /** Logs each outage once, with its cause, and then its end. */
+  async #reportOutages(limitMs: number, stopping: AbortSignal): Promise<void> {
+    // Checks are counted, so that a process that was paused does not mistake the pause for an outage.
+    let leaderlessMs = 0;
+    let reported: string | null = null;
+    for (await wait(CHECK_INTERVAL_MS, this.#clock, stopping); !stopping.aborted;) {
+      const status = this.#node.status();
+      leaderlessMs = O.isSome(status.lead) ? 0 : leaderlessMs + CHECK_INTERVAL_MS;
+      if (leaderlessMs === 0 && reported !== null) {
+        this.#logger.log("info", "The cluster has a leader again.", { id: status.id });
+        reported = null;
+      } else if (leaderlessMs >= limitMs) {
+        const { cause, remedy } = this.#explainOutage(status);
+        if (remedy !== reported) {
+          this.#logger.log("error", "This process has no leader and cannot serve.", { id: status.id, cause, remedy });
+        }
+        reported = remedy;
+      }
+      await wait(CHECK_INTERVAL_MS, this.#clock, stopping);
+    }
+  }
+
+  #explainOutage({ id, members }: Status): { readonly cause: string; readonly remedy: string } {
+    const refusals = this.#node.journal.observations().flatMap((seen) =>
+      seen.type === "Unreachable" && seen.to === null && seen.refusal !== undefined ? [seen.refusal] : []
+    );
+    if (refusals.length > 0) {
+      return {
+        cause: `A handshake was refused: ${[...new Set(refusals)].join(" ")}`,
+        remedy: "Check that all processes have the same `cluster` and certificates. If most of them have lost their " +
+          "data, restore a backup, or stop all of them and delete their data directories to start afresh.",
+      };
+    }
+    const absent = members.filter((member) => member.id !== id && !member.connected);
+    if (absent.length > 0) {
+      const names = absent.map(({ address, id }) => `node ${id} at ${O.toUndefined(address)}`);
+      return {
+        cause: `It cannot connect to ${names.join(" or ")}.`,
+        remedy: "Start a majority of the processes, and check the addresses in `cluster` and the firewall.",
+      };
+    }
+    return {
+      cause: "It reaches every member, but no election succeeds.",
+      remedy: "Check that the others can reach this process's address, and that their disks and event loops keep up.",
+    };
+  }
 }

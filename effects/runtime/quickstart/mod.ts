@@ -3,7 +3,8 @@
  *
  * @module
  */
-export type { ClusterMember, MemberOptions } from "./member.ts";
+export type { ClusterMember, DiscoveringMemberOptions, MemberOptions } from "./member.ts";
 export { replicate, type ReplicatedStore } from "./replicate.ts";
 export { type LeaderJob, runOnLeader } from "./run_on_leader.ts";
+export type { DispatchOptions, ReplicateOptions } from "./store.ts";
 export { StoreError, type StoreRequestOptions } from "./store_request.ts";

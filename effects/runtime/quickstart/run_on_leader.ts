@@ -1,5 +1,5 @@
 /**
- * Leader election without a state machine: runs a job in one process of a cluster.
+ * Leader election for a job: runs it in one process of a cluster.
  *
  * @module
  */
@@ -7,17 +7,29 @@ import * as E from "fp-ts/lib/Either.js";
 import { NO_BYTES } from "../../../core/entry.ts";
 import { systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/error_logger.ts";
+import type { Status } from "../node/raft_node.ts";
 import type { Codec, StateMachine } from "../node/state_machine.ts";
 import { reasonOf } from "../problem.ts";
-import { type ClusterMember, clusterMember, invalidSetting, type MemberOptions, startMember } from "./member.ts";
+import {
+  type ClusterMember,
+  type DiscoveringMemberOptions,
+  formatOf,
+  invalidSetting,
+  Member,
+  type MemberOptions,
+  startMember,
+} from "./member.ts";
 
 /**
- * Work for the leader. It must stop when `signal` aborts, which happens before another process can take over. `fence`
- * increases with every new leader: a resource that rejects lower values is safe even from a paused former leader.
+ * Work for the leader. It must stop when `signal` aborts, which happens before another process can take over. `fence` is
+ * a 53-bit integer that increases with every new leader, even if the cluster is recreated: a resource that rejects lower
+ * values is safe even from a paused former leader.
  */
 export type LeaderJob = (signal: AbortSignal, fence: number) => unknown;
 
 const RESTART_DELAY_MS = 1_000;
+
+const RETRY_DELAY_MS = 20;
 
 /** How long `close` waits for the aborted job to return before another process may start it. */
 const SHUTDOWN_GRACE_MS = 5_000;
@@ -26,8 +38,8 @@ const SHUTDOWN_GRACE_MS = 5_000;
  * Runs `job` in exactly one of your processes, as long as a majority of them is up.
  *
  * The job starts each time this process becomes the leader. It may return early and leave timers running until its signal
- * aborts. If it throws, the error is logged and the job restarts a second later, in another process if possible.
- * Rejects with a `StartFailure` if the node cannot start.
+ * aborts. If it throws, the error is logged and the job restarts a second later in the next process, and this one gives up
+ * its `leaderPriority`. Rejects with a `StartFailure` if the node cannot start.
  *
  * @example
  * ```ts ignore
@@ -36,28 +48,48 @@ const SHUTDOWN_GRACE_MS = 5_000;
  * await job.stopped;
  * ```
  */
-export async function runOnLeader(options: MemberOptions, job: LeaderJob): Promise<ClusterMember> {
+export async function runOnLeader(
+  options: MemberOptions | DiscoveringMemberOptions,
+  job: LeaderJob,
+): Promise<ClusterMember> {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);
   const { clock = systemClock, logger = errorLogger } = options;
-  const node = await startMember("job", options, EMPTY_MACHINE);
+  const machine = new FenceBase();
+  const node = await startMember("job", options, machine);
   const closing = new AbortController();
   const finished = new AbortController();
 
-  async function runOnce(leading: AbortSignal, fence: number): Promise<void> {
+  /** Terms start again in a recreated cluster, so the fence counts from the time of the cluster's first job. */
+  async function storeFenceBase(leading: AbortSignal): Promise<void> {
+    while (machine.base === 0 && !leading.aborted) {
+      const format = formatOf(node.status());
+      if (format === "legacy") return;
+      if (
+        format === "pending" || E.isLeft(await node.propose(Math.max(1, Math.ceil(node.now())), { signal: leading }))
+      ) {
+        await wait(RETRY_DELAY_MS, clock, leading);
+      }
+    }
+  }
+
+  async function runOnce(leading: AbortSignal, term: number): Promise<void> {
+    await storeFenceBase(leading);
     if (leading.aborted) return;
     const run = new AbortController();
     leading.addEventListener("abort", () => run.abort());
     const lost = new Promise((resolve) => leading.addEventListener("abort", resolve));
     try {
-      await job(run.signal, fence);
+      await job(run.signal, machine.base + term);
       await lost;
     } catch (error) {
       if (leading.aborted) return; // aborted fetches and timers throw
       run.abort();
       logger.log("error", "The leader job failed and will be restarted.", { error: reasonOf(error) });
       await wait(RESTART_DELAY_MS, clock, leading);
-      // The cause may be local to this process. If the transfer fails, the job restarts here.
-      if (!leading.aborted) await node.transferLeadership(undefined, { signal: closing.signal });
+      // The cause may be local to this process. If every transfer fails, the job restarts here.
+      for (const successor of successorsOf(node.status())) {
+        if (leading.aborted || E.isRight(await node.transferLeadership(successor, { signal: closing.signal }))) break;
+      }
     }
   }
 
@@ -66,24 +98,52 @@ export async function runOnLeader(options: MemberOptions, job: LeaderJob): Promi
     finished.abort();
   })();
 
-  return clusterMember(node, async () => {
+  return new Member(node, options, () => {
     closing.abort();
-    await wait(SHUTDOWN_GRACE_MS, clock, finished.signal);
-    await node.close();
-  });
+    return wait(SHUTDOWN_GRACE_MS, clock, finished.signal);
+  }).handle({});
+}
+
+/** The other connected voters in rotation. Choosing the best one could pass a job back and forth between two. */
+function successorsOf({ id, members }: Status): readonly number[] {
+  const ids = members.filter(({ connected, part }) => connected && part === "voter").map((member) => member.id);
+  ids.sort((a, b) => a - b);
+  return [...ids.filter((other) => other > id), ...ids.filter((other) => other < id)];
 }
 
 const FOREIGN_DATA = "runOnLeader found another application's data. Give it its own dataDir and ports.";
 
-const NO_COMMANDS: Codec<never> = { encode: () => NO_BYTES, decode: () => E.left(FOREIGN_DATA) };
-
-/** Fails on any command or snapshot content, because ignoring foreign data would destroy it at the next compaction. */
-const EMPTY_MACHINE: StateMachine<never, never, never, void> = {
-  codec: { command: NO_COMMANDS, reply: NO_COMMANDS },
-  apply: () => [],
-  query() {},
-  async *snapshot() {},
-  async restore(chunks) {
-    for await (const chunk of chunks) if (chunk.length > 0) throw new Error(FOREIGN_DATA);
+/** Fails on anything else, because ignoring foreign data would destroy it at the next compaction. */
+const BASE_CODEC: Codec<number> = {
+  encode: (base) => new TextEncoder().encode(`fence base ${base}`),
+  decode(bytes) {
+    const match = /^fence base (\d+)$/.exec(new TextDecoder().decode(bytes));
+    return match === null ? E.left(FOREIGN_DATA) : E.right(Number(match[1]));
   },
 };
+
+/** Keeps the first number that is proposed. Commands need cluster version 4. */
+class FenceBase implements StateMachine<number, null, never, void> {
+  readonly codec = { command: BASE_CODEC, reply: { encode: () => NO_BYTES, decode: () => E.right(null) } };
+  base = 0;
+
+  apply({ commands }: { readonly commands: readonly number[] }): readonly null[] {
+    this.base ||= commands[0] ?? 0;
+    return commands.map(() => null);
+  }
+
+  query(): void {}
+
+  async *snapshot(): AsyncIterable<Uint8Array> {
+    if (this.base > 0) yield BASE_CODEC.encode(this.base);
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.base = 0;
+    for await (const chunk of chunks) {
+      const base = chunk.length === 0 ? E.right(this.base) : BASE_CODEC.decode(chunk);
+      if (E.isLeft(base)) throw new Error(base.left);
+      this.base = base.right;
+    }
+  }
+}

@@ -9,7 +9,8 @@ import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";
 import { type Clock, wait } from "../clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "../node/raft_node.ts";
-import { Problem } from "../problem.ts";
+import { Problem, reasonOf } from "../problem.ts";
+import { NotJson } from "./frozen_json.ts";
 
 /** A failed `dispatch` or `read`. If the reducer threw, `cause` is its exception. */
 export class StoreError extends Problem {
@@ -40,9 +41,19 @@ export interface RetryContext {
   readonly timeoutMs: number;
 }
 
-const MAX_ATTEMPT_MS = 5_000;
-const RETRY_DELAY_MS = 100;
+export const MAX_ATTEMPT_MS = 5_000;
+export const RETRY_DELAY_MS = 100;
 const PERMANENT: ReadonlySet<WhyRejected> = new Set(["TooLarge", "InvalidRequest", "QueryFailed", "KeyReused"]);
+
+/** Whether a retry would fail in the same way. */
+export function isPermanent(error: ProposeError): boolean {
+  return error.type === "Rejected" && PERMANENT.has(error.reason);
+}
+
+export function checkTimeout(timeoutMs: number): void {
+  if (typeof timeoutMs === "number" && timeoutMs > 0) return;
+  throw new StoreError("InvalidRequest", `timeoutMs must be a positive number, got ${timeoutMs}.`);
+}
 
 /** Calls `send` until it succeeds. A write must use the same idempotency key on every call. */
 export async function withRetries<A>(
@@ -51,9 +62,7 @@ export async function withRetries<A>(
   { signal, timeoutMs = context.timeoutMs }: StoreRequestOptions,
   send: (options: RequestOptions) => Promise<Either<ProposeError, A>>,
 ): Promise<A> {
-  if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
-    throw new StoreError("InvalidRequest", `timeoutMs must be a positive number, got ${timeoutMs}.`);
-  }
+  checkTimeout(timeoutMs);
   const { clock, stopped } = context;
   let deadline = clock.now() + timeoutMs;
   let isUncertain = false;
@@ -65,14 +74,14 @@ export async function withRetries<A>(
       isUncertain = true;
       deadline = Math.min(deadline, now + RETRY_WINDOW_MS);
     }
-    const isFinal = stopped.aborted || signal?.aborted || (error.type === "Rejected" && PERMANENT.has(error.reason));
+    const isFinal = stopped.aborted || signal?.aborted || isPermanent(error);
     if (!isFinal) await wait(RETRY_DELAY_MS, clock, signal);
     now = clock.now();
     if (isFinal || now >= deadline) throw storeError(error, kind, isUncertain);
   }
 }
 
-function storeError(error: ProposeError, kind: RequestKind, isUncertain: boolean): StoreError {
+export function storeError(error: ProposeError, kind: RequestKind, isUncertain: boolean): StoreError {
   const reason = error.type === "Rejected" ? error.reason : "Timeout";
   const message = reason === "NoLeader"
     ? "The cluster has no leader. Check that a majority of its processes is running and connected."
@@ -80,4 +89,20 @@ function storeError(error: ProposeError, kind: RequestKind, isUncertain: boolean
   return isUncertain
     ? new StoreError("OutcomeUnknown", `The action may or may not have been applied. ${message}`)
     : new StoreError(reason, message);
+}
+
+const MAX_MESSAGE_LENGTH = 1_000;
+
+/** Matches the errors of V8 and JavaScriptCore for writes to a frozen object. */
+const FROZEN_WRITE = /read.?only|not extensible|delete property/i;
+
+/** Describes an exception from the user's reducer, or from validating its result. */
+export function reducerError(thrown: unknown): StoreError {
+  const message = E.toUnion(E.tryCatch(() => reasonOf(thrown).slice(0, MAX_MESSAGE_LENGTH), () => "unknown error"));
+  if (thrown instanceof NotJson) {
+    return new StoreError("NotSerializable", `The reducer's result is invalid: ${message}`, thrown);
+  }
+  const isMutation = thrown instanceof TypeError && FROZEN_WRITE.test(message);
+  const advice = isMutation ? "The reducer must return a new state instead of modifying the old one: " : "";
+  return new StoreError("ReducerThrew", advice + message, thrown);
 }

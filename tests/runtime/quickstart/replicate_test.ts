@@ -1,9 +1,8 @@
-import { assertEquals, assertRejects, assertStrictEquals } from "@std/assert";
+import { assertEquals, assertLess, assertRejects, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { discoverCluster, StartFailure } from "../../../effects/mod.ts";
-import { FrozenJson, serialize } from "../../../effects/runtime/quickstart/frozen_json.ts";
-import { replicate, StoreError } from "../../../effects/runtime/quickstart/mod.ts";
-import { simulatedWorld } from "./world.ts";
+import { replicate, type ReplicateOptions, StoreError } from "../../../effects/runtime/quickstart/mod.ts";
+import { asVersion3, simulatedWorld } from "./world.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 
@@ -30,6 +29,7 @@ describe("replicate", () => {
   it("applies an action once, whenever the leader fails", async () => {
     for (let ms = 0; ms < 12; ms++) {
       const { clock, follower, isolate, leader, run } = await started(add, 0, simulatedWorld(3, ms + 1));
+      await run(follower.dispatch(0));
       const result = follower.dispatch(1);
       await clock.advance(ms);
       isolate(leader.node.id);
@@ -39,6 +39,7 @@ describe("replicate", () => {
 
   it("applies an action once if its first attempt committed but timed out", async () => {
     const { clock, follower, isolate, leader, network, run } = await started(add, 0);
+    await run(follower.dispatch(0));
     const { last } = leader.node.status();
     const result = follower.dispatch(1);
     await clock.runUntil(() => leader.node.status().last > last, 1_000);
@@ -51,6 +52,7 @@ describe("replicate", () => {
 
   it("distinguishes an unknown outcome from a rejection", async () => {
     const { isolate, leader, run } = await started(add, 0);
+    await run(leader.dispatch(0));
     const reason = async () => (await run(assertRejects(() => leader.dispatch(1), StoreError))).reason;
     isolate(leader.node.id);
     assertEquals([await reason(), await reason()], ["OutcomeUnknown", "NoLeader"]);
@@ -106,11 +108,12 @@ describe("replicate", () => {
     });
   }
 
-  it("reports a reducer that is not deterministic", async () => {
+  it("keeps replicas equal with a reducer that is not deterministic", async () => {
     let calls = 0;
-    const { clock, errors, leader, run } = await started((_: number, __: null) => ++calls, 0);
-    await run(leader.dispatch(null));
-    assertEquals(await clock.runUntil(() => errors.some((error) => /deterministic/.test(error)), 120_000), true);
+    const { clock, errors, follower, run, stores } = await started((_: number, __: null) => ++calls, 0);
+    const result = await run(follower.dispatch(null));
+    await clock.advance(70_000);
+    assertEquals([stores.map(({ state }) => state), errors], [[result, result, result], []]);
   });
 
   it("accepts the settings from discoverCluster", async () => {
@@ -123,13 +126,199 @@ describe("replicate", () => {
     assertEquals(sums.sort(), [1, 2, 3]);
   });
 
-  it("preserves shared objects and unusual keys in snapshots", () => {
-    const item = JSON.parse('{"__proto__":{"a":[0]},"text":"é\\ud800","zero":-0}');
-    const state = new FrozenJson().freeze({ items: [item], selected: item }, "state");
-    const restored = new FrozenJson().deserialize(serialize(state)) as typeof state;
-    assertEquals(JSON.stringify(restored.selected), JSON.stringify(item));
-    assertStrictEquals(restored.selected, restored.items[0]);
-    assertStrictEquals(restored.selected.zero, state.selected.zero);
-    assertEquals(Object.isFrozen(restored.items), true);
+  it("gives every process its turn while the leader writes constantly", async () => {
+    const { clock, run, stores } = await started(add, 0);
+    const end = clock.now() + 1_000;
+    const counts = await run(Promise.all(stores.map(async (store) => {
+      let count = 0;
+      for (; clock.now() < end; count++) await store.dispatch(1);
+      return count;
+    })));
+    assertLess(Math.max(...counts), 2 * Math.min(...counts));
+    assertLess(25, Math.min(...counts));
+    assertEquals(await run(stores[0].read()), counts.reduce(add));
+  });
+
+  it("skips the turn of a process that has gone", async () => {
+    const { clock, follower, isolate, leader, run } = await started(add, 0);
+    await run(leader.dispatch(1));
+    const { last } = leader.node.status();
+    follower.dispatch(1).catch(() => {}); // stale, so it loses and queues
+    await run(leader.dispatch(1));
+    await clock.runUntil(() => leader.node.status().last === last + 2, 100);
+    isolate(follower.node.id);
+    await clock.advance(20);
+    assertEquals(await run(leader.dispatch(1, { timeoutMs: 400 })), 3);
+  });
+
+  it("does not report a refusal that rests on a stale replica", async () => {
+    const withdraw = (sum: number, by: number): number => {
+      if (sum + by < 0) throw new Error("overdrawn");
+      return sum + by;
+    };
+    const { follower, isolate, leader, network, run } = await started(withdraw, 0);
+    await run(follower.dispatch(1));
+    isolate(follower.node.id);
+    await run(leader.dispatch(10));
+    const result = follower.dispatch(-5);
+    network.healAll();
+    assertEquals(await run(result), 6);
+  });
+
+  it("commits a change that is larger than a command, across a snapshot and a new leader", async () => {
+    const world = simulatedWorld(3);
+    const options = (id: number) => ({ ...world.options(id), mostCommandBytes: 500, compaction: { entries: 6 } });
+    const repeat = (_: string, count: number): string => "🙂\ufeffé".repeat(count);
+    const { clock, follower, isolate, leader, network, run, stores } = await started(repeat, "", { ...world, options });
+    const result = follower.dispatch(2_000);
+    await clock.advance(100);
+    isolate(leader.node.id);
+    await clock.advance(2_100);
+    network.healAll();
+    await run(result);
+    for (const store of stores) assertEquals(await run(store.read()), repeat("", 2_000));
+  });
+
+  it("applies an idempotency key once and repeats its result, in any process and after a snapshot", async () => {
+    const { leader, options, run, stores } = await started(add, 0);
+    const keyed = { idempotencyKey: "order 1", result: (sum: number, before: number) => ({ before, sum }) };
+    const expected = { before: 0, sum: 5 };
+    const results = await run(Promise.all([...stores, leader].map((store) => store.dispatch(5, keyed))));
+    assertEquals(results, [expected, expected, expected, expected]);
+    await run(leader.dispatch(1).then(() => leader.node.compact()).then(leader.close));
+    const restarted = await run(replicate(options(leader.node.id), add, 0));
+    assertEquals([await run(restarted.dispatch(5, keyed)), await run(restarted.read())], [expected, 6]);
+    assertEquals((await run(assertRejects(() => restarted.dispatch(7, keyed), StoreError))).reason, "KeyReused");
+    await run(assertRejects(() => restarted.dispatch(1, { result: () => new Date() }), StoreError, "result must be"));
+    assertEquals(await run(restarted.read()), 6);
+  });
+
+  it("forgets only the keys that are both old and in excess", async () => {
+    const world = simulatedWorld(1);
+    const options = (id: number) => ({ ...world.options(id), sessions: { entries: 1e6, sessions: 2 } });
+    const { clock, leader, run } = await started(add, 0, { ...world, options });
+    const send = async (...keys: string[]): Promise<number> => {
+      for (const idempotencyKey of keys) await run(leader.dispatch(1, { idempotencyKey }));
+      return leader.state;
+    };
+    assertEquals(await send("a", "b", "c", "d", "a"), 4);
+    await clock.advance(60_000);
+    assertEquals([await send("e", "c", "d"), await send("a")], [5, 6]);
+  });
+
+  it("finishes the dispatches in flight when it closes", async () => {
+    const { follower, run } = await started(add, 0);
+    assertEquals(await run(Promise.all([follower.dispatch(1), follower.close()])), [1, undefined]);
+  });
+});
+
+describe("a new release of a replicate program", () => {
+  async function deployment() {
+    const world = await started(add, 0);
+    await world.run(world.leader.dispatch(7));
+    const deploy = async (id: number, more: Partial<ReplicateOptions<number>>, reducer = add) => {
+      await world.run(world.stores[id - 1].close());
+      return world.stores[id - 1] = await world.run(replicate({ ...more, ...world.options(id) }, reducer, 0));
+    };
+    const readAll = () => world.run(Promise.all(world.stores.map((store) => store.read())));
+    return { ...world, deploy, readAll };
+  }
+
+  it("handles its own actions during the rollout, and does not replay the old ones", async () => {
+    const { deploy, readAll, run, stores } = await deployment();
+    await deploy(1, {}, (sum, by) => sum * by);
+    assertEquals([await run(stores[0].dispatch(3)), await run(stores[1].dispatch(3))], [21, 24]);
+    for (const id of [1, 2, 3]) await deploy(id, {}, () => NaN);
+    assertEquals(await readAll(), [24, 24, 24]);
+  });
+
+  it("migrates once, when the last process has been upgraded", async () => {
+    const { deploy, readAll, run, stores } = await deployment();
+    const cents = { appVersion: 2, migrate: (dollars: number, from: number) => from < 2 ? 100 * dollars : NaN };
+    await deploy(1, cents);
+    await run(stores[1].dispatch(1));
+    assertEquals(await readAll(), [800, 8, 8]);
+    await run(assertRejects(() => stores[0].dispatch(1, { timeoutMs: 3_000 }), StoreError, "these nodes: 2, 3."));
+    const held = stores[0].dispatch(5);
+    for (const id of [2, 3]) await deploy(id, cents);
+    assertEquals(await run(held), 805);
+    for (const id of [1, 2, 3]) await deploy(id, cents);
+    assertEquals(await readAll(), [805, 805, 805]);
+  });
+
+  it("stores a migration without an action, so that the next release need not repeat it", async () => {
+    const { clock, deploy, readAll } = await deployment();
+    for (const id of [1, 2, 3]) await deploy(id, { appVersion: 1, migrate: (dollars) => 100 * dollars });
+    await clock.advance(8_000);
+    for (const id of [1, 2, 3]) await deploy(id, { appVersion: 2 });
+    assertEquals(await readAll(), [700, 700, 700]);
+  });
+
+  it("keeps the state if migrate throws, until a corrected release arrives", async () => {
+    const { clock, deploy, errors, readAll, run, stores } = await deployment();
+    for (const id of [1, 2, 3]) await deploy(id, { appVersion: 1, migrate: (state) => state.missing.field });
+    await clock.advance(10_000);
+    await run(assertRejects(() => stores[0].dispatch(1), StoreError, "migrate failed"));
+    assertEquals(errors, Array(3).fill("The store cannot accept actions."));
+    for (const id of [1, 2, 3]) await deploy(id, { appVersion: 1, migrate: (dollars) => 100 * dollars });
+    assertEquals(await readAll(), [700, 700, 700]);
+  });
+});
+
+describe("an upgrade from cluster version 3, whose log holds actions", () => {
+  const positive = (sum: number, by: number): number => {
+    if (by < 0) throw new Error("negative");
+    return sum + by;
+  };
+
+  async function oldCluster() {
+    const world = simulatedWorld(3);
+    const old = await started(positive, 0, { ...world, options: (id) => asVersion3(world.options(id)) });
+    await world.run(old.follower.dispatch(7));
+    await world.run(assertRejects(() => old.follower.dispatch(-1), StoreError, "negative"));
+    assertEquals(old.leader.node.status().clusterVersion, 3);
+    const deploy = async (id: number, reducer = positive, more: Partial<ReplicateOptions<number>> = {}) => {
+      await world.run(old.stores[id - 1].close());
+      return old.stores[id - 1] = await world.run(replicate({ ...more, ...world.options(id) }, reducer, 0));
+    };
+    return { ...old, deploy };
+  }
+
+  it("applies each action once while the format changes under load", async () => {
+    const { clock, deploy, run, stores } = await oldCluster();
+    await deploy(1);
+    let [acknowledged, isDone] = [0, false];
+    const load = Promise.all([1, 2, 3].map(async () => {
+      while (!isDone) await stores[0].dispatch(1).then(() => acknowledged++);
+    }));
+    const keyed = stores[0].dispatch(100, { idempotencyKey: "waits for the upgrade" });
+    for (const id of [2, 3]) await deploy(id);
+    await run(keyed);
+    await clock.advance(50);
+    isDone = true;
+    await run(load);
+    for (const store of stores) assertEquals(await run(store.read()), 107 + acknowledged);
+  });
+
+  it("stores the state, so that the next release does not depend on the old actions", async () => {
+    const { clock, deploy, run, stores } = await oldCluster();
+    for (const id of [1, 2, 3]) await deploy(id);
+    await clock.advance(8_000);
+    for (const id of [1, 2, 3]) await deploy(id, () => NaN, { appVersion: 1 });
+    for (const store of stores) assertEquals(await run(store.read()), 7);
+  });
+
+  it("stops, with its data intact, if a new appVersion rejects an old action", async () => {
+    const { deploy, run } = await oldCluster();
+    const store = await deploy(1, () => NaN, { appVersion: 1 });
+    await run(assertRejects(() => store.stopped, Error, "previous reducer first"));
+    assertEquals(await run((await deploy(1)).read()), 7);
+  });
+
+  it("reports an old action that the reducer rejects, if no version says whether it has changed", async () => {
+    const { clock, deploy, errors } = await oldCluster();
+    await deploy(1, () => NaN);
+    await clock.advance(8_000);
+    assertEquals(errors.map((error) => error.includes("is now missing")), [true]);
   });
 });

@@ -8,6 +8,7 @@ import {
   readLegacyMetadata,
   RECORD_VERSION,
   recordUpdateIn,
+  SUPPORTED_VERSION,
 } from "../../../../effects/runtime/node/cluster_record.ts";
 import { decodePeer } from "../../../../effects/runtime/node/metadata.ts";
 import { StartFailure } from "../../../../effects/runtime/node/failures.ts";
@@ -31,7 +32,7 @@ describe("versions", () => {
     ]);
     await fleet.restart(3);
     assertEquals([fleet.node(3).status().clusterVersion, fleet.node(3).status().clusterId?.length], [
-      RECORD_VERSION,
+      SUPPORTED_VERSION,
       16,
     ]);
     old.add(3);
@@ -53,7 +54,7 @@ describe("versions", () => {
         const node = [...fleet.nodes.values()][via];
         const written = node.propose(1, { timeoutMs: 20_000 });
         const version = await fleet.waitFor(written.then(right).then(() => node.status().clusterVersion));
-        assertEquals(version, RECORD_VERSION, `at node ${node.id}, after ${ms} ms`);
+        assertEquals(version, SUPPORTED_VERSION, `at node ${node.id}, after ${ms} ms`);
       }
     }
   });
@@ -66,7 +67,7 @@ describe("versions", () => {
     for (const id of [2, 3]) await fleet.start(id, { appVersion: 1 });
     await fleet.add(2, 1);
     const { appVersion, clusterVersion } = fleet.node(2).status();
-    assertEquals([appVersion, clusterVersion], [1, RECORD_VERSION]);
+    assertEquals([appVersion, clusterVersion], [1, SUPPORTED_VERSION]);
   });
 
   it("the application version waits for a member that is down, and then forbids downgrades", async () => {

@@ -1,0 +1,603 @@
+/**
+ * Runs the reducer of `replicate` and commits its results.
+ *
+ * An action is handled by the process that dispatched it, so never by another release of the program. That process runs
+ * its queued actions on its replica, and proposes the changes as one commit (`store_machine.ts`). If another commit came
+ * first, it waits for its turn (`turns.ts`) and runs them again. No caller learns an outcome before the commit, not even
+ * a refusal, because the replica may have been stale.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { createHash } from "node:crypto";
+import { type Cancel, type Clock, systemClock, wait } from "../clock/clock.ts";
+import type { Logger } from "../logging/logger.ts";
+import { CHANGES_VERSION } from "../node/cluster_record.ts";
+import type { MemberStatus, ProposeError, RaftNode, WhyRejected } from "../node/raft_node.ts";
+import { reasonOf } from "../problem.ts";
+import { randomName, systemRandom } from "../random/random.ts";
+import { retentionOf, SESSION_LIMITS } from "../session/sessions.ts";
+import { NotJson, type Patch, toJson } from "./frozen_json.ts";
+import { type DiscoveringMemberOptions, formatOf, type Member, type MemberOptions } from "./member.ts";
+import { type KeyRecord, type Part, type StoreCommand, StoreMachine, type StoreReply } from "./store_machine.ts";
+import {
+  checkTimeout,
+  isPermanent,
+  MAX_ATTEMPT_MS,
+  reducerError,
+  RETRY_DELAY_MS,
+  type RetryContext,
+  StoreError,
+  storeError,
+  type StoreRequestOptions,
+  withRetries,
+} from "./store_request.ts";
+import { Turns } from "./turns.ts";
+
+/** Options of `replicate`. */
+export type ReplicateOptions<State> = (MemberOptions | DiscoveringMemberOptions) & {
+  /**
+   * Converts a state that was stored by the lower `appVersion` `from`, or by raftfold before it had this option (0). It
+   * must be pure. The result is stored once, when every process runs the new `appVersion`. Until then this process reads
+   * a converted view, and its actions wait, unless `migrate` returns its argument.
+   */
+  // deno-lint-ignore no-explicit-any
+  readonly migrate?: (state: any, from: number) => State;
+};
+
+/** Options of `dispatch`. */
+export interface DispatchOptions extends StoreRequestOptions {
+  /**
+   * A string of 1 to 128 characters, such as a request's `Idempotency-Key` header. Repeating an applied action with its
+   * key, in any process, changes nothing and returns the first `result`. Another action is rejected with `KeyReused`.
+   */
+  readonly idempotencyKey?: string;
+}
+
+type StoreNode = RaftNode<StoreCommand, StoreReply, null, void>;
+
+/** A `dispatch` call that has not settled. */
+interface Request {
+  /** The action's JSON. Each run of the reducer gets its own copy. */
+  readonly action: string;
+  readonly key: string | undefined;
+  readonly result: ((state: never, previous: never) => unknown) | undefined;
+  readonly deadline: number;
+  readonly signal: AbortSignal | undefined;
+  readonly settle: (outcome: Outcome) => void;
+  /** Whether the action is part of a commit that may be in the log. */
+  isSent: boolean;
+}
+
+type Outcome = Either<StoreError, unknown>;
+
+/** A commit under construction. */
+interface Draft {
+  state: unknown;
+  /** The JSON of each patch, and the state after it. */
+  readonly patches: string[];
+  readonly states: unknown[];
+  length: number;
+  readonly keys: Map<string, KeyRecord>;
+  /** What each caller gets if the commit is applied. */
+  readonly outcomes: Map<Request, Outcome>;
+}
+
+/** A batch ends after this much reducer time. Applying it costs a replica less, so neither misses heartbeats. */
+const MAX_BATCH_MS = 20;
+
+/** The maximum length of a part's text. A batch also ends at this length, so only a large change needs several parts. */
+const MAX_PART_LENGTH = 256 * 1024;
+const MAX_HEADER_BYTES = 200;
+
+/** The bounds of a turn. A writer that crashes during its turn delays the others by that long. */
+const MIN_TURN_MS = 250;
+const MAX_TURN_MS = 10_000;
+
+const UPGRADE_POLL_MS = 1_000;
+
+/** How long `close` waits for the dispatches in flight. */
+const MAX_DRAIN_MS = 2_000;
+
+const ROLLOUT_POLL_MS = 20;
+
+export class Store {
+  readonly machine: StoreMachine;
+  readonly #options: ReplicateOptions<unknown>;
+  readonly #appVersion: number;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #reducer: (state: unknown, action: unknown) => unknown;
+  readonly #initial: unknown;
+  readonly #stopped = new AbortController();
+  readonly #retries: RetryContext;
+  readonly #subscriptions = new Set<{ readonly listener: (state: never) => unknown }>();
+  /** The node can apply entries before `attach` is called. */
+  readonly #attached: Promise<void>;
+  #resolveAttached = (): void => {};
+  #node!: StoreNode;
+  #member!: Member;
+
+  /** Oldest first. */
+  readonly #requests = new Set<Request>();
+  readonly #turns = new Turns();
+  readonly #tokenPrefix: string;
+  #tokenCount = 0;
+  #turnMs = MIN_TURN_MS;
+  /** The write loop, while it runs. */
+  #writing: Promise<void> | null = null;
+  /** Ends the write loop's wait for its turn. */
+  #wake: Cancel = () => {};
+  /** Whether this replica has been up to date since the start, and since the last failed proposal. */
+  #isSynced = false;
+  #isClosing = false;
+  /** Why the queued requests are waiting: an error of the node, or a message. A request that times out reports it. */
+  #obstacle: ProposeError | string = rejection("NoLeader");
+  #loggedFailure = "";
+  /** The last result of `migrate`. */
+  #migrated: { readonly from: unknown; readonly version: number; readonly to: unknown } | null = null;
+  /** The local outcome of each legacy action in flight; null until it is applied here. */
+  readonly #legacyOutcomes = new Map<string, Outcome | null>();
+  /** The last index of the log at startup. */
+  #replayEnd = 0;
+  /** Why the reducer rejected a legacy action up to that index, until this has been reported. */
+  #replayError: StoreError | null = null;
+
+  /** Throws `NotJson` if the initial state is invalid. */
+  constructor(
+    options: ReplicateOptions<unknown>,
+    reducer: (state: unknown, action: unknown) => unknown,
+    initialState: unknown,
+    logger: Logger,
+  ) {
+    const { appVersion = 0, clock = systemClock, random = systemRandom, requestTimeoutMs = 30_000 } = options;
+    this.#options = options;
+    this.#appVersion = appVersion;
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#reducer = (state, action) => withoutUnhandledRejection(reducer(state, action));
+    this.#retries = { clock, stopped: this.#stopped.signal, timeoutMs: requestTimeoutMs };
+    this.#tokenPrefix = randomName(random, 8);
+    this.#attached = new Promise((resolve) => this.#resolveAttached = resolve);
+    this.machine = new StoreMachine(this.#reducer, clock, {
+      changed: (state, version) => this.#notify(state, version),
+      partApplied: (part, isCommitted) => {
+        this.#turns.observe(part, isCommitted, clock.now());
+        this.#wake();
+      },
+      legacyApplied: (id, error) => this.#legacyApplied(id, error),
+    });
+    this.#initial = this.machine.json.freeze(initialState, "initialState");
+  }
+
+  /** Connects the store to the node that runs its `machine`. */
+  attach(node: StoreNode, member: Member): void {
+    this.#node = node;
+    this.#member = member;
+    this.#replayEnd = node.status().last;
+    this.#resolveAttached();
+    void node.stopped.then(() => {
+      this.#stopped.abort();
+      this.#wake();
+      for (const request of this.#requests) this.#giveUp(request, rejection("Aborted"));
+    });
+    void this.#upgradeWhenIdle();
+  }
+
+  /** The replica's state, in the shape of this `appVersion`. */
+  get state(): unknown {
+    const { state, version } = this.machine;
+    return state === undefined ? this.#initial : this.#inOwnShape(state, version);
+  }
+
+  async read(options: StoreRequestOptions): Promise<unknown> {
+    await withRetries(this.#retries, "read", options, (attempt) => this.#node.read(null, attempt));
+    return this.state;
+  }
+
+  subscribe(listener: (state: never) => unknown): () => void {
+    const subscription = { listener };
+    this.#subscriptions.add(subscription);
+    return () => void this.#subscriptions.delete(subscription);
+  }
+
+  dispatch(action: unknown, options: DispatchOptions & Pick<Partial<Request>, "result">): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const { idempotencyKey: key, result, signal, timeoutMs = this.#retries.timeoutMs } = options;
+      const json = this.#validate(action, key, timeoutMs);
+      if (signal?.aborted || this.#isClosing || this.#stopped.signal.aborted) {
+        throw storeError(rejection("Aborted"), "write", false);
+      }
+      const abort = (): void => this.#giveUp(request, rejection("Aborted"));
+      // The node knows better whether a sent action can still take effect, so `#send` enforces its deadline.
+      const expire = (): void => void (request.isSent || this.#giveUp(request));
+      const cancel = timeoutMs < Infinity ? this.#clock.after(timeoutMs, expire) : undefined;
+      const settle = (outcome: Outcome): void => {
+        this.#requests.delete(request);
+        cancel?.();
+        signal?.removeEventListener("abort", abort);
+        if (E.isRight(outcome)) resolve(outcome.right);
+        else reject(outcome.left);
+      };
+      const deadline = this.#clock.now() + timeoutMs;
+      const request: Request = { action: json, key, result, deadline, signal, settle, isSent: false };
+      signal?.addEventListener("abort", abort);
+      this.#requests.add(request);
+      this.#writing ??= this.#write();
+    });
+  }
+
+  /** Refuses new dispatches, and gives those in flight a moment to finish. */
+  async drain(): Promise<void> {
+    this.#isClosing = true;
+    if (this.#writing === null || this.#requests.size === 0) return;
+    const done = new AbortController();
+    void this.#writing.then(() => done.abort());
+    await wait(MAX_DRAIN_MS, this.#clock, done.signal);
+  }
+
+  /** Returns the action's JSON, or throws a `StoreError`. */
+  #validate(action: unknown, key: string | undefined, timeoutMs: number): string {
+    const { mostCommandBytes = 8 * 1024 * 1024, mostWaiting = 100_000 } = this.#options;
+    checkTimeout(timeoutMs);
+    if (key !== undefined && (typeof key !== "string" || key === "" || key.length > 128)) {
+      throw new StoreError("InvalidRequest", "idempotencyKey must be a string of 1 to 128 characters.");
+    }
+    if (this.#requests.size >= mostWaiting) throw storeError(rejection("Overloaded"), "write", false);
+    let json: string;
+    try {
+      json = toJson(action, "action");
+    } catch (error) {
+      throw error instanceof NotJson ? new StoreError("NotSerializable", error.message) : error;
+    }
+    if (json.length > mostCommandBytes) throw storeError(rejection("TooLarge"), "write", false);
+    return json;
+  }
+
+  #giveUp(request: Request, why: ProposeError | string = this.#obstacle): void {
+    const error = typeof why === "string" ? new StoreError("Timeout", why) : storeError(why, "write", request.isSent);
+    request.settle(E.left(error));
+  }
+
+  /** The write loop. It has one commit in flight, and the next batch accumulates meanwhile. */
+  async #write(): Promise<void> {
+    do {
+      // Lets the callers of the previous batch dispatch again.
+      await new Promise<void>((resolve) => this.#clock.soon(resolve));
+      try {
+        await this.#step();
+      } catch (error) {
+        const failure = error instanceof StoreError ? error : new StoreError("InvalidRequest", reasonOf(error), error);
+        for (const request of this.#requests) if (!request.isSent) request.settle(E.left(failure));
+        if (failure.message !== this.#loggedFailure && this.machine.distrust === null) {
+          this.#logger.log("error", "The store cannot accept actions.", { error: failure.message });
+        }
+        this.#loggedFailure = failure.message;
+      }
+    } while (this.#requests.size > 0 && !this.#stopped.signal.aborted);
+    this.#writing = null;
+  }
+
+  /** Commits one batch, or deals with what stands in its way. */
+  async #step(): Promise<void> {
+    const { machine } = this;
+    if (!this.#isSynced && !await this.#sync()) return;
+    if (machine.distrust !== null) {
+      this.#member.fail(machine.distrust);
+      throw new StoreError("ReducerThrew", machine.distrust);
+    }
+    if (!machine.isSealed) {
+      const format = formatOf(this.#node.status());
+      if (format === "legacy") this.#sendLegacyActions();
+      if (format !== "current") return this.#waitForRollout("run this release of raftfold", isOldRelease);
+      await this.#askForTurn(); // seals the log
+      if (!machine.isSealed) return;
+    }
+    if (this.#legacyOutcomes.size > 0) return wait(ROLLOUT_POLL_MS, this.#clock);
+    if (this.#requests.size === 0 && !this.#needsUpgrade()) return;
+    if (this.#version() < this.#appVersion && this.state !== machine.state && machine.state !== undefined) {
+      const isBehind = ({ appVersion = 0 }): boolean => appVersion < this.#appVersion;
+      return this.#waitForRollout(`run appVersion ${this.#appVersion}, so that the state can be migrated`, isBehind);
+    }
+    if (machine.version > this.#appVersion) {
+      const versions = `The state has appVersion ${machine.version}, but this process runs ${this.#appVersion}`;
+      throw new StoreError("InvalidRequest", `${versions}. Upgrade it.`);
+    }
+    // Nothing is awaited between the checks above and the batch, which relies on them.
+    const delayMs = this.#turns.delayMs(this.#node.id, this.#clock.now());
+    return delayMs === 0 ? this.#commitBatch() : delayMs === null ? this.#askForTurn() : this.#waitForTurn(delayMs);
+  }
+
+  async #sync(): Promise<boolean> {
+    const result = await this.#node.barrier({ timeoutMs: MAX_ATTEMPT_MS });
+    if (E.isLeft(result)) {
+      await this.#backOff(result.left.type === "Rejected" ? result.left : rejection("NoLeader"));
+      return false;
+    }
+    this.#obstacle = TIMED_OUT;
+    if (this.#replayError && this.machine.revision === 0 && this.machine.distrust === null) {
+      this.#logger.log("error", REPLAY_WARNING, { error: this.#replayError.message });
+    }
+    this.#replayError = null;
+    return this.#isSynced = true;
+  }
+
+  #backOff(error: ProposeError): Promise<void> {
+    this.#isSynced = false;
+    if (error.type === "Rejected") this.#obstacle = error;
+    return wait(RETRY_DELAY_MS, this.#clock, this.#stopped.signal);
+  }
+
+  #waitForRollout(requirement: string, isBehind: (member: MemberStatus) => boolean): Promise<void> {
+    const ids = this.#node.status().members.filter(isBehind).map(({ id }) => id).join(", ");
+    const remedy = ids === "" ? "" : ` Upgrade or remove these nodes: ${ids}.`;
+    this.#obstacle = `The action must wait until all processes ${requirement}.${remedy}`;
+    return wait(ROLLOUT_POLL_MS, this.#clock, this.#stopped.signal);
+  }
+
+  #waitForTurn(delayMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#clock.after(delayMs, resolve);
+      this.#wake = () => (cancel(), resolve());
+    });
+  }
+
+  async #askForTurn(): Promise<void> {
+    const part = { ...this.#newHeader(), index: 0, count: 0, text: "" };
+    const result = await this.#node.propose(part, { timeoutMs: MAX_ATTEMPT_MS });
+    if (E.isLeft(result)) await this.#backOff(result.left);
+  }
+
+  #newHeader(): Pick<Part, "writer" | "token" | "base" | "turnMs"> {
+    const token = this.#tokenPrefix + (++this.#tokenCount).toString(36);
+    return { writer: this.#node.id, token, base: this.machine.revision, turnMs: this.#turnMs };
+  }
+
+  async #commitBatch(): Promise<void> {
+    const { machine } = this;
+    const began = this.#clock.now();
+    const [header, from, version] = [this.#newHeader(), machine.state, this.#version()];
+    const draft: Draft = { state: from, patches: [], states: [], length: 0, keys: new Map(), outcomes: new Map() };
+    let initial = "";
+    if (machine.revision === 0) {
+      draft.state = this.state;
+      initial = `"initial":${JSON.stringify(machine.json.diff(undefined, draft.state, "state"))},`;
+    } else if (this.state !== from) this.#add(draft, machine.json.diff(from, this.state, "state"));
+    for (const request of this.#requests) {
+      if (request.key !== undefined && draft.keys.has(request.key)) break; // the next batch finds the key stored
+      this.#run(request, draft);
+      if (draft.length >= MAX_PART_LENGTH || this.#clock.now() - began >= MAX_BATCH_MS) break;
+    }
+    if (draft.outcomes.size === 0 && !this.#needsUpgrade()) return;
+    const keys = `"expiredKeys":${this.#countExpiredKeys()},"keys":${JSON.stringify([...draft.keys.values()])}`;
+    const text = `{${initial}"version":${version},${keys},"patches":[${draft.patches.join(",")}]}`;
+    const texts = split(text, this.#maxPartLength());
+    machine.expected = { token: header.token, from, states: draft.states };
+    await this.#send(texts.map((text, index) => ({ ...header, index, count: texts.length, text })), draft.outcomes);
+    machine.expected = null;
+    const tookMs = this.#clock.now() - began;
+    const isCommitted = machine.tokens.get(header.writer) === header.token;
+    // A slow writer asks for longer turns, or it would never finish one. An election is no reason for that.
+    if (this.#isSynced) this.#turnMs = Math.min(MAX_TURN_MS, Math.max(MIN_TURN_MS, Math.ceil(2 * tookMs)));
+    if (isCommitted) this.#obstacle = TIMED_OUT;
+    for (const [request, outcome] of draft.outcomes) {
+      if (isCommitted) request.settle(outcome);
+      else if (!request.isSent && request.deadline <= this.#clock.now()) this.#giveUp(request);
+    }
+  }
+
+  /** Runs one action on the draft's state. A repeated idempotency key is settled at once. */
+  #run(request: Request, draft: Draft): void {
+    const { json, keys } = this.machine;
+    const { action, key, result } = request;
+    const digest = key === undefined ? "" : createHash("sha256").update(action).digest("base64").slice(0, 12);
+    const known = key === undefined ? undefined : keys.get(key);
+    if (known !== undefined) {
+      if (known.digest !== digest) return this.#giveUp(request, rejection("KeyReused"));
+      return request.settle(E.right(result === undefined ? this.state : parseResult(known.result)));
+    }
+    const before = draft.state;
+    try {
+      const patch = json.diff(before, this.#reducer(before, JSON.parse(action)), "state");
+      const after = json.apply(before, patch);
+      const value = withoutUnhandledRejection(result?.(after as never, before as never));
+      const stored = value === undefined ? null : toJson(value, "result");
+      if (after !== before) this.#add(draft, patch, after);
+      if (key !== undefined) draft.keys.set(key, { key, digest, time: Math.round(this.#node.now()), result: stored });
+      draft.outcomes.set(request, E.right(result === undefined ? after : parseResult(stored)));
+    } catch (thrown) {
+      draft.outcomes.set(request, E.left(reducerError(thrown)));
+    }
+  }
+
+  #add(draft: Draft, patch: Patch, after: unknown = this.machine.json.apply(draft.state, patch)): void {
+    const text = JSON.stringify(patch);
+    draft.patches.push(text);
+    draft.length += text.length;
+    draft.states.push(draft.state = after);
+  }
+
+  /** Keys follow the rules of the node's own: the newest are kept, and all that are younger than `rememberMs`. */
+  #countExpiredKeys(): number {
+    const { requestTimeoutMs = 0, sessions = SESSION_LIMITS } = this.#options;
+    const excess = this.machine.keys.size - sessions.sessions;
+    if (!(excess > 0)) return 0;
+    const oldest = this.#node.now() - retentionOf(sessions, requestTimeoutMs).rememberMs;
+    let count = 0;
+    for (const { time } of this.machine.keys.values()) if (time >= oldest || ++count === excess) break;
+    return count;
+  }
+
+  /** A UTF-16 code unit takes up to three bytes. */
+  #maxPartLength(): number {
+    const { mostCommandBytes = Infinity } = this.#options;
+    return Math.max(2, Math.min(MAX_PART_LENGTH, Math.floor((mostCommandBytes - MAX_HEADER_BYTES) / 3)));
+  }
+
+  /** Proposes a commit until its outcome is known, or no caller waits for it. */
+  async #send(parts: readonly Part[], batch: ReadonlyMap<Request, Outcome>): Promise<void> {
+    const [{ base, token, writer }] = parts;
+    let waiting = [...batch.keys()];
+    let mayBeApplied = false;
+    for (const request of waiting) request.isSent = true;
+    for (let next = 0; this.machine.revision === base; next %= parts.length) {
+      const now = this.#clock.now();
+      const timeoutMs = waiting.reduce((ms, { deadline }) => Math.min(ms, deadline - now), MAX_ATTEMPT_MS);
+      const result = await this.#node.propose(parts[next], { timeoutMs: Math.max(1, timeoutMs) });
+      if (E.isRight(result)) {
+        next++;
+        continue;
+      }
+      mayBeApplied ||= result.left.type !== "Rejected" && next === parts.length - 1;
+      if (!mayBeApplied) { for (const request of waiting) request.isSent = false; }
+      if (isPermanent(result.left)) { for (const request of waiting) this.#giveUp(request, result.left); }
+      await this.#backOff(result.left);
+      if (!mayBeApplied || this.#stopped.signal.aborted) return;
+      if (this.machine.revision !== base) break;
+      for (const request of waiting) if (request.deadline <= this.#clock.now()) this.#giveUp(request, result.left);
+      waiting = waiting.filter((request) => this.#requests.has(request));
+      if (waiting.length === 0) return;
+    }
+    // Another commit came first, so this one never applies.
+    if (this.machine.tokens.get(writer) !== token) { for (const request of waiting) request.isSent = false; }
+  }
+
+  /** The `appVersion` of the state after a commit from this process. It rises only when every member has followed. */
+  #version(): number {
+    const { state, version } = this.machine;
+    if (version >= this.#appVersion) return version;
+    const reached = this.#node.status().appVersion ?? 0;
+    if (reached >= this.#appVersion) return this.#appVersion;
+    if (state !== undefined) return version;
+    return this.#options.migrate === undefined ? reached : this.#appVersion;
+  }
+
+  /** Applies `migrate` to a state of an older shape. The result is stored only by a commit. */
+  #inOwnShape(state: unknown, version: number): unknown {
+    const { migrate } = this.#options;
+    if (version >= this.#appVersion || migrate === undefined) return state;
+    if (this.#migrated?.version === version && this.#migrated.from === state) return this.#migrated.to;
+    try {
+      const to = this.machine.json.freeze(withoutUnhandledRejection(migrate(state, version)), "state", state);
+      this.#migrated = { from: state, version, to };
+      return to;
+    } catch (thrown) {
+      const message = `migrate failed on the state of appVersion ${version}, which is unchanged: ${reasonOf(thrown)}`;
+      throw new StoreError(reducerError(thrown).reason, message, thrown);
+    }
+  }
+
+  /** Whether a commit is due even without an action, to store a migration or to replace legacy actions. */
+  #needsUpgrade(): boolean {
+    const { revision, state, version } = this.machine;
+    return state !== undefined && (revision === 0 || this.#version() > version);
+  }
+
+  async #upgradeWhenIdle(): Promise<void> {
+    const { signal } = this.#stopped;
+    while (!signal.aborted && (this.machine.revision === 0 || this.machine.version < this.#appVersion)) {
+      if (this.#needsUpgrade() && !this.#isClosing) this.#writing ??= this.#write();
+      await wait(UPGRADE_POLL_MS, this.#clock, signal);
+    }
+    this.#migrated = null;
+  }
+
+  /** Listeners run outside `apply`, so they may throw or dispatch. */
+  #notify(state: unknown, version: number): void {
+    for (const subscription of this.#subscriptions) {
+      Promise.resolve()
+        .then(() =>
+          this.#subscriptions.has(subscription) && subscription.listener(this.#inOwnShape(state, version) as never)
+        )
+        .catch((error) => this.#logger.log("error", "A store subscriber threw an error.", { error: reasonOf(error) }));
+    }
+  }
+
+  /** While a member cannot read commits, proposes the actions that its release can handle correctly. */
+  #sendLegacyActions(): void {
+    const isAhead = this.#appVersion > (this.#node.status().appVersion ?? 0);
+    if (isAhead || (this.machine.state !== undefined && this.state !== this.machine.state)) return;
+    for (const request of this.#requests) {
+      if (!request.isSent && request.key === undefined && request.result === undefined) void this.#sendLegacy(request);
+    }
+  }
+
+  async #sendLegacy(request: Request): Promise<void> {
+    const id = this.#newHeader().token;
+    const initial = this.machine.state === undefined ? { initial: this.#initial } : {};
+    const command = { id, action: JSON.parse(request.action), ...initial };
+    const options = { signal: request.signal, timeoutMs: Math.max(1, request.deadline - this.#clock.now()) };
+    request.isSent = true;
+    this.#legacyOutcomes.set(id, null);
+    try {
+      const reply = await withRetries(
+        this.#retries,
+        "write",
+        options,
+        (attempt) => this.#node.propose(command, { ...attempt, idempotencyKey: id }),
+      );
+      if (reply?.reason === "Replaced") {
+        request.isSent = false;
+        if (request.deadline <= this.#clock.now()) this.#giveUp(request);
+        return;
+      }
+      // There is no local outcome if this replica received the action in a snapshot.
+      const reported = reply === null ? E.right(this.state) : E.left(new StoreError(reply.reason, reply.message));
+      request.settle(this.#legacyOutcomes.get(id) ?? reported);
+    } catch (error) {
+      request.settle(E.left(error as StoreError));
+    } finally {
+      this.#legacyOutcomes.delete(id);
+    }
+  }
+
+  /** The log does not say whether a legacy action was accepted, so a changed reducer that rejects it may lose data. */
+  async #legacyApplied(id: string, error: StoreError | null): Promise<void> {
+    if (this.#legacyOutcomes.has(id)) this.#legacyOutcomes.set(id, error ? E.left(error) : E.right(this.machine.state));
+    if (error === null || this.#options.skipEntries !== undefined) return;
+    await this.#attached;
+    const { applied, appVersion: stored = 0 } = this.#node.status();
+    if (applied < this.#replayEnd) this.#replayError ??= error;
+    if (stored >= this.#appVersion) return;
+    this.machine.distrust ??= `The reducer of appVersion ${this.#appVersion} rejects an action that appVersion ` +
+      `${stored} logged with an older release of raftfold (${error.message}). The data is unchanged. Upgrade raftfold ` +
+      "with the previous reducer first. If that reducer rejected the action too, pass `skipEntries: []`.";
+  }
+}
+
+const TIMED_OUT = "The action timed out while it was queued, and had no effect.";
+
+const REPLAY_WARNING =
+  "The reducer rejected an action that an older release of raftfold had logged. That is harmless " +
+  "unless the reducer has changed: then the action may have been acknowledged, and is now missing.";
+
+function rejection(reason: WhyRejected): ProposeError {
+  return { type: "Rejected", reason, leader: O.none };
+}
+
+function isOldRelease({ version = 0 }: MemberStatus): boolean {
+  return version < CHANGES_VERSION;
+}
+
+function parseResult(json: string | null): unknown {
+  return json === null ? undefined : JSON.parse(json);
+}
+
+/** A promise is refused because it is not JSON. Its rejection must not crash the process as well. */
+function withoutUnhandledRejection<A>(value: A): A {
+  if (value instanceof Promise) value.catch(() => {});
+  return value;
+}
+
+/** Splits a string into pieces of at most `maxLength`, without separating a surrogate pair. */
+function split(text: string, maxLength: number): readonly string[] {
+  const pieces: string[] = [];
+  for (let start = 0, end = 0; start < text.length; start = end) {
+    end = start + maxLength;
+    if ((text.charCodeAt(end) & 0xfc00) === 0xdc00) end--;
+    pieces.push(text.slice(start, end));
+  }
+  return pieces;
+}

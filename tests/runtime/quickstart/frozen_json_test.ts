@@ -1,0 +1,118 @@
+import { assertEquals, assertLess, assertStrictEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { seededRandom, SimulatedClock } from "../../../effects/mod.ts";
+import { TimeSlice } from "../../../effects/runtime/clock/clock.ts";
+import { FrozenJson, serialize } from "../../../effects/runtime/quickstart/frozen_json.ts";
+
+/** Equal for two values exactly if their contents, key order and shared objects are. */
+const shape = (root: unknown): string => [...serialize({ root })].join("");
+
+async function restored<A>(json: FrozenJson, root: A): Promise<A> {
+  return (await json.deserialize(shape(root), new TimeSlice(new SimulatedClock())) as { root: A }).root;
+}
+
+const KEYS = ["a", "b", "c", "0", "7", "10", "01", "__proto__", "constructor", "length", "4294967295"];
+
+/** Changes a value as reducers do. It also reuses parts of this state and of earlier ones. */
+function mutator(seed: number): (state: unknown) => unknown {
+  const random = seededRandom(seed);
+  const below = (limit: number): number => Math.floor(random.next() * limit);
+  const pick = <A>(items: readonly A[]): A => items[below(items.length)];
+  const seen: unknown[] = [[]];
+  const fresh = (depth: number): unknown => {
+    const kind = below(depth > 2 ? 3 : 6);
+    if (kind < 2) return pick([null, true, 0, 1, 2, "", "x", "\ud800\n,"]);
+    if (kind === 2) return pick(seen.slice(-30));
+    const items = Array.from({ length: below(depth === 0 ? 30 : 4) }, () => fresh(depth + 1));
+    const made = kind === 3 ? Object.fromEntries(items.map((item) => [pick(KEYS), item])) : items;
+    seen.push(made);
+    return made;
+  };
+  const change = (value: unknown): unknown => {
+    if (typeof value !== "object" || value === null || below(15) === 0) return fresh(below(3));
+    seen.push(value);
+    const entries = Object.entries(value);
+    for (let edits = 1 + below(3); edits > 0; edits--) {
+      const at = below(entries.length);
+      pick([
+        () => entries.splice(at, 1),
+        () => entries.splice(below(entries.length + 1), 0, [pick(KEYS), fresh(1)]),
+        () => entries.push(...entries.splice(at, 1)),
+        () => entries.reverse(),
+        () => at < entries.length && (entries[at] = [entries[at][0], change(entries[at][1])]),
+        () => at < entries.length && (entries[at] = [entries[at][0], change(entries[at][1])]),
+      ])();
+    }
+    return Array.isArray(value) ? entries.map(([, item]) => item) : Object.fromEntries(entries);
+  };
+  return change;
+}
+
+describe("FrozenJson", () => {
+  it("reproduces any change on another replica, with its key order and shared objects", async () => {
+    for (let seed = 1; seed <= 60; seed++) {
+      const [writer, replica, change] = [new FrozenJson(), new FrozenJson(), mutator(seed)];
+      let [here, there]: unknown[] = [null, null];
+      for (let step = 0; step < 40; step++) {
+        const next = change(here);
+        const patch = writer.diff(here, next, "state");
+        here = writer.apply(here, patch);
+        there = replica.apply(
+          step % 10 === 9 ? await restored(replica, there) : there,
+          JSON.parse(JSON.stringify(patch)),
+        );
+        assertEquals([shape(here), shape(there)], [shape(next), shape(next)], `seed ${seed}, step ${step}`);
+      }
+    }
+  });
+
+  it("gives a small change of a large state a small patch", () => {
+    const json = new FrozenJson();
+    const items = Array.from({ length: 2_000 }, (_, id) => ({ id, title: "x".repeat(200) }));
+    const names = items.map(({ id }) => `name ${id}`);
+    const old = json.freeze({
+      done: [] as unknown[],
+      items,
+      names,
+      byName: Object.fromEntries(names.map((n) => [n, 1])),
+    }, "");
+    const { "name 7": _, ...others } = old.byName;
+    const changes = [
+      { items: [...old.items, { id: -1 }] },
+      { items: [{ id: -1 }, ...old.items] },
+      { items: old.items.map((item) => item.id === 900 ? { ...item, id: -1 } : item) },
+      { done: [old.items[900]], items: old.items.filter(({ id }) => id !== 900) },
+      { selected: old.items[1_999] },
+      { archive: old.items, items: [] },
+      { names: [...old.names.slice(5), "new"] },
+      { names: old.names.with(900, "new") },
+      { names: old.names.toSpliced(900, 0, "a", "b") },
+      { byName: { ...others, "name 9": 2, 5: 1, new: 1 } },
+    ];
+    for (const [i, change] of changes.entries()) {
+      assertLess(JSON.stringify(json.diff(old, { ...old, ...change }, "state")).length, 100, `change ${i}`);
+    }
+  });
+
+  it("edits a long array repeatedly, also from an earlier version of it", () => {
+    const json = new FrozenJson();
+    const versions = [json.freeze(Array.from({ length: 1_500 }, (_, i) => i), "state")];
+    const edits = [(a: number[]) => [...a, -1], (a: number[]) => a.slice(3), (a: number[]) => [-2, ...a.with(9, -3)]];
+    for (let i = 0; i < 12; i++) {
+      const old = versions[i % 4 === 3 ? i - 1 : i];
+      versions.push(json.freeze(edits[i % 3](old), "state", old));
+      assertEquals(versions[i + 1], edits[i % 3](old));
+    }
+  });
+
+  it("preserves shared objects and unusual keys in snapshots of several lines", async () => {
+    const item = JSON.parse('{"__proto__":{"a":[0]},"text":"é\\ud800","zero":-0}');
+    const long = [["\n,".repeat(50_000)], ["x".repeat(70_000)], []];
+    const state = new FrozenJson().freeze({ items: [item], selected: item, long }, "state");
+    const copy = await restored(new FrozenJson(), state);
+    assertEquals(JSON.stringify(copy), JSON.stringify({ items: [item], selected: item, long }));
+    assertStrictEquals(copy.selected, copy.items[0]);
+    assertStrictEquals(copy.selected.zero, state.selected.zero);
+    assertEquals(Object.isFrozen(copy.items), true);
+  });
+});
