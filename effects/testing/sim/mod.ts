@@ -44,6 +44,13 @@ export { runPlan } from "./run_plan.ts";
 export type { SeedRange, Seeds } from "./plan/seeds.ts";
 export { type Fails, type ShrinkBudget, shrinkPlan, type Shrunk } from "./plan/shrink.ts";
 export { simulate, type SimulateOptions, SimulationFailure } from "./simulate.ts";
+export {
+  type JobRelease,
+  type ReleaseOptions,
+  type ReleaseTally,
+  simulateReleases,
+  type StoreRelease,
+} from "./simulate_releases.ts";
 export { smallestPlan } from "./investigate_failure.ts";
 export { describePlan, type FailedRun, type Smallest, tellFailure } from "./observe/describe.ts";
 export { addTallies, emptyTally } from "./observe/tally.ts";

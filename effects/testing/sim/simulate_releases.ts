@@ -1,0 +1,462 @@
+/**
+ * Tests a program that uses `replicate` or `runOnLeader`: deploys its releases to three simulated processes, under load,
+ * crashes, pauses and partitions.
+ *
+ * @module
+ */
+import { type Clock, wait } from "../../runtime/clock/clock.ts";
+import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
+import { type MemoryDisk, memoryDisk } from "../../runtime/disk/memory_disk.ts";
+import { reasonOf } from "../../runtime/problem.ts";
+import {
+  type ClusterMember,
+  type MemberOptions,
+  replicate,
+  type ReplicatedStore,
+  runOnLeader,
+  StoreError,
+} from "../../runtime/quickstart/mod.ts";
+import { type Random, seededRandom } from "../../runtime/random/random.ts";
+import { fileStorage } from "../../runtime/storage/file_storage.ts";
+import { memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
+import type { OpenTransport } from "../../runtime/transport/transport.ts";
+import { Gate } from "./host/gate.ts";
+import { gatedTransport } from "./host/gated_transport.ts";
+import { HostClock } from "./host/host_clock.ts";
+import { seedRanges, type Seeds, seedsIn } from "./plan/seeds.ts";
+
+/** One release of a program that uses `replicate`. */
+// deno-lint-ignore no-explicit-any
+export interface StoreRelease<State = any, Action = any> {
+  /** The reducer. It may refuse an action by throwing, but a `TypeError` or `ReferenceError` fails the test. */
+  readonly reducer: (state: State, action: Action) => State;
+  /** The initial state. */
+  readonly initialState: State;
+  /** Returns an action to dispatch, given a source of numbers from 0 to 1 and the process's possibly stale state. */
+  readonly action: (random: () => number, state: State) => Action;
+  /** Checks each state that a process of this release sees. Returning false or throwing fails the test. */
+  readonly invariant?: (state: State) => boolean | void;
+  /** The `appVersion` option of `replicate`. */
+  readonly appVersion?: number;
+  /** The `migrate` option of `replicate`. */
+  // deno-lint-ignore no-explicit-any
+  readonly migrate?: (state: any, from: number) => State;
+}
+
+/** One release of a program that uses `runOnLeader`. */
+export interface JobRelease {
+  /**
+   * The job. It must wait with `sleep`, which runs on simulated time and resolves early when `signal` aborts. The test fails
+   * if the job throws anything but the abort, or still runs five seconds after it.
+   */
+  readonly job: (signal: AbortSignal, fence: number, sleep: (ms: number) => Promise<void>) => unknown;
+}
+
+/** Options of {@linkcode simulateReleases}. */
+export interface ReleaseOptions {
+  /** The seeds to run: a count, a list or a range. Default: 3. */
+  readonly seeds?: Seeds;
+  /** The number of faults during and after the rollout of each release. Default: 6. */
+  readonly faults?: number;
+}
+
+/** What happened in all runs of {@linkcode simulateReleases}. */
+export interface ReleaseTally {
+  /** The number of actions that `dispatch` acknowledged. */
+  acknowledged: number;
+  /** The number of actions that a reducer refused. */
+  refused: number;
+  /** How often a job was started. */
+  jobStarts: number;
+  /** The number of simulated power failures. */
+  crashes: number;
+}
+
+/**
+ * Deploys `releases` in order, one process at a time, under load and faults. It runs on simulated time and needs no
+ * permissions. Rejects, naming the seed, if an action is lost or applied twice, a read is stale, the processes disagree,
+ * a fence does not grow, the cluster does not recover, or a release fails its own checks.
+ *
+ * ```ts
+ * import { simulateReleases } from "./simulate_releases.ts";
+ *
+ * const counter = { reducer: (sum: number, add: number) => sum + add, initialState: 0, action: () => 1 };
+ * await simulateReleases([{ ...counter, invariant: (sum) => sum >= 0 }], { seeds: 1, faults: 2 });
+ * ```
+ */
+export async function simulateReleases(
+  releases: readonly StoreRelease[] | readonly JobRelease[],
+  { faults = 6, seeds = 3 }: ReleaseOptions = {},
+): Promise<ReleaseTally> {
+  if (!Array.isArray(releases) || releases.length === 0) throw new RangeError("releases must be a non-empty array.");
+  if (!Number.isInteger(faults) || faults < 0) {
+    throw new RangeError(`faults must be a non-negative integer, got ${faults}.`);
+  }
+  const tally = { acknowledged: 0, refused: 0, jobStarts: 0, crashes: 0 };
+  for (const seed of seedsIn(seedRanges(seeds))) {
+    const world = new World(seed, tally);
+    const program = "job" in releases[0] ? new JobProgram(world, releases) : new StoreProgram(world, releases);
+    try {
+      await world.run(program, releases.length, faults);
+    } catch (error) {
+      const history = world.history.slice(-8).join("; ");
+      throw new Error(`${reasonOf(error)}\nLast events: ${history}.\nTo repeat it, pass { seeds: [${seed}] }.`, {
+        cause: error,
+      });
+    }
+  }
+  return tally;
+}
+
+const IDS = [1, 2, 3];
+const CLUSTER = IDS.map((id) => `process${id}:1`);
+
+/** How long the cluster may take to recover once the faults have ended. */
+const RECOVERY_MS = 60_000;
+
+/** One life of a process. */
+interface Process {
+  readonly id: number;
+  /** An index into the releases. */
+  readonly release: number;
+  readonly clock: Clock;
+  readonly gate: Gate;
+  isDead: boolean;
+  transport?: OpenTransport;
+  member?: ClusterMember;
+}
+
+interface Program {
+  start(process: Process, options: MemberOptions): Promise<ClusterMember>;
+  /** Checks the cluster after the faults have ended. */
+  verify(): Promise<void>;
+}
+
+/** The processes, their disks and network, and the faults. */
+class World {
+  readonly clock = new SimulatedClock();
+  readonly random: Random;
+  readonly tally: ReleaseTally;
+  readonly history: string[] = [];
+  readonly processes = new Map<number, Process>();
+  readonly #network: ReturnType<typeof memoryNetwork>;
+  readonly #disks = new Map<number, MemoryDisk>(IDS.map((id) => [id, memoryDisk()]));
+  #failure: Error | null = null;
+
+  constructor(seed: number, tally: ReleaseTally) {
+    this.random = seededRandom(seed);
+    this.tally = tally;
+    this.#network = memoryNetwork(this.clock, this.random, { leastDelayMs: 1, mostDelayMs: 10 });
+  }
+
+  async run(program: Program, releases: number, faults: number): Promise<void> {
+    for (let release = 0; release < releases; release++) {
+      const pending = [...IDS];
+      for (let step = 0; step < faults || pending.length > 0; step++) {
+        for (const id of pending.splice(this.#below(pending.length), 1)) await this.#deploy(program, id, release);
+        while (release === 0 && pending.length > 0) await this.#deploy(program, pending.pop()!, release);
+        await this.#pass(500 + this.#below(2_000));
+        if (step < faults) await this.#injectFault(program);
+      }
+      await this.#pass(5_000);
+    }
+    await this.#finish(program.verify(), "The cluster did not recover");
+  }
+
+  /** Fails the run. It may be called from any callback. */
+  fail({ id, release }: Process, message: string, cause?: unknown): void {
+    this.#failure ??= new Error(`Process ${id}, running release ${release + 1}: ${message}`, { cause });
+  }
+
+  #below(limit: number): number {
+    return Math.floor(this.random.next() * limit);
+  }
+
+  async #pass(ms: number, isDone: () => boolean = () => false): Promise<void> {
+    await this.clock.runUntil(() => this.#failure !== null || isDone(), ms);
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  async #finish<A>(work: Promise<A>, timeoutMessage: string): Promise<A> {
+    let isDone = false;
+    work.catch(() => {}).then(() => isDone = true);
+    await this.#pass(RECOVERY_MS, () => isDone);
+    if (!isDone) throw new Error(`${timeoutMessage} within ${RECOVERY_MS / 1_000} s.`);
+    return await work;
+  }
+
+  async #deploy(program: Program, id: number, release: number): Promise<void> {
+    const old = this.processes.get(id);
+    this.history.push(`deploy release ${release + 1} to process ${id}`);
+    if (old?.member !== undefined) {
+      await this.#finish(old.member.close(), `Process ${id} did not close`);
+      old.isDead = true;
+    }
+    await this.#start(program, id, release);
+  }
+
+  async #start(program: Program, id: number, release: number): Promise<void> {
+    const gate = new Gate(this.clock, this.random);
+    const clock = new HostClock(this.clock, gate, { machine: id, rate: 1 });
+    const process: Process = { id, release, clock, gate, isDead: false };
+    this.processes.set(id, process);
+    const transport = gatedTransport(this.#network.transport(CLUSTER[id - 1]), gate, {
+      dead: () => process.isDead,
+      opened: (opened) => process.transport = opened,
+      accused: (from, reason) => this.fail(process, `it refused process ${from}: ${reason}`),
+      released() {},
+      arrived() {},
+    });
+    const started = program.start(process, {
+      id,
+      cluster: CLUSTER,
+      clock,
+      transport,
+      random: this.random,
+      storage: fileStorage("data", { disk: this.#disks.get(id) }),
+      logger: { log() {} },
+      // Frequent snapshots, so that restarted processes catch up from them.
+      compaction: { entries: 40, keep: 10 },
+    });
+    process.member = await this.#finish(started, `Process ${id} did not start`);
+    process.member.stopped.catch((error) => process.isDead || this.fail(process, reasonOf(error), error));
+  }
+
+  async #injectFault(program: Program): Promise<void> {
+    const all = [...this.processes.values()];
+    const leader = all.find(({ member }) => member?.isLeader);
+    const victim = leader !== undefined && this.random.next() < 0.5 ? leader : all[this.#below(all.length)];
+    const fault = (["crash", "crash", "crash all", "partition", "pause", "lose messages"] as const)[this.#below(6)];
+    const crashed = fault === "crash all" ? all : fault === "crash" ? [victim] : [];
+    this.history.push(fault === "crash all" || fault === "lose messages" ? fault : `${fault} process ${victim.id}`);
+    for (const process of crashed) this.#crash(process);
+    if (fault === "partition") this.#network.partition([IDS.filter((id) => id !== victim.id)]);
+    if (fault === "pause") victim.gate.freeze();
+    if (fault === "lose messages") this.#network.set({ loss: 0.2, duplication: 0.2, reordering: 0.2 });
+    await this.#pass(100 + this.#below(6_000));
+    if (fault === "pause") victim.gate.thaw();
+    this.#network.healAll();
+    this.#network.set({ loss: 0, duplication: 0, reordering: 0 });
+    for (const { id, release } of crashed) await this.#start(program, id, release);
+  }
+
+  #crash(process: Process): void {
+    this.tally.crashes++;
+    process.isDead = true;
+    process.gate.freeze();
+    void process.transport?.close();
+    this.#disks.set(process.id, this.#disks.get(process.id)!.crash(this.random));
+  }
+}
+
+/** The replicated state: the user's, and the id of every applied action in order. */
+interface Tracked {
+  readonly user: unknown;
+  readonly ids: readonly number[];
+}
+
+interface TrackedAction {
+  readonly id: number;
+  readonly action: unknown;
+}
+
+type TrackedStore = ReplicatedStore<Tracked, TrackedAction>;
+
+const CLIENTS_PER_PROCESS = 2;
+const MAX_THINK_MS = 600;
+
+class StoreProgram implements Program {
+  readonly #world: World;
+  readonly #releases: readonly StoreRelease[];
+  /** The position that `dispatch` reported for each action, or -1 if it reported no effect. */
+  readonly #positions = new Map<number, number>();
+  /** The JSON of the state that an `appVersion` saw after a number of actions. */
+  readonly #states = new Map<string, string>();
+  /** Actions with an idempotency key and an unknown outcome, by release. Any process of the release repeats them. */
+  readonly #unresolved: TrackedAction[][];
+  #acknowledgedLength = 0;
+  #lastId = 0;
+  #isEnding = false;
+
+  constructor(world: World, releases: readonly StoreRelease[]) {
+    this.#world = world;
+    this.#releases = releases;
+    this.#unresolved = releases.map(() => []);
+  }
+
+  async start(process: Process, options: MemberOptions): Promise<ClusterMember> {
+    const { appVersion, initialState, migrate, reducer } = this.#releases[process.release];
+    const migrateTracked = (state: Tracked, from: number): Tracked => {
+      const user = migrate?.(state.user, from);
+      return user === state.user ? state : { ...state, user };
+    };
+    const store = await replicate<Tracked, TrackedAction>(
+      { ...options, appVersion, migrate: migrate && migrateTracked },
+      ({ ids, user }, { action, id }) => ({ user: reducer(user, action), ids: [...ids, id] }),
+      { user: initialState, ids: [] },
+    );
+    store.subscribe((state) => this.#check(process, state));
+    for (let i = 0; i < CLIENTS_PER_PROCESS; i++) {
+      this.#runClient(process, store).catch((error) => this.#world.fail(process, reasonOf(error), error));
+    }
+    return store;
+  }
+
+  async verify(): Promise<void> {
+    this.#isEnding = true;
+    for (const process of this.#world.processes.values()) {
+      const store = process.member as TrackedStore;
+      const { ids } = await this.#read(process, store);
+      // A refusal proves as well as a change that the process can commit.
+      await this.#dispatch(process, store, this.#newAction(process, store)).catch((error) => {
+        this.#world.fail(process, `dispatch still fails: ${reasonOf(error)}`, error);
+      });
+      if (new Set(ids).size < ids.length) this.#world.fail(process, "an action was applied twice.");
+      for (const [id, position] of this.#positions) {
+        const actual = store.state.ids.indexOf(id);
+        if (actual === position || position >= store.state.ids.length) continue;
+        this.#world.fail(process, position < 0 ? "a rejected action was applied." : "an acknowledged action was lost.");
+      }
+    }
+  }
+
+  async #runClient(process: Process, store: TrackedStore): Promise<void> {
+    const { random } = this.#world;
+    for (;;) {
+      await wait(random.next() * MAX_THINK_MS, process.clock);
+      if (process.isDead || this.#isEnding) return;
+      try {
+        if (random.next() < 0.2) await this.#read(process, store);
+        else {
+          const action = this.#unresolved[process.release].shift() ?? this.#newAction(process, store);
+          await this.#dispatch(process, store, action, 1_000 + random.next() * 8_000);
+        }
+      } catch (error) {
+        if (!(error instanceof StoreError) || !UNAVAILABLE.includes(error.reason)) throw error;
+      }
+    }
+  }
+
+  #newAction(process: Process, store: TrackedStore): TrackedAction {
+    const action = this.#releases[process.release].action(() => this.#world.random.next(), store.state.user);
+    return { id: ++this.#lastId, action };
+  }
+
+  async #read(process: Process, store: TrackedStore): Promise<Tracked> {
+    const required = this.#acknowledgedLength;
+    const state = await store.read();
+    if (state.ids.length < required) this.#world.fail(process, "a read lacks an acknowledged action.");
+    this.#check(process, state);
+    return state;
+  }
+
+  async #dispatch(process: Process, store: TrackedStore, action: TrackedAction, timeoutMs?: number): Promise<void> {
+    const { id } = action;
+    const { tally } = this.#world;
+    const idempotencyKey = id % 2 === 0 ? `${id}` : undefined;
+    const unresolved = this.#unresolved[process.release];
+    // Queued before the outcome is known, as by a client whose server may crash or be slow.
+    if (idempotencyKey !== undefined && this.#world.random.next() < 0.5) unresolved.push(action);
+    try {
+      const state = await store.dispatch(action, { idempotencyKey, timeoutMs });
+      if (process.isDead) return;
+      const position = state.ids.indexOf(id);
+      if (position < 0) this.#world.fail(process, "dispatch returned a state without its action.");
+      if (!this.#positions.has(id)) tally.acknowledged++;
+      this.#positions.set(id, position);
+      this.#acknowledgedLength = Math.max(this.#acknowledgedLength, state.ids.length);
+      this.#check(process, state);
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      if (error.reason !== "OutcomeUnknown" && idempotencyKey === undefined) this.#positions.set(id, -1);
+      if (UNAVAILABLE.includes(error.reason)) throw error;
+      if (isRefusal(error)) tally.refused++;
+      else this.#world.fail(process, `the action ${JSON.stringify(action.action)} failed: ${error.message}`, error);
+    }
+  }
+
+  #check(process: Process, { ids, user }: Tracked): void {
+    if (process.isDead || ids.length === 0) return;
+    const { appVersion = 0, invariant } = this.#releases[process.release];
+    const [key, json] = [`${appVersion} ${ids.length}`, JSON.stringify(user)];
+    const earlier = this.#states.get(key) ?? json;
+    this.#states.set(key, json);
+    try {
+      if (earlier !== json) throw new Error(`the same actions gave ${abbreviate(earlier)} before`);
+      if (invariant?.(user) === false) throw new Error("the invariant returned false");
+    } catch (error) {
+      this.#world.fail(process, `${reasonOf(error)}, for the state ${abbreviate(json)}`, error);
+    }
+  }
+}
+
+/** The errors that faults and rollouts may cause. */
+const UNAVAILABLE: readonly StoreError["reason"][] = [
+  "OutcomeUnknown",
+  "Timeout",
+  "NoLeader",
+  "Aborted",
+  "Replaced",
+  "SteppedDown",
+  "TransferInProgress",
+];
+
+function isRefusal({ cause, message, reason }: StoreError): boolean {
+  const isBug = cause instanceof TypeError || cause instanceof ReferenceError || message.startsWith("migrate failed");
+  return reason === "ReducerThrew" && !isBug;
+}
+
+function abbreviate(json: string): string {
+  return json.length <= 300 ? json : `${json.slice(0, 300)}…`;
+}
+
+/** As long as `close` waits for a job. */
+const MAX_CLEANUP_MS = 5_000;
+
+class JobProgram implements Program {
+  readonly #world: World;
+  readonly #releases: readonly JobRelease[];
+  #runs: { readonly process: Process; readonly signal: AbortSignal }[] = [];
+  #lastFence = 0;
+
+  constructor(world: World, releases: readonly JobRelease[]) {
+    this.#world = world;
+    this.#releases = releases;
+  }
+
+  start(process: Process, options: MemberOptions): Promise<ClusterMember> {
+    return runOnLeader(options, (signal, fence) => process.isDead || this.#run(process, signal, fence));
+  }
+
+  async verify(): Promise<void> {
+    while (this.#activeRuns().length === 0) await wait(100, this.#world.clock);
+  }
+
+  /** A paused process cannot notice that its job has ended, which is what the fence is for. */
+  #activeRuns(): readonly unknown[] {
+    this.#runs = this.#runs.filter(({ process, signal }) => !signal.aborted && !process.isDead);
+    return this.#runs.filter(({ process }) => !process.gate.frozen);
+  }
+
+  async #run(process: Process, signal: AbortSignal, fence: number): Promise<void> {
+    const world = this.#world;
+    if (this.#activeRuns().length > 0) world.fail(process, "its job started while another one ran.");
+    if (fence < this.#lastFence) world.fail(process, `the fence ${fence} is below the earlier ${this.#lastFence}.`);
+    this.#lastFence = fence;
+    this.#runs.push({ process, signal });
+    world.tally.jobStarts++;
+    let isRunning = true;
+    const checkStopped = () => isRunning && world.fail(process, "the job still runs five seconds after its abort.");
+    signal.addEventListener("abort", () => process.clock.after(MAX_CLEANUP_MS, checkStopped));
+    // After the abort a sleep takes its full time, so that a job which ignores the signal cannot freeze the test.
+    const sleep = (ms: number): Promise<void> => wait(ms, process.clock, signal.aborted ? undefined : signal);
+    try {
+      await this.#releases[process.release].job(signal, fence, sleep);
+    } catch (error) {
+      const isAbort = signal.aborted && error instanceof Error && error.name === "AbortError";
+      if (!isAbort) world.fail(process, `the job threw: ${reasonOf(error)}`, error);
+    } finally {
+      isRunning = false;
+    }
+  }
+}

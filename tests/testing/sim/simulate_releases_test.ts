@@ -1,0 +1,70 @@
+import { assertGreater, assertRejects } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { type JobRelease, simulateReleases, type StoreRelease } from "../../../effects/testing/sim/mod.ts";
+import { longTest } from "../../long.ts";
+
+let calls = 0;
+
+/** Its reducer is impure, so replaying an action would give another state. */
+const first: StoreRelease<{ dollars: number; stamp: number }, number> = {
+  initialState: { dollars: 0, stamp: 0 },
+  action: (random) => Math.floor(random() * 20) - 9,
+  reducer(state, by) {
+    if (state.dollars + by < 0) throw new Error("overdrawn");
+    return { ...state, dollars: state.dollars + by, stamp: ++calls };
+  },
+  invariant: ({ dollars }) => dollars >= 0,
+};
+
+/** Changes what the action does, without declaring a version. */
+const second: typeof first = { ...first, reducer: (state, by) => first.reducer(state, 2 * by) };
+
+/** Changes the shape. Migrating twice would give NaN. */
+const third: StoreRelease<{ cents: number; log: number[] }, { cents: number }> = {
+  appVersion: 3,
+  migrate: ({ dollars }) => ({ cents: 100 * dollars, log: [] }),
+  initialState: { cents: 0, log: [] },
+  action: () => ({ cents: 1 }),
+  reducer: (state, { cents }) => ({ cents: state.cents + cents, log: [...state.log.slice(-3), cents] }),
+  invariant: ({ cents }) => cents >= 0,
+};
+
+const worker: JobRelease = {
+  async job(signal, _, sleep) {
+    while (!signal.aborted) await sleep(1_000);
+  },
+};
+
+longTest("changed reducers and a migration are deployed under faults", async () => {
+  const { acknowledged, crashes, refused } = await simulateReleases([first, second, third], { seeds: 4 });
+  for (const count of [acknowledged - 1_000, crashes, refused]) assertGreater(count, 0);
+});
+
+longTest("a job is deployed under faults", async () => {
+  assertGreater((await simulateReleases([worker, worker], { seeds: 3 })).jobStarts, 6);
+});
+
+describe("simulateReleases", () => {
+  const quick = { seeds: [1], faults: 0 };
+  const fails = (releases: Parameters<typeof simulateReleases>[0], message: string) =>
+    assertRejects(() => simulateReleases(releases, quick), Error, message);
+
+  it("passes a correct release", async () => {
+    assertGreater((await simulateReleases([first], { seeds: [2], faults: 1 })).acknowledged, 10);
+  });
+
+  it("reports a broken invariant with its seed", async () => {
+    await fails([{ ...first, invariant: ({ dollars }) => dollars < 5 }], "pass { seeds: [1] }");
+  });
+
+  it("reports a missing or broken migration", async () => {
+    await fails([first, { ...third, migrate: undefined, invariant: undefined }], "release 2: the action");
+    await fails([first, { ...third, migrate: (state) => state.missing.field }], "migrate failed");
+  });
+
+  it("reports a job that throws or ignores its signal", async () => {
+    await fails([{ job: () => Promise.reject(new Error("no credentials")) }], "the job threw: no credentials");
+    const stubborn: JobRelease = { job: (_, __, sleep) => sleep(1e6).then(() => sleep(1e6)) };
+    await fails([stubborn, worker], "still runs");
+  });
+});
