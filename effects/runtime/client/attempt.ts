@@ -35,6 +35,8 @@ export interface Failure {
   readonly executed: "no" | "perhaps";
   /** Whether to retry: on another node, or after a backoff. */
   readonly retry: "never" | "elsewhere" | "later";
+  /** Whether the request was a batch and was refused as a whole, so that its commands may succeed singly. */
+  readonly refusesBatches?: boolean;
 }
 
 export interface Attempt {
@@ -84,7 +86,8 @@ export function attempt(url: string, request: NodeRequest, parts: AttemptParts):
       signal: controller.signal,
       redirect: "manual", // following a redirect could leak the token
     };
-    const send = async (): Promise<Attempt> => read(url, await fetch(`${url}/${path}?${query}`, init));
+    const send = async (): Promise<Attempt> =>
+      read(url, await fetch(`${url}/${path}?${query}`, init), "batch" in parameters);
     send().then(settle, (error) => settle(failed(networkFailure(url, error))));
   });
 }
@@ -141,15 +144,21 @@ function networkFailure(url: string, error: unknown): Failure {
 /** Matches the connect errors of Node, Deno and Bun. */
 const CONNECT_ERROR_PATTERN = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|client error \(Connect\)|ConnectionRefused/;
 
-async function read(url: string, response: Response): Promise<Attempt> {
+async function read(url: string, response: Response, isBatch: boolean): Promise<Attempt> {
   const hints = readHints(response.headers);
   const body = await bodyOf(response);
   if (O.isNone(body)) {
     const message = `The response from ${url} exceeds the limit of ${MAX_RESPONSE_BYTES} bytes.`;
     return { result: E.left({ reason: "TooLarge", message, executed: "perhaps", retry: "never" }), hints };
   }
-  return { result: response.ok ? E.right(body.value) : E.left(failureOf(url, response.status, body.value)), hints };
+  if (response.ok) return { result: E.right(body.value), hints };
+  const failure = failureOf(url, response.status, body.value);
+  const refusesBatches = isBatch && failure.executed === "no" && BATCH_REFUSALS.has(response.status);
+  return { result: E.left(refusesBatches ? { ...failure, refusesBatches } : failure), hints };
 }
+
+/** An older node does not know the query parameter. A proxy or a small body limit may refuse the body. */
+const BATCH_REFUSALS: ReadonlySet<number> = new Set([400, 404, 413, 415, 422]);
 
 /** Reads the body, or returns none if it exceeds the size limit. */
 async function bodyOf(response: Response): Promise<Option<Bytes>> {
@@ -161,7 +170,7 @@ async function bodyOf(response: Response): Promise<Option<Bytes>> {
 }
 
 /** Classifies an error response from a node or from a proxy in front of it. */
-function failureOf(url: string, status: number, body: Bytes): Failure {
+export function failureOf(url: string, status: number, body: Bytes): Failure {
   const error = parseError(body);
   const { executed, message, reason, type } = error;
   const retry = status === 429 ? "later" : RETRYABLE_STATUSES.has(status) ? "elsewhere" : "never";

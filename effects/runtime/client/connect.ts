@@ -1,7 +1,8 @@
 /**
  * The client of a replicated state machine, for any runtime with `fetch`.
  *
- * All retries of a command carry the same idempotency key. The cluster remembers keys, so it applies the command once.
+ * A call is encoded here, joins a batch (`batcher.ts`), and is sent to node after node until one answers
+ * (`retrying_sender.ts`). Every retry identifies the command in the same way, so the cluster applies it once.
  *
  * @module
  */
@@ -12,12 +13,12 @@ import { after, type Clock, now, wait } from "../clock/clock.ts";
 import { bearer } from "../http/bearer.ts";
 import { errorLogger } from "../logging/error_logger.ts";
 import type { Logger } from "../logging/logger.ts";
-import { wrongOptions } from "../node/requests.ts";
 import type { ReadOptions, RequestOptions, WatchOptions } from "../node/raft_node.ts";
+import { wrongOptions } from "../node/requests.ts";
 import type { Codec } from "../node/state_machine.ts";
-import { reasonOf } from "../problem.ts";
-import { type Random, randomName, systemRandom } from "../random/random.ts";
-import type { Fetch, NodeRequest } from "./attempt.ts";
+import { type Random, systemRandom } from "../random/random.ts";
+import type { Fetch } from "./attempt.ts";
+import { Batcher, invalidRequest, type RequestKind } from "./batcher.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import type { ClientError } from "./client_error.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
@@ -37,7 +38,7 @@ export interface ClientOptions<Command, Reply, Query = never, Answer = never> {
   readonly token?: string | (() => string);
   /**
    * The deadline of a request in milliseconds, including retries. Default: 10,000. A command that may have been applied
-   * is retried for at most 40 seconds, because nodes eventually forget its idempotency key.
+   * is retried for at most 40 seconds, because nodes eventually forget that they applied it.
    */
   readonly timeoutMs?: number;
   /** Receives an error when a watch stalls. Default: errors are written to the console. */
@@ -79,6 +80,8 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   readonly #parts: SenderParts & { readonly random: Random };
   readonly #urls: NodeUrls;
   readonly #sender: RetryingSender;
+  /** By path and consistency. */
+  readonly #batchers = new Map<string, Batcher>();
   /** Watches whose start position is not fixed yet. */
   readonly #startingWatches = new Set<ClientWatch<Command, Reply>>();
 
@@ -93,19 +96,12 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   propose(command: Command, options: RequestOptions = {}): Promise<Either<ClientError, Reply>> {
     return this.#request(options, () => {
       const { command: requestCodec, reply: responseCodec } = this.#options.codec;
-      const { idempotencyKey = randomName(this.#parts.random, 16) } = options;
+      const { idempotencyKey: key } = options;
       // Any object would become "[object Object]", so different commands would share a key.
-      if (typeof idempotencyKey !== "string") {
-        throw new TypeError(`idempotencyKey must be a string, got ${typeof idempotencyKey}.`);
+      if (key !== undefined && typeof key !== "string") {
+        throw new TypeError(`idempotencyKey must be a string, got ${typeof key}.`);
       }
-      return {
-        path: "propose",
-        parameters: {},
-        headers: { "idempotency-key": idempotencyKey },
-        input: command,
-        requestCodec,
-        responseCodec,
-      };
+      return { path: "propose", key, input: command, requestCodec, responseCodec };
     });
   }
 
@@ -116,7 +112,10 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
         throw new TypeError("The codec has no `query` and `answer`.");
       }
       const { consistency = "linearizable" } = options;
-      return { path: "read", parameters: { consistency }, headers: {}, input: query, requestCodec, responseCodec };
+      if (consistency !== "linearizable" && consistency !== "stale") {
+        throw new TypeError(`consistency must be one of linearizable, stale, got ${JSON.stringify(consistency)}.`);
+      }
+      return { path: "read", consistency, input: query, requestCodec, responseCodec };
     });
   }
 
@@ -138,6 +137,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
 
   close(): void {
     this.#sender.close();
+    for (const batcher of this.#batchers.values()) batcher.flush();
   }
 
   /** Encodes a request, sends it and decodes the response. An exception from `exchange` becomes `InvalidRequest`. */
@@ -152,30 +152,39 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
         throw new RangeError(`timeoutMs must be a positive number, got ${timeoutMs}.`);
       }
-      const { input, requestCodec, headers, parameters, path, responseCodec } = exchange();
-      const all = this.#headers({ "content-type": requestCodec.mediaType ?? "application/octet-stream", ...headers });
-      const request: NodeRequest = { path, parameters, headers: all, body: requestCodec.encode(input) };
-      return { request, signal, timeoutMs, responseCodec };
-    }, reasonOf);
-    if (E.isLeft(prepared)) {
-      return E.left({
-        type: "Rejected",
-        reason: "InvalidRequest",
-        message: `Cannot send the request: ${prepared.left}`,
-      });
-    }
-    const { request, signal, timeoutMs, responseCodec } = prepared.right;
+      const request = exchange();
+      const body = request.requestCodec.encode(request.input);
+      if (!(body instanceof Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
+      // A copy, because the call may wait in a queue while the codec reuses its buffer.
+      return { request, body: new Uint8Array(body), signal, timeoutMs };
+    }, invalidRequest);
+    if (E.isLeft(prepared)) return prepared;
+    const { body, request, signal, timeoutMs } = prepared.right;
     const waitedMs = this.#startingWatches.size === 0 ? 0 : await this.#awaitWatches(timeoutMs / 2, signal);
-    const answer = await this.#sender.send(request, timeoutMs - waitedMs, signal);
+    const answer = await this.#batcherFor(request).send(body, timeoutMs - waitedMs, signal, request.key);
     if (E.isLeft(answer)) return answer;
     return pipe(
-      decodeWith(responseCodec, answer.right),
+      decodeWith(request.responseCodec, answer.right),
       E.mapLeft((why): ClientError => ({
         type: "Unknown",
         message:
           `Cannot decode the response to "${request.path}" (${why}). The client and the nodes must use the same codec.`,
       })),
     );
+  }
+
+  #batcherFor<Input, Output>({ consistency, path, requestCodec }: Exchange<Input, Output>): Batcher {
+    const name = consistency === undefined ? path : `${path} ${consistency}`;
+    let batcher = this.#batchers.get(name);
+    if (batcher === undefined) {
+      const { mediaType = "application/octet-stream" } = requestCodec;
+      batcher = new Batcher(
+        { path, parameters: consistency === undefined ? {} : { consistency }, mediaType },
+        { ...this.#parts, sender: this.#sender, headers: (extra) => this.#headers(extra) },
+      );
+      this.#batchers.set(name, batcher);
+    }
+    return batcher;
   }
 
   /** Keeps a request from overtaking an earlier `watch` call. Returns the time waited. */
@@ -200,9 +209,10 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
 
 /** A request with the codecs for its body and its response. */
 interface Exchange<Input, Output> {
-  readonly path: string;
-  readonly parameters: Readonly<Record<string, string>>;
-  readonly headers: Readonly<Record<string, string>>;
+  readonly path: RequestKind["path"];
+  readonly consistency?: ReadOptions["consistency"];
+  /** The caller's own idempotency key. */
+  readonly key?: string | undefined;
   readonly input: Input;
   readonly requestCodec: Codec<Input>;
   readonly responseCodec: Codec<Output>;

@@ -7,25 +7,28 @@
  * GET  watch     applied commands as server-sent events   ?after=, ?snapshot=true|false, header Last-Event-ID
  * ```
  *
- * Bodies are encoded with the codec.
+ * Bodies are encoded with the codec. With `?batch=true`, they hold several commands or queries (`batch_format.ts`).
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import type { Bytes } from "../../../core/entry.ts";
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
 import type { Endpoint, HttpCall, HttpService } from "../http/front_end.ts";
 import { badRequest, type HttpProblem, problem, quote } from "../http/http_problem.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import { both, enumParameter, type Parameters, parseQuery } from "../http/query_string.ts";
 import { readOptions, writeOptions } from "../http/request_options.ts";
-import type { ProposeError, RaftNode } from "../node/raft_node.ts";
+import type { ProposeError, RaftNode, RequestOptions } from "../node/raft_node.ts";
 import type { Codec } from "../node/state_machine.ts";
+import { IN_SESSION, type SessionRequestOptions } from "../node/write_queue.ts";
 import { reasonOf } from "../problem.ts";
+import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import { encodeWatchEvents } from "./watch_codec.ts";
 
@@ -35,7 +38,7 @@ export type ServedNode<Command, Reply, Query, Answer> =
     RaftNode<Command, Reply, Query, Answer>,
     "id" | "propose" | "read" | "status" | "stopped" | "watch"
   >
-  & Partial<Pick<RaftNode<Command, Reply, Query, Answer>, "barrier">>;
+  & Partial<Pick<RaftNode<Command, Reply, Query, Answer>, "barrier" | "openSession">>;
 
 interface Service<Command, Reply, Query, Answer> extends HttpService {
   readonly node: ServedNode<Command, Reply, Query, Answer>;
@@ -58,18 +61,20 @@ function propose<Command, Reply, Query, Answer>(
   call: Call<Command, Reply, Query, Answer>,
 ): TaskEither<HttpProblem, Response> {
   const { codec, node } = call.service;
-  return pipe(
-    parseQuery(call.query, ["timeoutMs"]),
-    E.match(E.left, (parameters) => writeOptions(call, parameters)),
-    E.match(
-      TE.left,
-      (options) =>
-        callNode(
-          call,
-          { kind: "write", requestCodec: codec.command, responseCodec: codec.reply },
-          (command) => node.propose(command, options),
-        ),
-    ),
+  const parameters = parseQuery(call.query, ["timeoutMs", "batch", "session", "acknowledged"]);
+  if (E.isLeft(parameters)) return TE.left(parameters.left);
+  const parsed = both(writeOptions(call, parameters.right), isBatch(parameters.right));
+  if (E.isLeft(parsed)) return TE.left(parsed.left);
+  const [options, batch] = parsed.right;
+  const codecs = { kind: "write", requestCodec: codec.command, responseCodec: codec.reply } as const;
+  if (!batch) return callNode(call, codecs, (command) => node.propose(command, options));
+  const numbering = numberingOf(node, parameters.right, options);
+  if (E.isLeft(numbering)) return TE.left(numbering.left);
+  return callNodeWithBatch(
+    call,
+    codecs,
+    (command, number) => node.propose(command, numbering.right(number)),
+    parameters.right.get("session") === "new" ? () => openSession(node, options) : undefined,
   );
 }
 
@@ -78,19 +83,13 @@ function read<Command, Reply, Query, Answer>(
 ): TaskEither<HttpProblem, Response> {
   const { codec: { answer, query }, node } = call.service;
   if (answer === undefined || query === undefined) return TE.left(NO_QUERIES);
-  return pipe(
-    parseQuery(call.query, ["timeoutMs", "consistency"]),
-    E.match(E.left, (parameters) => readOptions(call, parameters)),
-    E.match(
-      TE.left,
-      (options) =>
-        callNode(
-          call,
-          { kind: "read", requestCodec: query, responseCodec: answer },
-          (query) => node.read(query, options),
-        ),
-    ),
-  );
+  const parameters = parseQuery(call.query, ["timeoutMs", "consistency", "batch"]);
+  if (E.isLeft(parameters)) return TE.left(parameters.left);
+  const parsed = both(readOptions(call, parameters.right), isBatch(parameters.right));
+  if (E.isLeft(parsed)) return TE.left(parsed.left);
+  const [options, batch] = parsed.right;
+  const codecs = { kind: "read", requestCodec: query, responseCodec: answer } as const;
+  return (batch ? callNodeWithBatch : callNode)(call, codecs, (query) => node.read(query, options));
 }
 
 const NO_QUERIES = problem(404, "UnknownPath", "Cannot read: this node's codec has no `query` and `answer`.");
@@ -141,14 +140,16 @@ function acceptsEpochs({ headers }: Request): boolean {
   return headers.get("accept")?.includes("text/event-stream") ?? false;
 }
 
+interface Codecs<Input, Output> {
+  readonly kind: RequestKind;
+  readonly requestCodec: Codec<Input>;
+  readonly responseCodec: Codec<Output>;
+}
+
 /** Decodes the body, calls the node and encodes the result. Avoids `flatMap`, which adds 10 % to a small request. */
 function callNode<Command, Reply, Query, Answer, Input, Output>(
   { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
-  { requestCodec, kind, responseCodec }: {
-    readonly kind: RequestKind;
-    readonly requestCodec: Codec<Input>;
-    readonly responseCodec: Codec<Output>;
-  },
+  { requestCodec, kind, responseCodec }: Codecs<Input, Output>,
   node: (input: Input) => Promise<Either<ProposeError, Output>>,
 ): TaskEither<HttpProblem, Response> {
   return admission.withBody(request, limits.maxBodySize, (body) => {
@@ -175,4 +176,119 @@ function encoded<A>(codec: Codec<A>, value: A): Either<HttpProblem, Bytes> {
       error: { type: "Unknown", message: `Cannot encode the response: ${reasonOf(error)}`, executed: "perhaps" },
     }),
   );
+}
+
+// ---- Batches ----
+
+/** Beyond this size, the remaining results of a batch are deferred. */
+const MAX_BATCH_RESPONSE_BYTES = 4 * 1024 * 1024;
+
+const ENCODER = new TextEncoder();
+
+function isBatch(parameters: Parameters): Either<HttpProblem, boolean> {
+  const batch = enumParameter(parameters, "batch", ["false", "true"]);
+  if (E.isLeft(batch)) return batch;
+  return batch.right === "false" && (parameters.has("session") || parameters.has("acknowledged"))
+    ? E.left(badRequest("session and acknowledged require batch=true."))
+    : E.right(batch.right === "true");
+}
+
+/** Like {@linkcode callNode} for each item of the body. `open` returns the name of a new session. */
+function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
+  { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
+  { requestCodec, kind, responseCodec }: Codecs<Input, Output>,
+  node: (input: Input, number: number) => Promise<Either<ProposeError, Output>>,
+  open?: () => Promise<string | null>,
+): TaskEither<HttpProblem, Response> {
+  return admission.withBody(request, limits.maxBodySize, (body) => {
+    const items = decodeBatch(body, MAX_BATCH_ITEMS) ?? [];
+    const isInOrder = items.every(({ tag }, i) => tag > (i === 0 ? 0 : items[i - 1].tag) && tag <= MAX_BATCH_ITEMS);
+    if (items.length === 0 || !isInOrder) {
+      return TE.left(badRequest(`A batch must have 1 to ${MAX_BATCH_ITEMS} complete items with increasing numbers.`));
+    }
+    const call = async ({ bytes, tag }: BatchItem): Promise<Either<HttpProblem, Output>> => {
+      const input = decodeWith(requestCodec, bytes.slice()); // a copy, because a codec may keep its input
+      if (E.isLeft(input)) return E.left(badRequest(`Cannot read the body: ${input.left}`));
+      const result = await node(input.right, tag);
+      return E.isLeft(result) ? E.left(itemProblem(result.left, kind)) : result;
+    };
+    return admission.admit(async () => {
+      const [results, session] = await Promise.all([Promise.all(items.map(call)), open?.() ?? null]);
+      // If nothing is final, one error lets the client back off, try another node or replace its session.
+      const problems = results.filter(E.isLeft).map(({ left }) => left).filter(isTransient);
+      if (problems.length === results.length) {
+        return E.left(problems.find(({ error }) => error.executed === "perhaps") ?? problems[0]);
+      }
+      let size = 0;
+      const answers = results.map((result): BatchItem => {
+        if (E.isRight(result) && size > MAX_BATCH_RESPONSE_BYTES) return { tag: DEFERRED, bytes: NO_BYTES };
+        const bytes = E.isLeft(result) ? result : encoded(responseCodec, result.right);
+        if (E.isLeft(bytes)) {
+          return { tag: bytes.left.status, bytes: ENCODER.encode(JSON.stringify({ error: bytes.left.error })) };
+        }
+        size += bytes.right.length;
+        return { tag: 200, bytes: new Uint8Array(bytes.right) }; // a copy, because a codec may reuse its buffer
+      });
+      if (session !== null) answers.push({ tag: 200, bytes: ENCODER.encode(session) });
+      const executed = kind === "write" ? "perhaps" : "no";
+      return pipe(
+        replies.bytes(request, encodeBatch(answers)),
+        E.mapLeft((problem): HttpProblem => ({ ...problem, error: { ...problem.error, executed } })),
+      );
+    });
+  });
+}
+
+/** An expired session refuses this attempt. Only the client knows whether there was an earlier one. */
+function itemProblem(error: ProposeError, kind: RequestKind): HttpProblem {
+  const problem = nodeProblem(error, kind);
+  return problem.error.reason === "SessionExpired"
+    ? { ...problem, error: { ...problem.error, executed: "no" } }
+    : problem;
+}
+
+function isTransient({ error, status }: HttpProblem): boolean {
+  return status === 421 || status === 429 || status > 500 || error.reason === "SessionExpired";
+}
+
+/**
+ * A session's id is a log index, which a restored or recreated cluster gives out again. The name therefore includes the
+ * cluster's history, or two clients could share a session and receive each other's replies.
+ */
+function historyOf(node: Pick<RaftNode<never, never, never, never>, "status">): string | null {
+  const { clusterId, epoch = 0 } = node.status();
+  return clusterId === undefined ? null : `${clusterId}-${epoch}`;
+}
+
+/** Returns null if the session cannot be opened now. The client then keeps using idempotency keys. */
+async function openSession<Command, Reply, Query, Answer>(
+  node: ServedNode<Command, Reply, Query, Answer>,
+  { timeoutMs }: RequestOptions,
+): Promise<string | null> {
+  const history = historyOf(node);
+  const session = history === null ? undefined : await node.openSession?.({ timeoutMs });
+  return session === undefined || E.isLeft(session) ? null : `${session.right.id}.${history}`;
+}
+
+/** Returns the options that identify each command of a batch, so that a retry does not apply it again. */
+function numberingOf<Command, Reply, Query, Answer>(
+  node: ServedNode<Command, Reply, Query, Answer>,
+  parameters: Parameters,
+  { idempotencyKey: key, timeoutMs }: RequestOptions,
+): Either<HttpProblem, (number: number) => SessionRequestOptions> {
+  const name = parameters.get("session") ?? "new";
+  if (name === "new") return E.right((number) => ({ timeoutMs, idempotencyKey: key && `${key}.${number}` }));
+  const [, id, history] = /^(\d{1,15})\.(.+)$/.exec(name) ?? [];
+  const count = parameters.get("acknowledged") ?? "";
+  if (id === undefined || !/^\d{1,15}$/.test(count)) {
+    return E.left(badRequest("session must be a name that a node returned, and acknowledged a non-negative integer."));
+  }
+  const own = historyOf(node);
+  // A node that has not yet applied the cluster's first entries cannot tell, so the client should try another.
+  if (history !== own) {
+    const reason = own === null ? "NoLeader" : "SessionExpired";
+    return E.left(itemProblem({ type: "Rejected", reason, leader: O.none }, "write"));
+  }
+  const [session, acknowledged] = [Number(id), Number(count)];
+  return E.right((number) => ({ timeoutMs, [IN_SESSION]: { session, acknowledged, sequence: acknowledged + number } }));
 }

@@ -37,6 +37,12 @@ export const RETRY_WINDOW_MS = 40_000;
 /** The exponential backoff between rounds through the nodes. */
 const BACKOFF_MS = { first: 25, max: 1_000 };
 
+/** The response and the node that gave it, or an error, together with the attempts that failed. */
+export interface Sent {
+  readonly result: Either<ClientError, { readonly body: Bytes; readonly url: string }>;
+  readonly history: AttemptHistory;
+}
+
 /** Sends requests to a cluster, with failover. */
 export class RetryingSender {
   readonly #parts: SenderParts;
@@ -50,31 +56,32 @@ export class RetryingSender {
     this.#selector = new NodeSelector(urls, parts.clock, parts.random);
   }
 
-  /** Resolves with the response body or an error within `timeoutMs`. */
-  async send(request: NodeRequest, timeoutMs: number, signal?: AbortSignal): Promise<Either<ClientError, Bytes>> {
+  /** Resolves with a response or an error by `deadline`. `history` holds earlier attempts of the same commands. */
+  async send(request: NodeRequest, deadline: number, signal?: AbortSignal, history = NO_ATTEMPTS): Promise<Sent> {
     const { clock } = this.#parts;
-    const startedAt = clock.now();
     const stop = signal === undefined ? this.#closing.signal : AbortSignal.any([signal, this.#closing.signal]);
-    let history: AttemptHistory = { last: NOT_SENT, uncertainSince: Infinity };
     for (let tries = 0; !stop.aborted; tries++) {
       const now = clock.now();
-      const left = Math.min(startedAt + timeoutMs, history.uncertainSince + RETRY_WINDOW_MS) - now;
+      const left = Math.min(deadline, history.uncertainSince + RETRY_WINDOW_MS) - now;
       if (left <= (isDefinitelyRejected(history) ? MIN_RETRY_MS : 0)) break;
-      const result = await this.#attempt(request, left, stop);
-      if (E.isRight(result)) return result;
+      const url = this.#selector.current;
+      const result = await this.#attempt(url, request, left, stop);
+      if (E.isRight(result)) return { result: E.right({ body: result.right, url }), history };
       history = recordFailure(history, result.left, request, now);
-      const { retry } = result.left;
-      if (retry === "never") return E.left(errorOf(history, "Unknown"));
+      const { refusesBatches, retry } = result.left;
+      // Only a batch can repeat a batch that may have been applied, so it needs a node that accepts batches.
+      if (refusesBatches && history.uncertainSince < Infinity) this.#selector.markFailed(url);
+      else if (retry === "never") return { result: E.left(errorOf(history, "Unknown")), history };
       if (retry === "later" || (tries + 1) % this.#urls.all.length === 0) {
         await backOff(
           this.#parts,
           Math.floor(tries / this.#urls.all.length),
           stop,
-          startedAt + timeoutMs - clock.now(),
+          deadline - clock.now(),
         );
       }
     }
-    return E.left(errorOf(history, "Timeout"));
+    return { result: E.left(errorOf(history, "Timeout")), history };
   }
 
   /** Aborts when the client is closed. */
@@ -86,9 +93,13 @@ export class RetryingSender {
     this.#closing.abort();
   }
 
-  async #attempt(request: NodeRequest, left: number, signal: AbortSignal): Promise<Either<Failure, Bytes>> {
+  async #attempt(
+    url: string,
+    request: NodeRequest,
+    left: number,
+    signal: AbortSignal,
+  ): Promise<Either<Failure, Bytes>> {
     const { clock, fetch } = this.#parts;
-    const url = this.#selector.current;
     const timeoutMs = Math.min(MAX_ATTEMPT_MS, left, Math.max(left / 2, MIN_ATTEMPT_MS));
     const { hints, result } = await attempt(url, request, { clock, fetch, signal, timeoutMs });
     if (hints !== undefined) {
@@ -119,17 +130,19 @@ const NOT_SENT: Failure = {
 };
 
 /** A summary of the failed attempts of one request. */
-interface AttemptHistory {
+export interface AttemptHistory {
   /** The most informative failure. */
   readonly last: Failure;
   /** The start time of the first attempt that may have taken effect. */
   readonly uncertainSince: number;
 }
 
-function recordFailure(
+export const NO_ATTEMPTS: AttemptHistory = { last: NOT_SENT, uncertainSince: Infinity };
+
+export function recordFailure(
   { last, uncertainSince }: AttemptHistory,
   failure: Failure,
-  { path }: NodeRequest,
+  { path }: Pick<NodeRequest, "path">,
   startedAt: number,
 ): AttemptHistory {
   const { executed, reason } = failure;
@@ -155,7 +168,7 @@ function isUncertain({ last, uncertainSince }: AttemptHistory): boolean {
 }
 
 /** Builds the final error. `uncertainType` is its type if the outcome is uncertain. */
-function errorOf(history: AttemptHistory, uncertainType: "Unknown" | "Timeout"): ClientError {
+export function errorOf(history: AttemptHistory, uncertainType: "Unknown" | "Timeout"): ClientError {
   const { message, reason } = history.last;
   return isUncertain(history) ? { type: uncertainType, message } : { type: "Rejected", reason, message };
 }

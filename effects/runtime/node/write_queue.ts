@@ -8,7 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, EMPTY_PROPOSAL, type Proposal, proposal } from "../../../core/entry.ts";
 import { type Clock, turnTime } from "../clock/clock.ts";
 import { reasonOf } from "../problem.ts";
-import { decodeEnvelope, encodeEnvelope } from "../session/envelope.ts";
+import { decodeEnvelope, encodeEnvelope, type InSession } from "../session/envelope.ts";
 import type { ProposalTrace } from "../telemetry/trace.ts";
 import type { EntryOutcome } from "./apply_batch.ts";
 import { deadlineOf, type NodeContext } from "./engine.ts";
@@ -18,6 +18,13 @@ import type { Codec, CommandMerging, StateMachine } from "./state_machine.ts";
 
 /** Derives a client's result from an entry's outcome. */
 export type ReplyOf<Reply, A> = (outcome: EntryOutcome<Reply>) => Either<ProposeError, A>;
+
+/** The key of an internal option, with which `clientHandler` proposes a command in a remote client's session. */
+export const IN_SESSION: unique symbol = Symbol("raftfold.inSession");
+
+export interface SessionRequestOptions extends RequestOptions {
+  readonly [IN_SESSION]?: Pick<InSession, "session" | "sequence" | "acknowledged">;
+}
 
 interface WriteQueueParts<Command, Reply> extends NodeContext {
   readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "merging">;
@@ -66,15 +73,16 @@ export class WriteQueue<Command, Reply> {
   /** Queues a command, to be merged with its neighbors if the state machine allows it. */
   addCommand(
     command: Command,
-    options: RequestOptions,
+    options: SessionRequestOptions,
     replyOf: ReplyOf<Reply, Reply>,
   ): Promise<Either<ProposeError, Reply>> {
     const { machine: { merging }, requests: { rejected, writeFailed }, settings: { tracer } } = this.#parts;
-    const [merger, key] = [this.#merger, options.idempotencyKey];
+    const merger = this.#merger;
+    const isPlain = options.idempotencyKey === undefined && options[IN_SESSION] === undefined;
     // A trace follows one entry, so traced commands get their own.
-    const bytes = key === undefined && tracer === undefined ? merging?.sizeOf(command) ?? null : null;
+    const bytes = isPlain && tracer === undefined ? merging?.sizeOf(command) ?? null : null;
     if (merger === null || bytes === null) {
-      const data = this.#envelope(command, key);
+      const data = this.#envelope(command, options);
       return E.isLeft(data) ? Promise.resolve(data) : this.add(proposal(data.right), options, replyOf);
     }
     if (options.signal?.aborted) return Promise.resolve(E.left(rejected("Aborted")));
@@ -151,9 +159,13 @@ export class WriteQueue<Command, Reply> {
     return true;
   }
 
-  #envelope(command: Command, key?: string): Either<ProposeError, Bytes> {
+  #envelope(
+    command: Command,
+    { idempotencyKey: key, [IN_SESSION]: place }: SessionRequestOptions = {},
+  ): Either<ProposeError, Bytes> {
     const encoded = this.encode(command);
     if (E.isLeft(encoded)) return encoded;
+    if (place !== undefined) return E.right(encodeEnvelope({ type: "InSession", ...place, command: encoded.right }));
     return E.right(encodeEnvelope(
       key === undefined
         ? { type: "Plain", command: encoded.right }

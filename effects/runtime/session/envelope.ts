@@ -16,7 +16,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import type { Bytes, NodeId } from "../../../core/entry.ts";
+import { type Bytes, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
 import { decode, type Reader } from "../wire/reader.ts";
 import { Slab } from "../wire/slab.ts";
@@ -57,7 +57,8 @@ export type Envelope = Plain | Open | InSession | Close | Keyed;
 
 export function encodeEnvelope(envelope: Envelope): Bytes {
   if (envelope.type === "Plain") return plain(envelope.command);
-  const writer = new Writer();
+  const writer = HEADER;
+  writer.reset();
   switch (envelope.type) {
     case "Open":
       writer.u8(1);
@@ -68,7 +69,6 @@ export function encodeEnvelope(envelope: Envelope): Bytes {
       writer.varint(envelope.session);
       writer.varint(envelope.sequence);
       writer.varint(envelope.acknowledged);
-      writer.raw(envelope.command);
       break;
     case "Close":
       writer.u8(3);
@@ -77,11 +77,17 @@ export function encodeEnvelope(envelope: Envelope): Bytes {
     case "Keyed":
       writer.u8(4);
       writer.string(envelope.key);
-      writer.raw(envelope.command);
       break;
   }
-  return writer.copy();
+  const command = "command" in envelope ? envelope.command : NO_BYTES;
+  const data = SLAB.allocate(writer.length + command.length);
+  data.set(writer.view());
+  data.set(command, writer.length);
+  return data;
 }
+
+/** Shared by all envelopes, because allocating a buffer costs more than encoding one. */
+const HEADER = new Writer();
 
 const TAG = 7;
 
