@@ -10,7 +10,6 @@ import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import { isJoint, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
-import type { PeerMessage } from "../../../core/message.ts";
 import { randomName } from "../random/random.ts";
 import type { Address } from "../storage/storage.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
@@ -342,9 +341,9 @@ export class ClusterGuard {
     return !this.#unsynced.has(id);
   }
 
-  /** Whether a message may be sent: a refused peer receives none. */
-  allows(message: PeerMessage): boolean {
-    return !this.#contacts.get(message.to)?.refusal;
+  /** Whether a connected peer has become unacceptable. No message passes in either direction then. */
+  isRefused(id: NodeId): boolean {
+    return (this.#contacts.get(id)?.refusal ?? null) !== null;
   }
 
   /** Call after a configuration change or a snapshot has been applied. */

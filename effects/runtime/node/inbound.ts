@@ -1,5 +1,8 @@
 /**
- * Handles inbound peer traffic: Raft messages, requests and snapshots.
+ * Everything that arrives from peers: handshakes, Raft messages, requests and snapshots.
+ *
+ * Every Raft message passes one gate, {@linkcode Inbound.whyIgnored}. The gate holds no election rule, because those are
+ * in the reducer. What it keeps back is recorded as `MessageIgnored`, so that `explain` does not blame the network.
  *
  * @module
  */
@@ -7,8 +10,8 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Bytes, NodeId, Proposal } from "../../../core/entry.ts";
-import type { InstallSnapshot, PeerMessage } from "../../../core/message.ts";
+import { type Bytes, NO_BYTES, type NodeId, type Proposal } from "../../../core/entry.ts";
+import type { InstallSnapshot, MessageIgnored, PeerMessage, WhyIgnored } from "../../../core/message.ts";
 import { dateOf } from "../clock/clock.ts";
 import { decodeEnvelope } from "../session/envelope.ts";
 import type { SnapshotReceiver } from "../storage/storage.ts";
@@ -51,6 +54,8 @@ interface InboundParts extends NodeContext {
 export class Inbound implements TransportHandler {
   readonly #parts: InboundParts;
   readonly #seen = new SeenRequests();
+  /** The messages that came on a snapshot connection. Any other `InstallSnapshot` has no file. */
+  readonly #storedSnapshots = new WeakSet<InstallSnapshot>();
   readonly counters = { violations: 0 };
 
   constructor(parts: InboundParts) {
@@ -74,26 +79,25 @@ export class Inbound implements TransportHandler {
   receive(from: NodeId, messages: readonly PeerMessage[], violation: CloseConnection): void {
     const { cluster, engine, network: { rounds } } = this.#parts;
     const refusal = cluster.received(from);
-    if (refusal !== null) return violation(refusal);
-    if (!cluster.isConfirmed(from)) return;
-    const wrong = messages.find(isProtocolViolation);
-    if (wrong !== undefined) {
-      this.counters.violations++;
-      return violation(`Unexpected ${wrong.type} message with term ${wrong.term}.`);
-    }
+    const wrong = messages.findIndex(isProtocolViolation);
     for (const message of messages) if (message.type === "HeartbeatResponse") rounds.answered(message);
-    engine.receive(
-      messages.some(isForwarded) ? messages.filter((message) => !isForwarded(message)) : messages,
-      violation,
-    );
+    engine.receive(wrong < 0 ? messages : messages.slice(0, wrong + 1), violation);
+    if (refusal !== null) return violation(refusal);
+    if (wrong < 0) return;
+    this.counters.violations++;
+    violation(`Unexpected ${messages[wrong].type} message with term ${messages[wrong].term}.`);
   }
 
-  /** Sees each peer message just before it is stepped. Returns false to drop it. */
-  accepts(message: PeerMessage): boolean {
-    const { applier, settings } = this.#parts;
-    // Backpressure: the leader resends these entries. A repair, however, needs the log to advance.
+  /** The gate: returns why the reducer must not see a peer's message, or null. Call just before stepping it. */
+  whyIgnored(message: PeerMessage): WhyIgnored | null {
+    const { applier, cluster, settings } = this.#parts;
+    if (cluster.isRefused(message.from)) return "PeerRefused";
+    if (message.type === "InstallSnapshot") return this.#storedSnapshots.has(message) ? null : "Unexpected";
+    if (!cluster.isConfirmed(message.from)) return "PeerUnconfirmed";
+    if (isForwarded(message) || isProtocolViolation(message)) return "Unexpected";
+    // The leader resends these entries. A repair, however, needs the log to advance.
     const isBacklogged = applier.backlogBytes > settings.maxBacklogBytes && applier.corruption === null;
-    return !(isBacklogged && message.type === "Append" && message.entries.length > 0);
+    return isBacklogged && message.type === "Append" && message.entries.length > 0 ? "Backlog" : null;
   }
 
   /** Answers a request. A duplicate gets no response. */
@@ -213,6 +217,7 @@ export class Inbound implements TransportHandler {
   snapshotReceived(from: NodeId, message: InstallSnapshot): void {
     if (this.#parts.cluster.received(from) !== null) return;
     if (isRepairSnapshot(message)) return this.#parts.integrity.repair.received(message.snapshot);
+    this.#storedSnapshots.add(message);
     this.#parts.engine.receive([message], () => {});
   }
 
@@ -233,6 +238,18 @@ function isProtocolViolation(message: PeerMessage): boolean {
       return true;
   }
   return message.term === 0 && !isForwarded(message);
+}
+
+/** The record of the gate's decision. It omits the entries' data, which a recording may not be allowed to keep. */
+export function ignored(message: PeerMessage, reason: WhyIgnored): MessageIgnored {
+  const withoutData = <A extends Proposal>(entries: readonly A[]): readonly A[] =>
+    entries.map((entry) => ({ ...entry, data: NO_BYTES }));
+  const stripped = message.type === "Append"
+    ? { ...message, entries: withoutData(message.entries) }
+    : message.type === "ForwardedPropose"
+    ? { ...message, entries: withoutData(message.entries) }
+    : message;
+  return { type: "MessageIgnored", message: stripped, reason };
 }
 
 function isReadable({ type, data }: Proposal): boolean {

@@ -37,7 +37,7 @@ import { DiscoveryServer } from "./discovery_server.ts";
 import type { AppendResult, CloseConnection, Engine, NodeContext } from "./engine.ts";
 import { Events } from "./events.ts";
 import { describeStop, stopReason } from "./failures.ts";
-import { Inbound } from "./inbound.ts";
+import { ignored, Inbound } from "./inbound.ts";
 import { Integrity } from "./integrity.ts";
 import { LeaderWork } from "./leader_work.ts";
 import { Health, Transfers } from "./leadership.ts";
@@ -136,7 +136,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   #isWoken = false;
   /** Whether a message was stepped outside the inbox, so that its effects still need a flush. */
   #isUnflushed = false;
-  #isStopped = false;
+  #stopReason: StopReason | null = null;
 
   constructor(recovered: RecoveredNode<Command, Reply, Query, Answer>) {
     const { applied, identity, node, settings, start, storage, system } = recovered;
@@ -212,6 +212,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     for (const [peer, there] of peers) this.network.announced(peer, there);
     if (address !== undefined) this.network.announced(id, address);
     this.#ticker = new Ticker({ engine: this, clock, random, tickMs, onTick: () => this.#tick() });
+    // A handshake can stop the node while its transport is still opening.
+    if (this.#stopReason !== null) return void this.#shutDown(this.#stopReason);
     for (const effect of outbox) this.#runEffect(effect);
     this.lease.reportInheritedPromise();
     this.health.reportLostEntries();
@@ -242,7 +244,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   wake(): void {
     this.#isWoken = true;
-    if (this.#isScheduled || this.#isInTurn || this.#isStopped) return;
+    if (this.#isScheduled || this.#isInTurn || this.#stopReason !== null) return;
     this.#isScheduled = true;
     this.settings.clock.soon(() => {
       if (this.#isScheduled) this.runNow(); // a synchronous turn may have run in the meantime
@@ -253,7 +255,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   runNow(begin: () => void = () => {}): void {
     this.#isScheduled = false;
-    if (this.#isInTurn || this.#isStopped || this.#ticker === null) return begin();
+    if (this.#isInTurn || this.#stopReason !== null || this.#ticker === null) return begin();
     this.#isInTurn = true;
     this.#isWoken = this.#isUnflushed = false;
     this.counters.turns++;
@@ -267,9 +269,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         this.health.report();
         const inbox = this.#inbox;
         this.#inbox = [];
-        for (const { closeConnection, message } of inbox) {
-          if (closeConnection === null || this.inbound.accepts(message)) this.#step(message, closeConnection);
-          if (this.#isStopped) return;
+        for (const received of inbox) {
+          this.#step(this.#throughGate(received), received.closeConnection);
+          if (this.#stopReason !== null) return;
         }
         this.#flushEffects();
       }
@@ -290,6 +292,13 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.wake();
     }
     return outbox;
+  }
+
+  /** Returns the message, or the record of why the reducer must not see it. */
+  #throughGate({ closeConnection, message }: Received): Message {
+    if (closeConnection === null) return message;
+    const reason = this.inbound.whyIgnored(message);
+    return reason === null ? message : ignored(message, reason);
   }
 
   /** The only place where a running node calls the reducer. */
@@ -345,7 +354,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   }
 
   send(message: PeerMessage): void {
-    if (this.cluster.allows(message)) this.network.send(message);
+    if (!this.cluster.isRefused(message.to)) this.network.send(message);
   }
 
   /** Ends a round of the turn by writing, sending and applying everything that its effects queued. */
@@ -471,9 +480,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   // ---- Stopping ----
 
   stop(reason: StopReason): void {
-    if (this.#isStopped) return;
-    this.#isStopped = true;
-    if (this.#ticker !== null) void this.#shutDown(reason).then(() => this.#resolveStopped(reason));
+    if (this.#stopReason !== null) return;
+    this.#stopReason = reason;
+    if (this.#ticker !== null) void this.#shutDown(reason);
   }
 
   /** Stops client requests first and the storage last. */
@@ -512,5 +521,6 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     await this.settings.recorder?.close(why);
     events.emit({ type: "Stopped", reason });
     events.end();
+    this.#resolveStopped(reason);
   }
 }
