@@ -6,12 +6,11 @@
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt, NO_BYTES, type NodeId, proposal } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
-import type { LogEvent } from "../message_log/log_event.ts";
-import { type Fields, integerField, MALFORMED, structField, textField } from "./fields.ts";
+import { type Fields, integerField, MALFORMED, type Reading, structField, textField } from "./fields.ts";
 import { translateMessage } from "./raftpb.ts";
 
-/** A trace gives only the number of entries. The limit keeps a short line from allocating without bound. */
-const MAX_ENTRIES = 1_024;
+/** A trace gives only the number of entries, and no rule uses them. The limit keeps short lines from filling the heap. */
+const MAX_ENTRIES = 8;
 
 export function isTraceEvent(fields: Fields): boolean {
   return fields.has("nid") && fields.has("name") && fields.has("state");
@@ -21,7 +20,7 @@ export function isTraceEvent(fields: Fields): boolean {
 export function translateTraceEvent(
   event: Fields,
   idOf: (text: string) => NodeId,
-): Pick<LogEvent, "happened" | "node"> | null {
+): Reading | null {
   const name = textField(event, "name") ?? "";
   const node = idOf(textField(event, "nid") ?? "");
   const [state, fields] = [structField(event, "state"), structField(event, "msg")];

@@ -1,5 +1,5 @@
 /**
- * Translates the messages of etcd (raftpb) and TinyKV (eraftpb) into the reducer's messages.
+ * Translates the messages of etcd (raftpb), and of TinyKV and raft-rs (eraftpb), into the reducer's messages.
  *
  * @module
  */
@@ -39,6 +39,8 @@ const ERAFTPB: TypeTable = [
   [8, "MsgHeartbeat", "Heartbeat"],
   [9, "MsgHeartbeatResponse", "HeartbeatResponse"],
   [12, "MsgTimeoutNow", "TimeoutNow"],
+  [17, "MsgRequestPreVote", "RequestPreVote"],
+  [18, "MsgRequestPreVoteResponse", "RequestPreVoteResponse"],
 ];
 
 /** Names are unambiguous, but numbers above 9 depend on the dialect. */
@@ -68,9 +70,12 @@ export function translateMessage(
   fields: Fields,
   idOf: (text: string) => NodeId,
 ): { readonly node: NodeId; readonly message: Message } | null {
-  const type = TYPES[fields.has("msgtype") ? "tinykv" : "etcd"].get(
-    textField(fields, "msgtype") ?? textField(fields, "type") ?? "0",
-  );
+  const [name = "0", second] = fields.get("msgtype") ?? fields.get("type") ?? [];
+  const type = TYPES[fields.has("msgtype") ? "tinykv" : "etcd"].get(String(name));
+  // A second type belongs to a second message on the line. An unknown kind of append or vote cannot be ignored.
+  if (/^Msg/.test(String(second)) || (type === undefined && /^Msg(?!Storage)\w*(?:App|Vote)/.test(String(name)))) {
+    throw MALFORMED;
+  }
   if (type === undefined) return null;
   const [from, to] = [idOf(textField(fields, "from") ?? "0"), idOf(textField(fields, "to") ?? "0")];
   const node = to || from;

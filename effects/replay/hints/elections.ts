@@ -131,6 +131,7 @@ class Elections {
     if (role === "leader" || leader) {
       this.#noteLeader(term, line);
       this.outage.candidacies.delete(node);
+      this.outage.stepDown = null;
     } else if (role === "candidate" || role === "preCandidate") {
       this.#countRound(node, role, role === "candidate" ? term : 0, line).hasYielded = false;
     } else if (role === "follower") {

@@ -16,7 +16,13 @@ const MAX_HINTS = 4;
 
 /** Returns the hints for one group, most important first. */
 export function findHints(group: LogGroup): readonly Hint[] {
+  // The lines of merged files are not in event order, so the finders get positions as line numbers.
+  const ordered = { ...group, events: group.events.map((event, i) => ({ ...event, line: i + 1 })) };
   return [findLostDataHints, findLeaderChangeHints, findElectionHints, findReplicationHints]
-    .flatMap((find) => find(group))
-    .slice(0, MAX_HINTS);
+    .flatMap((find) => find(ordered))
+    .slice(0, MAX_HINTS)
+    .map((hint) => {
+      const notes = new Map(hint.evidence.map(({ line, note }) => [group.events[line - 1].line, note]));
+      return { ...hint, evidence: [...notes].map(([line, note]) => ({ line, note })) };
+    });
 }

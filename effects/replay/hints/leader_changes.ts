@@ -12,6 +12,9 @@ import { entryOf, hasFailed, hint, isDefaultLog, isFromLeader, nodesIn, type Quo
 /** Leader changes that are further apart than this, on average, are routine. */
 const MAX_MEAN_TERM_MS = 300_000;
 
+/** Shorter gaps come from a simulation, whose log has the times of the machine and not of the nodes. */
+const MIN_HEARTBEAT_MS = 5;
+
 /** What one follower has received from the current leader. */
 interface Contact {
   count: number;
@@ -36,6 +39,8 @@ interface Reign {
   /** Whether the challenger's vote request reached the leader, which shows that the leader was up and connected. */
   wasReachable: boolean;
   isTransferred: boolean;
+  /** The challenger's time without a message, as a multiple of its longest earlier gap. Null without usable times. */
+  silenceRatio: number | null;
 }
 
 export function findLeaderChangeHints(group: LogGroup): readonly Hint[] {
@@ -50,7 +55,7 @@ function reignsOf({ events }: LogGroup): readonly Reign[] {
     const { message } = happened;
     const { from: leader, term } = message;
     if (isFromLeader(message) && term > (reigns.at(-1)?.term ?? 0)) {
-      const ending = { challenge: null, wasReachable: false, isTransferred: false };
+      const ending = { challenge: null, wasReachable: false, isTransferred: false, silenceRatio: null };
       reigns.push({ leader, term, line, contacts: new Map(), rounds: 0, hasHeartbeats: false, ...ending });
     }
     // The vote request to the old leader may be logged after the new leader's first append.
@@ -73,8 +78,11 @@ function addToReign(reign: Reign, message: PeerMessage, line: number, at: number
   if (message.type !== "RequestVote" || term <= reign.term) return;
   if (reign.challenge === null) {
     const contact = reign.contacts.get(from);
-    const isRecent = contact !== undefined && contact.count >= 2 && reign.rounds - contact.round <= 1 &&
-      (at === null || contact.at === null || at - contact.at <= 2 * contact.maxGapMs);
+    const isRecent = contact !== undefined && reign.rounds - contact.round <= 1 &&
+      contact.count >= Math.max(2, 0.75 * reign.rounds);
+    const isTimed = isRecent && at !== null && contact.at !== null && contact.maxGapMs >= MIN_HEARTBEAT_MS &&
+      contact.maxGapMs < 1_000;
+    if (isTimed) reign.silenceRatio = (at - (contact.at ?? at)) / contact.maxGapMs;
     reign.challenge = { node: from, line, heard: isRecent ? contact : null };
   }
   reign.wasReachable ||= to === reign.leader && from !== to && term === reign.term + 1;
@@ -83,11 +91,13 @@ function addToReign(reign: Reign, message: PeerMessage, line: number, at: number
 function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
   const ended = reignsOf(group).filter(({ challenge, isTransferred }) => challenge !== null && !isTransferred);
   // Without times, a restart of all nodes looks the same, and tests do that up to five times in a row.
-  const minCount = hasFailed(group) || group.events.some(({ at }) => at !== null) ? 3 : 6;
   const isTypical = (reigns: readonly Reign[]): boolean =>
-    reigns.length >= minCount && 3 * reigns.length >= 2 * ended.length;
+    reigns.length >= (hasFailed(group) || reigns.every(({ silenceRatio }) => silenceRatio !== null) ? 3 : 6) &&
+    5 * reigns.length >= 4 * ended.length;
   const deposed = ended.filter(({ wasReachable }) => wasReachable);
-  const despite = deposed.filter(({ challenge, hasHeartbeats }) => hasHeartbeats && challenge?.heard);
+  const despite = deposed.filter(({ challenge, hasHeartbeats, silenceRatio }) =>
+    hasHeartbeats && challenge?.heard && (silenceRatio ?? 0) <= 2
+  );
   const quotes = ({ challenge, leader, line, term }: Reign): readonly Quote[] =>
     challenge === null ? [] : [
       challenge.heard === null

@@ -17,24 +17,29 @@ export interface Pass {
   readonly take: (line: string) => boolean;
 }
 
-export function noMessagesError(file: string): BadInput {
-  return new BadInput(`${file}: no Raft messages found. ${SUPPORTED_FORMATS}.`);
+export function noMessagesError(file: string, unreadableLine = 0): BadInput {
+  const near = unreadableLine === 0
+    ? ""
+    : ` Line ${unreadableLine} looks like one, but its nodes or fields are not recognized.`;
+  return new BadInput(`${file}: no Raft messages found.${near} ${SUPPORTED_FORMATS}.`);
 }
 
 /** The first message decides the format. Without one, a log that looks native gets the native reader's error. */
 export function* chooseReader(file: string, names: NodeNames): Generator<Pass, LogReader | ForeignReader> {
   const [native, foreign] = [new LogReader(file), new ForeignReader()];
-  let [isValidNative, looksNative] = [true, false];
+  let [isValidNative, looksNative, hasHeader] = [true, false, false];
   yield {
     isStrict: false,
     take: (line) => {
       try {
-        if (isValidNative) native.take(line);
+        if (isValidNative && native.take(line).length > 0) hasHeader = true;
       } catch (error) {
         if (!(error instanceof RecordingError)) throw error;
         isValidNative = false;
       }
       looksNative ||= /^[\s[]*\{?\W?(?:nodes?|type|version|voters)["']?:/.test(line.slice(0, 100));
+      // After a header, an invalid message is a typing error and not another format.
+      if (!isValidNative && hasHeader) return false;
       if (!isValidNative) foreign.take(line);
       return native.messages + foreign.messages === 0;
     },
@@ -42,6 +47,6 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
   if (native.messages === 0 && (foreign.messages > 0 || foreign.format === "etcd-trace")) {
     return new ForeignReader(names);
   }
-  if (isValidNative || looksNative || native.messages > 0) return new LogReader(file);
-  throw noMessagesError(file);
+  if (isValidNative || looksNative || hasHeader) return new LogReader(file);
+  throw noMessagesError(file, foreign.firstUnreadableLine);
 }

@@ -64,7 +64,7 @@ export function splitDeployments(events: readonly LogEvent[]): readonly (readonl
     const { node } = event;
     if (isFreshStart(event) && active.has(node)) (pending ??= { at: i, restarted: new Set() }).restarted.add(node);
     else if (active.has(node) && !pending?.restarted.has(node) && !mayPrecedeStart(event)) pending = null;
-    if (node !== 0 && !isStart(event) && pending === null) active.add(node);
+    if (node !== 0 && !isStart(event) && !mayPrecedeStart(event) && pending === null) active.add(node);
     if (pending !== null && 2 * pending.restarted.size > active.size) {
       starts.push(pending.at);
       active.clear();

@@ -29,9 +29,15 @@ export type LogFormat =
 /** The limit for a line of a foreign log, and for a JSON object that spans several lines. */
 export const MAX_LINE_CHARS: number = 1 << 24;
 
+/** The neutral line, which any implementation can log. */
+export const LINE_TO_ADD: string = "For any other Raft, log one line at the end of each RPC handler: " +
+  '{"from":"a","to":"b","request":{"term":2,"candidateId":"a","lastLogIndex":0,"lastLogTerm":0},"response":{"term":2,"voteGranted":true}}' +
+  ", with the fields of the paper's Figure 2 (see docs/reference/message-logs.md)";
+
 export const SUPPORTED_FORMATS: string =
   'Supported formats: raftfold message logs (JSON Lines that start with {"nodes":[1,2,3]}) and recordings (serve --record); ' +
-  "TinyKV's eraftpb and etcd's raftpb messages, one per line, as JSON, String() or %+v; etcd-io/raft traces";
+  "the messages of TinyKV, etcd and raft-rs; etcd-io/raft traces and test transcripts; " +
+  `the default logs of etcd, raft-rs and hashicorp/raft. ${LINE_TO_ADD}`;
 
 export interface LogEvent {
   /** The node that received, sent or reported something. 0 for events that concern no particular node. */

@@ -9,7 +9,7 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
+import { splitLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
 import { lastUpTo } from "../timeline/binary_search.ts";
 import type { ReplayHooks } from "./check_group.ts";
@@ -122,7 +122,7 @@ export async function replayLogs(
 
 function replayText(log: string | Bytes | Iterable<string>): ReplayedLog {
   const source = typeof log === "string"
-    ? log.replace(/^\ufeff/, "").split(/\r?\n/)
+    ? splitLines(log.replace(/^\ufeff/, ""))
     : log instanceof Uint8Array
     ? log
     : [...log];

@@ -10,6 +10,7 @@ import { translateLog } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline } from "../../../effects/replay/mod.ts";
 import { right } from "../../either.ts";
 import { times } from "../../long.ts";
+import { etcdElection, etcdStart, hashicorpElection, hashicorpStart, RAFT_RS, TRANSCRIPT } from "./samples.ts";
 
 /** One append in every format. Its second entry holds the bytes `>}"` and 0xff. */
 const APPENDS = [
@@ -154,6 +155,24 @@ describe("malformed logs", () => {
     '{"type":"AppendEntries","from":1,"to":2,"term":1,"prevLogIndex":0,"entries":[{"a":1}]}]',
   ];
 
+  const RPCS = [
+    "S1 RequestVote &{Term:1 CandidateId:0 LastLogIndex:0 LastLogTerm:-1} &{Term:1 VoteGranted:true}",
+    "S0 -> S1 ok=true &{Term:1 PrevLogIndex:0 PrevLogTerm:0 Entries:[{Term:1 Cmd:map[a:(b)]}] LeaderCommit:0} &{Term:1 Success:true}",
+    '{"src":"a","dest":"b","body":{"term":2,"prev_log_index":1,"prev_log_term":1,"entries":[{"term":2}],"msg_id":1}}',
+    '{"src":"b","dest":"a","body":{"term":2,"success":true,"in_reply_to":1}}',
+  ];
+  const SAMPLES = [
+    APPENDS,
+    [...ELECTION, ...SNAPSHOTS],
+    TRACE,
+    NATIVE,
+    RPCS,
+    TRANSCRIPT,
+    RAFT_RS,
+    [etcdStart("a1"), "a1 switched to configuration voters=(1234567 2)", ...etcdElection("a1", "b2", 2)],
+    [...hashicorpStart("a"), ...hashicorpElection("a", "b", 2)],
+  ];
+
   /** Any other exception escapes from `checkLog`. */
   function assertHandled(text: string): void {
     const result = checkLog(text);
@@ -161,10 +180,10 @@ describe("malformed logs", () => {
   }
 
   it("yield a report or an error after random edits", () => {
-    const token = fc.constantFrom(...'{}<>[]"\\:, \n-0129', "", "null", "999999999999", "18446744073709551615");
+    const token = fc.constantFrom(...'{}<>[]()"\\:,=/ \n-0129', "", "null", "999999999999", "18446744073709551615");
     const edits = fc.array(fc.tuple(fc.nat(), fc.nat(3), token), { maxLength: 6 });
     fc.assert(
-      fc.property(fc.constantFrom(APPENDS, [...ELECTION, ...SNAPSHOTS], TRACE, NATIVE), edits, (lines, edits) => {
+      fc.property(fc.constantFrom(...SAMPLES), edits, (lines, edits) => {
         assertHandled(
           edits.reduce(
             (text, [at, length, token]) =>
@@ -173,7 +192,7 @@ describe("malformed logs", () => {
           ),
         );
       }),
-      { seed: 1, numRuns: times(3_000, 150) },
+      { seed: 1, numRuns: times(6_000, 300) },
     );
   });
 
@@ -206,8 +225,32 @@ describe("malformed logs", () => {
 
   it("do not overflow the stack or backtrack on long, deeply nested lines", () => {
     const n = 20_000;
-    for (const piece of ["a:<", "a:[", "[", '{"a":', '"\\', " ", "type:3 ", "to:1 "]) {
-      for (const start of ["", "type:MsgApp to:1 from:2 x:"]) assertHandled(start + piece.repeat(n));
+    for (
+      const piece of [
+        "a:<",
+        "a:[",
+        "[",
+        '{"a":',
+        '"\\',
+        " ",
+        "type:3 ",
+        "to:1 ",
+        "{a:",
+        "A(",
+        "1",
+        "a",
+        '1/1 EntryNormal "',
+      ]
+    ) {
+      for (
+        const start of [
+          "",
+          "type:MsgApp to:1 from:2 x:",
+          "S1 {Term:1 Success:",
+          `${TRANSCRIPT[7]} `,
+          "[INFO] vote granted ",
+        ]
+      ) assertHandled(start + piece.repeat(n));
     }
     const deep = `${"[".repeat(n)}${"]".repeat(n)}`;
     for (const field of ["entries", "ticket", "at"]) {

@@ -1,33 +1,35 @@
 /**
- * Finds a JSON object in a log line and converts it to {@linkcode Fields}.
+ * Finds the JSON objects in a log line and converts them to {@linkcode Fields}.
  *
  * @module
  */
 import { objectEnd } from "../message_log/json_objects.ts";
 import { isObject } from "../recording/json_struct.ts";
-import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName } from "./fields.ts";
+import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct } from "./fields.ts";
 
 /** A log prefix may contain objects of its own. */
 const MAX_OBJECTS = 4;
 
-/** Yields the JSON objects in `line`. Throws {@linkcode MALFORMED} for invalid JSON that looks like a message. */
-export function* parseGoJson(line: string): Generator<Fields> {
+/** Parses the JSON objects in `line`. Throws {@linkcode MALFORMED} for invalid JSON that looks like a message. */
+export function parseJsonObjects(line: string): readonly Struct[] {
+  const structs: Struct[] = [];
   const starts = /\{\s*"/g;
   for (let i = 0; i < MAX_OBJECTS; i++) {
     const start = starts.exec(line)?.index;
-    if (start === undefined) return;
+    if (start === undefined) break;
     starts.lastIndex = objectEnd(line, start) ?? line.length;
     const text = line.slice(start, starts.lastIndex);
     const json = parse(text);
-    if (isObject(json)) yield toFields(json, 0);
+    if (isObject(json)) structs.push({ start, fields: toFields(json, 0) });
     else if (/^\{\s*"(?:msg_?)?type":\s*(?:\d|"Msg)/i.test(text)) throw MALFORMED;
   }
+  return structs;
 }
 
 function parse(text: string): unknown {
   try {
     // Node ids are 64-bit integers, which JSON.parse would round.
-    return JSON.parse(text.replace(/("(?:to|from)":\s*)(\d{16,20})\b/gi, '$1"$2"'));
+    return JSON.parse(text.replace(/("(?:to|from|src|dest)":\s*)(\d{16,20})\b/gi, '$1"$2"'));
   } catch {
     return null;
   }
@@ -38,8 +40,8 @@ function toFields(json: Readonly<Record<string, unknown>>, depth: number): Field
   if (depth > MAX_DEPTH) return fields;
   for (const key in json) {
     const [name, value] = [normalizeName(key), json[key]];
-    if (value === null) continue;
-    if (name === "data" && typeof value === "string") fields.set(name, [fromBase64(value)]);
+    if (value === null) fields.set(name, []);
+    else if (name === "data" && typeof value === "string") fields.set(name, [fromBase64(value)]);
     else fields.set(name, Array.isArray(value) ? value.map((one) => toValue(one, depth)) : [toValue(value, depth)]);
   }
   return fields;

@@ -1,0 +1,153 @@
+/** Reading any implementation's RPCs by the fields of Figure 2. */
+import { assertEquals, assertMatch } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { right } from "../../either.ts";
+import { eventsIn, violationsIn } from "./samples.ts";
+
+function vote(from: number, to: number, term: number, last = "LastLogIndex:0 LastLogTerm:-1"): string {
+  return `S${to} RequestVote &{Term:${term} CandidateId:${from} ${last}} &{Term:${term} VoteGranted:true}`;
+}
+
+function append(from: number, to: number, term: number, [index, prevTerm]: number[], entries = "", commit = 0): string {
+  return `S${to} AppendEntries &{Term:${term} LeaderId:${from} PrevLogIndex:${index} PrevLogTerm:${prevTerm} ` +
+    `Entries:[${entries}] LeaderCommit:${commit}} &{Term:${term} Success:true}`;
+}
+
+/** Node 0 leads term 1, and only node 1 gets its entry. */
+const START = [vote(0, 1, 1), vote(0, 2, 1), append(0, 1, 1, [0, -1], "{Term:1 Command:7}")];
+
+describe("Figure 2 reader", () => {
+  it("reads the same call from each notation", () => {
+    const args =
+      "Term:4 LeaderId:0 PrevLogIndex:7 PrevLogTerm:3 Entries:[{Term:4 Command:put a:1 (x)} {Term:4}] LeaderCommit:6";
+    const request = { term: 4, prevLogIndex: 7, prevLogTerm: 3, entries: [{ term: 4 }, { term: 4 }], leaderCommit: 6 };
+    const response = { term: 4, success: true };
+    for (
+      const line of [
+        `S2 AppendEntries &{${args}} &{Term:4 Success:true XLen:0}`,
+        `no newlineS2 AppendEntries &{${args}} &{Term:3 Success:true}`,
+        `2026/01/31 12:00:00 raft.go:12: [2] AppendEntries args=&{${args}} reply=&{Term:4 Success:true}`,
+        `S0 -> S2 AppendEntries ok=true args=&{${args}} reply=&{Term:4 Success:true}`,
+        JSON.stringify({ level: "info", msg: `server 2 got {${args}} {Term:4 Success:true}` }),
+        JSON.stringify({ from: 0, to: 2, request, response }),
+        JSON.stringify({ response, request: { ...request, leader_id: 0 }, node: 2 }),
+        `0->2 ${JSON.stringify(request)} ${JSON.stringify(response)}`,
+        "node=2 Append { term: 4, leader_id: 0, prev_log_index: 7, prev_log_term: 3, entries: [Entry { term: 4, data: Some([1, 2]) }, " +
+        "Entry { term: 4, data: None }], leader_commit: 6 } Reply { term: 4, success: true }",
+        "node 2: Append(term=4, leader_id=0, prev_log_index=7, prev_log_term=3, entries=[Entry(term=4), Entry(term=4)], " +
+        "leader_commit=6) Reply(term=4, success=True)",
+      ]
+    ) {
+      assertEquals(eventsIn([line]), [
+        "2 gets Append from 0 term 4 after 7 to 9",
+        "0 gets AppendResponse from 2 term 4 index 9",
+      ], line);
+    }
+  });
+
+  it("finds a false acknowledgement in lines that handlers wrote", () => {
+    assertEquals(violationsIn([...START, append(0, 2, 1, [0, -1])]), []);
+    const second = [vote(1, 0, 2, "LastLogIndex:1 LastLogTerm:1"), append(1, 0, 2, [1, 1], "{Term:2 Command:8}")];
+    assertEquals(violationsIn([...START, ...second, append(1, 2, 2, [2, 2])]), ["6 false-ack"]);
+  });
+
+  it("does not argue from missing messages if calls are logged late", () => {
+    const second = [vote(1, 0, 2, "LastLogIndex:1 LastLogTerm:1"), append(1, 0, 2, [1, 1], "{Term:2 Command:8}")];
+    const late = append(1, 2, 2, [0, -1], "{Term:1 Command:7} {Term:2 Command:8}");
+    assertEquals(violationsIn([...START, ...second, append(1, 2, 2, [2, 2]), late]), []);
+    const failed =
+      "S1 -> S2 AppendEntries ok=false &{Term:2 LeaderId:1 PrevLogIndex:0 PrevLogTerm:0 LeaderCommit:0} &{Term:0 Success:false}";
+    assertEquals(violationsIn([...START, ...second, failed, append(1, 2, 2, [2, 2])]), []);
+    assertEquals(eventsIn([failed]), ["1 sends Append to 2 term 2 after 0 to 0", "1 unreachable"]);
+  });
+
+  it("names nodes as the log does", () => {
+    const { violations } = right(checkLog([vote(0, 2, 1), vote(1, 2, 1)]));
+    assertEquals(violations[0].message, "node 2 votes for both node 0 and node 1 in term 1");
+  });
+
+  it("pairs a reply with the request whose id it repeats, and ignores clients", () => {
+    const line = (src: string, dest: string, body: object): string => JSON.stringify({ src, dest, body });
+    const request = { type: "append_entries", term: 1, prev_log_index: 1, prev_log_term: 0, leader_commit: 0 };
+    const op = { type: "cas", from: 1, to: 2 };
+    assertEquals(
+      eventsIn([
+        line("c1", "n0", { ...op, msg_id: 1 }),
+        line("n0", "n1", { ...request, entries: [], msg_id: 1 }),
+        line("n0", "n1", { ...request, entries: [{ term: 1, op }], msg_id: 2 }),
+        line("n1", "n0", { type: "append_entries_res", term: 1, success: true, in_reply_to: 1 }),
+      ]).slice(1),
+      ["n1 gets Append from n0 term 1 after 1 to 2", "n0 gets AppendResponse from n1 term 1 index 1"],
+    );
+  });
+
+  it("compares commands by value, and never by address", () => {
+    const json = (to: number, command: object): string =>
+      JSON.stringify({
+        from: 1,
+        to,
+        term: 1,
+        prevLogIndex: 0,
+        prevLogTerm: 0,
+        entries: [{ term: 1, command, seen: to }],
+      });
+    assertEquals(violationsIn([json(2, { a: 1, b: 2 }), json(3, { b: 2, a: 1, c: null })]), []);
+    assertEquals(violationsIn([json(2, { a: 1 }), json(3, { a: 2 })]), ["2 log-matching"]);
+    for (const entry of ["0xc00001a0%0", "{Term:1 Command:0xc00001a0%0}"]) {
+      assertEquals(violationsIn([1, 2].map((to) => append(0, to, 1, [0, 0], entry.replace("%", `${to}`)))), []);
+    }
+  });
+
+  it("reads hashicorp/raft's pre-votes, heartbeats and snapshots", () => {
+    const call = (request: object, response: object | null): string =>
+      JSON.stringify({ to: "b", request: { ProtocolVersion: 3, ID: btoa("a"), Term: 2, ...request }, response });
+    const last = { LastLogIndex: 9, LastLogTerm: 1 };
+    const success = { Term: 2, Success: true, LastLog: 3 };
+    assertEquals(
+      eventsIn([
+        call(last, null),
+        call({ ...last, Candidate: btoa("a") }, { Term: 2, Granted: true }),
+        call({ PrevLogEntry: 0, PrevLogTerm: 0, Entries: null, LeaderCommitIndex: 0 }, success),
+        call({ ...last, SnapshotVersion: 1 }, success),
+      ]),
+      [
+        "a sends RequestPreVote to b term 2",
+        "a unreachable",
+        "b gets RequestVote from a term 2",
+        "a gets RequestVoteResponse from b term 2",
+        "b gets Heartbeat from a term 2",
+        "a gets HeartbeatResponse from b term 2",
+        "b gets InstallSnapshot from a term 2",
+        "a gets AppendResponse from b term 2 index 9",
+      ],
+    );
+  });
+
+  it("skips the lines that a finished test leaves in the next one", () => {
+    const next = ["=== RUN   TestB", append(0, 2, 1, [0, -1]), vote(1, 2, 1), append(1, 2, 1, [0, -1])];
+    assertEquals(violationsIn(["=== RUN   TestA", ...START, ...next]), []);
+  });
+
+  it("reports the lines that it understands only in part", () => {
+    const { notes, skippedRules } = right(checkLog([
+      ...START,
+      "got reply &{Term:1 Success:true}",
+      append(0, 1, 1, [1, 1]).replace("S1 ", ""),
+      append(0, 1, 1, [1, 1]).slice(0, 60),
+      append(0, 1, 1, [1, 1]),
+    ]));
+    assertMatch(notes.join(), /3 messages .* \(lines 4, 5, 6\).*"request"/);
+    assertMatch(skippedRules[0].reason, /line 4/);
+  });
+
+  it("refuses a format whose terms mean something else, and shows a line that it can read", () => {
+    const vote = { leader_id: { term: 1, node_id: 1 } };
+    const result = checkLog([
+      JSON.stringify({ from: 1, to: 2, request: { vote }, response: { vote, vote_granted: true } }),
+    ]);
+    const [example = ""] = /\{"from".*\}/.exec(E.isLeft(result) ? result.left.message : "") ?? [];
+    assertEquals(eventsIn([example]), ["b gets RequestVote from a term 2", "a gets RequestVoteResponse from b term 2"]);
+  });
+});
