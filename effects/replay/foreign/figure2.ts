@@ -80,7 +80,6 @@ interface Progress {
 }
 
 export class Figure2Reader {
-  gap: string | null = null;
   exactTerms = true;
   readonly #idOf: (name: string) => NodeId;
   #pending = [new Map<string, PeerMessage>(), new Map<string, PeerMessage>()];
@@ -92,10 +91,21 @@ export class Figure2Reader {
   /** The `term sender` pairs of this test and of the previous one. */
   #senders = new Set<string>();
   #earlierSenders = new Set<string>();
-  #line = 0;
+  /** Why the lines of this test cannot be complete, and whether an event has said so. */
+  #gap: string | null = null;
+  #isGapReported = false;
+  /** For the lines that hold a whole call: their number, their receivers, and how often the receiver changes. */
+  readonly #calls = { count: 0, receivers: new Set<NodeId>(), latest: 0, runs: 0 };
 
   constructor(idOf: (name: string) => NodeId) {
     this.#idOf = idOf;
+  }
+
+  /** The handlers' lines of one node, or of one node after the other, do not show what came first. */
+  get gap(): string | null {
+    const { count, receivers: { size }, runs } = this.#calls;
+    const isGrouped = runs === size && (size === 1 || count > 2 * size);
+    return isGrouped && count > 0 ? "its calls are grouped by receiver" : null;
   }
 
   /** Call when the next test begins. */
@@ -104,12 +114,19 @@ export class Figure2Reader {
     this.#senders = new Set();
     this.#progress = new Map();
     this.#maxIndex = this.#maxTerm = 0;
-    this.#hasElection = false;
+    this.#hasElection = this.#isGapReported = false;
+    this.#gap = null;
   }
 
   /** Returns null if `structs` hold no RPC. Throws {@linkcode MALFORMED} for an RPC that is only partly understood. */
-  read(text: string, structs: readonly Struct[], line: number): readonly Reading[] | null {
-    this.#line = line;
+  read(text: string, structs: readonly Struct[]): readonly Reading[] | null {
+    const readings = this.#read(text, structs);
+    if (readings === null || this.#gap === null || this.#isGapReported) return readings;
+    this.#isGapReported = true;
+    return [...readings, { node: 0, happened: { gap: this.#gap } }];
+  }
+
+  #read(text: string, structs: readonly Struct[]): readonly Reading[] | null {
     const parts = structs.flatMap(({ fields, start }) => findParts(fields, [], start));
     const [request, second] = parts.filter(({ kind }) => kind !== "response");
     if (second !== undefined) throw MALFORMED;
@@ -130,9 +147,9 @@ export class Figure2Reader {
     const hasFailed = outcome === "false" || slot?.length === 0 || (response === undefined && FAILED_CALL.test(text)) ||
       (route.isFromSender && response !== undefined && integer(response, NAMES.term) === 0 && !isPositive(response));
     const isAfterCall = hasFailed || outcome !== undefined;
-    if (this.#isLeftOver(message, isAfterCall, hasFailed)) return [];
+    if (this.#isLeftOver(message, isAfterCall, hasFailed && !isHashicorp(request.fields))) return [];
     // hashicorp/raft makes one call at a time to each follower, so its lines keep their order.
-    if (isAfterCall && !isHashicorp(request.fields)) this.#markGap("its sender logs each call only after the reply");
+    if (isAfterCall && !isHashicorp(request.fields)) this.#markGap("the sender logs each call only after the reply");
     if (message.type === "Append" || message.type === "InstallSnapshot") {
       this.#checkOrder(message, hasFailed, response !== undefined && isPositive(response));
     }
@@ -142,7 +159,13 @@ export class Figure2Reader {
         { node: route.from, happened: { remark: { type: "unreachable", peer: route.to } } },
       ];
     }
-    if (response !== undefined) return [delivery(message), delivery(answer(message, response, request.fields))];
+    if (response !== undefined) {
+      const calls = this.#calls;
+      if (calls.latest !== route.to) calls.runs++;
+      calls.receivers.add(calls.latest = route.to);
+      calls.count++;
+      return [delivery(message), delivery(answer(message, response, request.fields))];
+    }
     if (following !== undefined && pick(following, NAMES.term) !== undefined) throw MALFORMED;
     const id = lookUp(request.envelopes, NAMES.id);
     if (id !== undefined) this.#remember(`${route.from} ${route.to} ${id}`, message);
@@ -258,7 +281,9 @@ export class Figure2Reader {
     const key = `${term} ${from}`;
     const isVote = type === "RequestVote" || type === "RequestPreVote";
     const isAhead = term > this.#maxTerm + 1 && (isAfterCall || !this.#hasElection);
-    if (this.#earlierSenders.has(key) && (hasFailed || isAhead || (!isVote && !this.#hasElection))) return true;
+    // A failed call takes seconds to return, so it can come from any earlier test.
+    if (hasFailed && this.#earlierSenders.size > 0) return true;
+    if (this.#earlierSenders.has(key) && (isAhead || (!isVote && !this.#hasElection))) return true;
     this.#senders.add(key);
     this.#maxTerm = Math.max(this.#maxTerm, term);
     this.#hasElection ||= isVote;
@@ -296,7 +321,7 @@ export class Figure2Reader {
   }
 
   #markGap(reason: string): void {
-    this.gap ??= `on line ${this.#line}, ${reason}`;
+    this.#gap ??= reason;
   }
 }
 
@@ -317,9 +342,9 @@ function kindOf(fields: Fields): Kind | null {
   const hasLast = has(NAMES.lastIndex) && has(NAMES.lastTerm);
   const isNamed = (name: RegExp): boolean => name.test(lookUp([fields], NAMES.type) ?? "");
   // A dump of a node's state has such fields too, and also a vote or a commit index.
-  if (fields.has("votedfor") || has(NAMES.commit)) return null;
-  if (fields.has("snapshotversion") || (has(NAMES.snapshotIndex) && has(NAMES.snapshotTerm))) return "snapshot";
   const hasCandidate = fields.has("candidateid") || fields.has("candidate") || isHashicorp(fields);
+  if (fields.has("votedfor") || (has(NAMES.commit) && !hasCandidate && !has(NAMES.sender))) return null;
+  if (fields.has("snapshotversion") || (has(NAMES.snapshotIndex) && has(NAMES.snapshotTerm))) return "snapshot";
   return hasLast && !isNamed(/snap/i) && (hasCandidate || isNamed(/vote/i) || fields.size === 3) ? "vote" : null;
 }
 

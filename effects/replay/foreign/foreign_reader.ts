@@ -145,9 +145,12 @@ export class ForeignReader implements EventReader {
     const protobuf = findProtobuf(text, objects, 0);
     if (protobuf !== null) return this.#readProtobuf(protobuf, text);
     const rpc = FIGURE_2_WORDS.test(text) ? this.#readRpc(text, objects, 0) : null;
-    return rpc === null
-      ? null
-      : this.#count("figure-2", rpc, rpc.some(({ happened }) => "remark" in happened) ? 1 : rpc.length);
+    if (rpc === null) return null;
+    return this.#count(
+      "figure-2",
+      rpc,
+      rpc.filter(({ happened }) => "message" in happened || "sent" in happened).length,
+    );
   }
 
   #readRpc(text: string, objects: readonly Struct[], depth: number): readonly Reading[] | null {
@@ -158,7 +161,7 @@ export class ForeignReader implements EventReader {
     } catch (error) {
       if (looksLikeRpc || error !== MALFORMED) throw error;
     }
-    const found = this.#figure2.read(text, structs, this.#line);
+    const found = this.#figure2.read(text, structs);
     if (found !== null) return found;
     // A structured logger may hold the whole line in a string.
     const inner = objects.flatMap(({ fields }) => [...fields.values()].flat()).find((value) =>

@@ -197,6 +197,8 @@ class GroupCheck implements GroupResult {
         const isFresh = term === 0 && log.last.index === 0;
         if (survey.receivers.has(node) || !isFresh) survey.restarted.add(node);
         if (!survey.receivers.has(node) && !isFresh) survey.markPartial(`node ${node} starts with existing state`);
+      } else if ("gap" in happened) {
+        survey.markPartial(`on ${this.#options.describeLine(line)}, ${happened.gap}`);
       } else if (isStart(event)) {
         if (started.has(node) || ("marker" in happened && happened.marker === "restart")) survey.restarted.add(node);
       } else if ("marker" in happened && happened.marker === "unreadable") unreadableLine ||= line;

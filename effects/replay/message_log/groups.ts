@@ -96,15 +96,13 @@ function isFreshStart(event: LogEvent): boolean {
 export function nodesOf(event: LogEvent): readonly NodeId[] {
   const { happened, node } = event;
   const message = "sent" in happened ? happened.sent : peerMessageOf(event);
-  const others = message !== null
-    ? [message.from, message.to]
-    : "status" in happened
-    ? happened.status.voters ?? []
-    : [];
+  const status = "status" in happened ? happened.status : {};
+  const peer = "remark" in happened && "peer" in happened.remark ? happened.remark.peer : status.leader ?? 0;
+  const others = message !== null ? [message.from, message.to] : [peer, ...status.voters ?? []];
   return [node, ...others].filter((id) => id !== 0);
 }
 
-/** Splits events by the sets of nodes that talk to each other. A node that talks to nobody is no group of its own. */
+/** Splits events by the sets of nodes that talk to each other. A node that talks to nobody is a group only if it leads. */
 export function splitGroups(events: readonly LogEvent[]): readonly (readonly LogEvent[])[] {
   const parents = new Map<NodeId, NodeId>();
   const rootOf = (node: NodeId): NodeId => {
@@ -116,6 +114,7 @@ export function splitGroups(events: readonly LogEvent[]): readonly (readonly Log
   const linked = new Set<NodeId>();
   for (const event of events) {
     const [first, ...others] = nodesOf(event);
+    if ("status" in event.happened && event.happened.status.role === "leader") linked.add(first);
     for (const other of others.filter((id) => id !== first)) {
       linked.add(first).add(other);
       parents.set(rootOf(other), rootOf(first));

@@ -59,6 +59,8 @@ export interface LogEvent {
     | { readonly sent: PeerMessage; readonly isDropped?: true }
     /** The node reported its own state, as in "became leader at term 2". */
     | { readonly status: NodeStatus }
+    /** The line shows that the lines of its test are incomplete or out of order. The reason is a clause. */
+    | { readonly gap: string }
     /** The node reported a difficulty. Only hints use it. */
     | { readonly remark: Remark }
     /** The node started or restarted in an unknown state, a message is unreadable, or the next Go test begins. */

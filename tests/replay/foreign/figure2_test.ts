@@ -40,7 +40,7 @@ describe("Figure 2 reader", () => {
         "leader_commit=6) Reply(term=4, success=True)",
       ]
     ) {
-      assertEquals(eventsIn([line]), [
+      assertEquals(eventsIn([line]).slice(0, 2), [
         "2 gets Append from 0 term 4 after 7 to 9",
         "0 gets AppendResponse from 2 term 4 index 9",
       ], line);
@@ -60,7 +60,7 @@ describe("Figure 2 reader", () => {
     const failed =
       "S1 -> S2 AppendEntries ok=false &{Term:2 LeaderId:1 PrevLogIndex:0 PrevLogTerm:0 LeaderCommit:0} &{Term:0 Success:false}";
     assertEquals(violationsIn([...START, ...second, failed, append(1, 2, 2, [2, 2])]), []);
-    assertEquals(eventsIn([failed]), ["1 sends Append to 2 term 2 after 0 to 0", "1 unreachable"]);
+    assertEquals(eventsIn([failed]), ["1 sends Append to 2 term 2 after 0 to 0", "1 unreachable", "gap"]);
   });
 
   it("names nodes as the log does", () => {
@@ -128,6 +128,13 @@ describe("Figure 2 reader", () => {
   it("skips the lines that a finished test leaves in the next one", () => {
     const next = ["=== RUN   TestB", append(0, 2, 1, [0, -1]), vote(1, 2, 1), append(1, 2, 1, [0, -1])];
     assertEquals(violationsIn(["=== RUN   TestA", ...START, ...next]), []);
+    const failed = "S0 -> S1 ok=false &{Term:2 CandidateId:0 LastLogIndex:0 LastLogTerm:0} &{Term:0 VoteGranted:false}";
+    assertEquals(violationsIn(["=== RUN   TestA", ...START, ...next, failed, vote(1, 0, 2)]), []);
+  });
+
+  it("does not blame a leader for votes that only another node's log has", () => {
+    const refused = vote(1, 0, 1).replace("true", "false");
+    assertEquals(violationsIn([refused, vote(2, 0, 2).replace("true", "false"), append(2, 0, 2, [0, 0])]), []);
   });
 
   it("reports the lines that it understands only in part", () => {

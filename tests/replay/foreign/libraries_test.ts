@@ -129,6 +129,11 @@ describe("hashicorp/raft's default log", () => {
     );
   });
 
+  it("may hold a single-server cluster beside another one", () => {
+    const single = hashicorpElection("x", "x", 2).filter((line) => !line.includes("granted"));
+    assertEquals(violationsIn([...single, ...starts, ...hashicorpElection("a", "b", 2)]), []);
+  });
+
   it("does not guess which of two unnamed candidates got a vote", () => {
     const [first, second] = ["a", "c"].map((node) => hashicorpElection(node, "b", 2, "raft"));
     assertEquals(eventsIn([first[0], second[0], ...first.slice(1)]), ["a candidate", "c candidate", "a leader 2"]);
