@@ -9,9 +9,10 @@ import { type Bytes, type Entry, ORIGIN } from "../../../core/entry.ts";
 import { Writer } from "../wire/writer.ts";
 import type { Folder } from "./folder.ts";
 import { LogMetadata, type LogState } from "./log/log_metadata.ts";
-import { beginRecord, recordAt, sealRecord } from "./log/record.ts";
+import { beginRecord, isCompleteButCorrupt, recordAt, sealRecord } from "./log/record.ts";
 import { fingerprint, readParts, writeEntryPart } from "./log/record_parts.ts";
 import {
+  endOfData,
   intactRecords,
   readSegmentHeader,
   SEGMENT_HEADER,
@@ -34,9 +35,9 @@ import * as O from "fp-ts/lib/Option.js";
 import { Log } from "../../../core/log.ts";
 import { contentOf } from "../disk/content_of.ts";
 import { Reader } from "../wire/reader.ts";
-import { endsInCorruptRecord, listSegments, readSegments, recoverLog } from "./log/recover_log.ts";
+import { listSegments, readSegments, recoverLog } from "./log/recover_log.ts";
 import type { Replay } from "./log/replay_records.ts";
-import { readSyncMark, type SyncMark } from "./log/sync_mark.ts";
+import { readSyncMark } from "./log/sync_mark.ts";
 import { concatBytes } from "../bytes.ts";
 import { readEntryId, writeEntryId } from "../wire/entry.ts";
 
@@ -180,18 +181,14 @@ function salvageLog(folder: Folder): SalvagedLog | null {
     const { replay, log, current } = recovered.right.value;
     return { ...prefixOf(replay), metadata: LogMetadata.of(replay, log), position: current.start + current.end };
   }
-  const mark = readSyncMark(folder);
   const { sequences } = listSegments(folder);
-  const position = mark === null ? null : catchUp(mark, folder, sequences);
-  if (mark === null || position === null) return null;
-  const { metadata } = mark;
+  const end = findEnd(folder, sequences);
+  if (end === null) return null;
   const read = readSegments(folder, sequences);
-  if (E.isLeft(read)) return { prefix: Log.after(), commit: 0, metadata, position };
-  const { replay, segments } = read.right;
-  const last = segments.at(-1);
-  if (last !== undefined && last.start + last.end >= mark.position && endsInCorruptRecord(last)) return null;
-  if (O.isSome(replay.owner) && fingerprint(replay.owner) !== fingerprint(metadata.owner)) return null;
-  return { ...prefixOf(replay), metadata, position };
+  if (E.isLeft(read)) return { prefix: Log.after(), commit: 0, ...end };
+  const { replay } = read.right;
+  if (O.isSome(replay.owner) && fingerprint(replay.owner) !== fingerprint(end.metadata.owner)) return null;
+  return { ...prefixOf(replay), ...end };
 }
 
 function prefixOf(replay: Replay): Pick<SalvagedLog, "prefix" | "commit"> {
@@ -200,21 +197,37 @@ function prefixOf(replay: Replay): Pick<SalvagedLog, "prefix" | "commit"> {
 }
 
 /**
- * Applies the records after a stale mark to its metadata. Returns the position after the last one, or null if a synced
- * record among them is unreadable.
+ * Finds the log's true end. A power failure leaves the sync mark stale or invalid, so the records after it are applied
+ * to its metadata. Returns null if a corrupt one among them may hold the last entry or the last vote.
  */
-function catchUp({ metadata, position, chain }: SyncMark, folder: Folder, sequences: readonly number[]): number | null {
-  let synced = 0;
-  for (const sequence of sequences) {
+function findEnd(folder: Folder, sequences: readonly number[]): Pick<SalvagedLog, "metadata" | "position"> | null {
+  const mark = readSyncMark(folder);
+  const metadata = mark?.metadata ?? new LogMetadata();
+  let [position, chain] = mark === null ? [0, null] : [mark.position, mark.chain];
+  const files = sequences.map((sequence) => {
     const bytes = contentOf(folder.open(segmentName(sequence)));
     const found = readSegmentHeader(bytes);
-    const start = found.type === "Header" ? found.header.start : null;
-    for (const record of intactRecords(bytes, 0, { start, min: 0 })) {
-      synced = Math.max(synced, record.synced);
-      if (record.previous !== chain || ![position, position + SEGMENT_HEADER].includes(record.position)) continue;
+    const header = found.type === "Header" ? found.header : null;
+    return { bytes, header, records: [...intactRecords(bytes, 0, { start: header?.start ?? null, min: 0 })] };
+  });
+  if (mark === null && files.some(({ bytes, header }) => bytes.length < (header?.size ?? 0))) return null;
+  const synced = files.flatMap(({ records }) => records).reduce((max, record) => Math.max(max, record.synced), 0);
+  for (const { bytes, header, records } of files) {
+    for (const record of records) {
+      const continues = record.previous === chain && [position, position + SEGMENT_HEADER].includes(record.position);
+      // Without a header, a record could be a copy inside user data. Beyond `synced`, the gap may be a torn write.
+      const followsGap = header !== null && record.position > position && record.position <= synced &&
+        endOfData(record.parts, 0) > 0;
+      if (!continues && !followsGap) continue;
+      if (!continues) metadata.skipped();
       if (O.isNone(O.tryCatch(() => readParts(new Reader(record.parts), metadata)))) return null;
       [position, chain] = [record.position + record.size, record.checksum];
     }
+    const at = position - (header?.start ?? Infinity);
+    const isLast = at > 0 && position >= synced && !records.some((record) => record.position >= position);
+    if (isLast && chain !== null && isCompleteButCorrupt(bytes, at, { previous: chain, position })) return null;
   }
-  return synced > position ? null : position;
+  return chain === null || synced > position || !metadata.isCurrent || O.isNone(metadata.owner)
+    ? null
+    : { metadata, position };
 }

@@ -66,14 +66,14 @@ function assertMissing({ former, log }: Found, expected: readonly number[]): voi
 }
 
 describe("rebuilding a corrupt data directory", () => {
-  for (const age of [0, 1, 5]) {
+  for (const age of [0, 1, 5, Infinity]) {
     it(`never forgets an entry or a vote, with a sync mark that is ${age} records old`, async () => {
       const { disk, marks } = await killed();
       let repairs = 0;
       for (const name of segmentsOn(disk)) {
         for (let at = 0; at < contentOf(disk, name).length; at += times(1, 11)) {
           const copy = disk.crash(seededRandom(1));
-          put(copy, "synced", marks[9 - age]);
+          put(copy, "synced", marks[9 - age] ?? new Uint8Array());
           copy.flip(`${FOLDER}/${name}`, at, at % 8);
           const found = await repair(copy);
           if (E.isLeft(found) && age > 0) continue;
@@ -84,6 +84,17 @@ describe("rebuilding a corrupt data directory", () => {
       assertGreater(repairs, 50);
     });
   }
+
+  it("finds the log's end without a sync mark, from the records after the corrupt one", async () => {
+    const { disk } = await killed();
+    put(disk, "synced", new Uint8Array());
+    flip(disk, "entry5");
+    const found = right(await repair(disk.crash(seededRandom(1)), { applied: 15, hasPeers: () => false }));
+    assertEquals([found.log.length, found.lost], [5, undefined]);
+    assertNothingForgotten(found);
+    const { former, lost } = right(await repair(disk));
+    assertEquals([lost, [4, 5, 6, 7].map(former!.termAt)], [LAST, [undefined, undefined, undefined, 4]]);
+  });
 
   it("remembers lost entries across restarts until they are appended again", async () => {
     const { disk } = await killed();

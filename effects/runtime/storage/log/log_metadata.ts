@@ -48,6 +48,9 @@ export class LogMetadata implements PartVisitor, LogState {
   /** The encoded identity and peers, which rarely change but are written after every fsync. */
   #encoded: { readonly identity: Bytes; readonly peers: Bytes } | null = null;
 
+  /** What unreadable records may have changed, and no later record has confirmed. */
+  #stale = { last: false, hard: false };
+
   static of({ owner, hard, peers, position, lost }: LogState, log: Log): LogMetadata {
     const metadata = new LogMetadata();
     metadata.installed(log.snapshot);
@@ -57,7 +60,18 @@ export class LogMetadata implements PartVisitor, LogState {
     return Object.assign(metadata, { owner, hard, lost });
   }
 
+  /** False while the last entry or the vote may be in a record that was `skipped`. */
+  get isCurrent(): boolean {
+    return !this.#stale.last && !this.#stale.hard;
+  }
+
+  /** Call in place of reading corrupt records. */
+  skipped(): void {
+    this.#stale = { last: true, hard: true };
+  }
+
   entry(entry: EntryId): void {
+    if (this.#stale.last) this.#resumeAt(entry);
     const { index, term } = entry;
     if (index <= this.position.last.index) this.termStarts = this.termStarts.filter((start) => start.index < index);
     if (this.termStarts.at(-1)?.term !== term) {
@@ -69,6 +83,7 @@ export class LogMetadata implements PartVisitor, LogState {
 
   hardState(hardState: HardState): void {
     this.hard = O.some(hardState);
+    this.#stale.hard = false;
   }
 
   installed(at: EntryId): void {
@@ -93,6 +108,7 @@ export class LogMetadata implements PartVisitor, LogState {
   }
 
   base(base: Base): void {
+    if (this.#stale.last) this.#resumeAt(base.last);
     Object.assign(this.position, base);
   }
 
@@ -108,6 +124,13 @@ export class LogMetadata implements PartVisitor, LogState {
     writer.raw(peers);
     writeBasePart(writer, this.position);
     if (this.lost !== null) writeLostPart(writer, this.lost);
+  }
+
+  /** The skipped records may have replaced entries. Only the log up to an earlier entry of the same term is certain. */
+  #resumeAt({ index, term }: EntryId): void {
+    const same = this.termStarts.findIndex((start) => start.term === term && start.index <= index);
+    this.termStarts = same < 0 ? [{ index, term }] : this.termStarts.slice(0, same + 1);
+    this.#stale.last = false;
   }
 
   #encode(): { readonly identity: Bytes; readonly peers: Bytes } {

@@ -93,7 +93,7 @@ export function listSegments(
 }
 
 /** Whether a segment's valid records are followed by one that cannot be explained as a torn write. */
-export function endsInCorruptRecord({ bytes, start, end, chain }: RecoveredSegment): boolean {
+function endsInCorruptRecord({ bytes, start, end, chain }: RecoveredSegment): boolean {
   return isCompleteButCorrupt(bytes, end, { previous: chain, position: start + end });
 }
 
