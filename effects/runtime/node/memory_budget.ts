@@ -3,7 +3,9 @@
  *
  * @module
  */
+import { readFileSync } from "node:fs";
 import process from "node:process";
+import { cgroupMemoryLimit } from "../platform/cgroup.ts";
 
 const MIB = 2 ** 20;
 
@@ -42,13 +44,31 @@ export function memoryShares(budget: number): MemoryShares {
 
 /** The container's memory limit in bytes, but at least the minimum budget. `Infinity` if there is none or it is unknown. */
 export function containerMemory(): number {
-  // Deno reads the limit from /sys, which must not trigger a permission prompt.
-  const isDenied = (name: "read" | "sys"): boolean => Deno.permissions.querySync({ name }).state !== "granted";
-  if ("Deno" in globalThis && (isDenied("read") || isDenied("sys"))) return Infinity;
+  const limit = Math.min(cgroupMemoryLimit(readSystemFile), runtimeLimit());
+  return Math.max(limit, MIN_MEMORY_BYTES);
+}
+
+/** Deno reads /proc and /sys only with all permissions, and must not prompt for them. */
+function readSystemFile(path: string): string {
   try {
-    const limit = process.constrainedMemory();
-    return limit > 0 && Number.isSafeInteger(limit) ? Math.max(limit, MIN_MEMORY_BYTES) : Infinity;
+    return isGranted("read") && isGranted("sys") && isGranted("run") && isGranted("ffi")
+      ? readFileSync(path, "utf8")
+      : "";
+  } catch {
+    return "";
+  }
+}
+
+/** The runtime's own answer, which needs fewer permissions. */
+function runtimeLimit(): number {
+  try {
+    const limit = isGranted("read") && isGranted("sys") ? process.constrainedMemory() : 0;
+    return limit > 0 && Number.isSafeInteger(limit) ? limit : Infinity;
   } catch {
     return Infinity;
   }
+}
+
+function isGranted(name: "read" | "sys" | "run" | "ffi"): boolean {
+  return !("Deno" in globalThis) || Deno.permissions.querySync({ name }).state === "granted";
 }
