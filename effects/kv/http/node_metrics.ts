@@ -5,7 +5,7 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { RoleName } from "../../../core/outbox.ts";
-import type { MemberStatus, Status } from "../../runtime/node/raft_node.ts";
+import type { IntegrityStatus, MemberStatus, Status } from "../../runtime/node/raft_node.ts";
 import type { Metric, Sample } from "../../runtime/telemetry/metric.ts";
 
 export function nodeMetrics(status: Status, running: boolean): readonly Metric[] {
@@ -55,6 +55,15 @@ export function nodeMetrics(status: Status, running: boolean): readonly Metric[]
         clockAheadMs === undefined ? [] : [{ labels: { member: String(id) }, value: clockAheadMs / 1_000 }]
       ),
     ),
+    ...diskGauges(status),
+    gauge(
+      "raftfold_integrity_problem",
+      "1 while the node has this problem with its data.",
+      INTEGRITY_PROBLEMS.map((problem) => ({
+        labels: { problem },
+        value: Number(status.integrity?.problem === problem),
+      })),
+    ),
     gauge("raftfold_requests_waiting", "Proposals and reads in flight.", [{ value: status.waiting }]),
     ...Object.entries(status.counters).map(([name, value]) => counter(name, value)),
   ];
@@ -62,6 +71,26 @@ export function nodeMetrics(status: Status, running: boolean): readonly Metric[]
 
 const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
 const MEMBER_KINDS: readonly MemberStatus["part"][] = ["voter", "learner", "outgoing"];
+
+const INTEGRITY_PROBLEMS: readonly IntegrityStatus["problem"][] = ["logLost", "stateCorrupt", "replicasDiffer"];
+
+function diskGauges({ disk, diskFull }: Status): readonly Metric[] {
+  const known = (value: number | undefined): readonly Sample[] => value === undefined ? [] : [{ value }];
+  return [
+    gauge("raftfold_disk_free_bytes", "Free space on the data volume.", known(disk?.freeBytes)),
+    gauge("raftfold_disk_total_bytes", "The size of the data volume.", known(disk?.totalBytes)),
+    gauge(
+      "raftfold_disk_reserve_bytes",
+      "The free space below which growing writes are rejected.",
+      known(disk?.reserveBytes),
+    ),
+    gauge(
+      "raftfold_disk_full",
+      "1 while a voter's disk makes this node reject growing writes.",
+      known(diskFull ? 1 : 0),
+    ),
+  ];
+}
 
 function positionGauges(status: Status): readonly Metric[] {
   const one = (name: string, help: string, value: number): Metric => gauge(name, help, [{ value }]);

@@ -15,6 +15,7 @@ import type { KvCommand, KvReply } from "./command.ts";
 import { kvCommandCodec } from "./command_codec.ts";
 import { execute } from "./execute.ts";
 import { ExpiredKeys } from "./expired_keys.ts";
+import { mayGrow } from "./growth.ts";
 import { toWatchers, watchedBytes } from "./key_changes.ts";
 import { KeySpace } from "./key_space.ts";
 import { kvMerging } from "./merging.ts";
@@ -82,6 +83,7 @@ export function kvStateMachine(
   return {
     codec: { command: kvCommandCodec, reply: kvReplyCodec },
     merging: kvMerging,
+    mayGrow,
     apply(batch) {
       const replies = scheduler.run(applyBatch(batch));
       return replies instanceof Promise ? replies.then((ready) => ready) : replies;

@@ -1,6 +1,6 @@
 /**
  * Turns failures of the node into error replies. The error code says whether a write was executed: `NOTLEADER`,
- * `REJECTED` and `OVERLOADED` mean no; `UNKNOWN` and `TIMEOUT` mean perhaps. See docs/reference/redis.md.
+ * `REJECTED`, `OVERLOADED` and `DISKFULL` mean no; `UNKNOWN` and `TIMEOUT` mean perhaps. See docs/reference/redis.md.
  *
  * @module
  */
@@ -51,6 +51,7 @@ export function withDiagnostics(
 
 function rejected({ reason, leader, message }: ProposalRejected, clientAddress: ClientAddress): ErrorReply {
   if (reason === "Overloaded") return failure("OVERLOADED not executed: too many requests are pending");
+  if (reason === "DiskFull") return failure(`DISKFULL not executed: a disk is nearly full. ${message}`);
   if (!REDIRECTABLE.has(reason) || O.isNone(leader)) {
     return failure(
       message === undefined ? `REJECTED ${reason}` : `REJECTED ${reason} ${message.replaceAll(/\s+/g, " ")}`,

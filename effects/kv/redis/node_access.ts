@@ -17,7 +17,7 @@ import { type ClientAddress, proposeError } from "./error_replies.ts";
 export type RespNode =
   & Pick<
     RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>,
-    "id" | "propose" | "read" | "status" | "transferLeadership" | "changeMembers" | "compact" | "watch"
+    "id" | "propose" | "read" | "status" | "transferLeadership" | "changeMembers" | "compact" | "repairFrom" | "watch"
   >
   & {
     /** The cluster's time in Unix milliseconds. Default: the server's clock. */

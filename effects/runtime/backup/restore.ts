@@ -15,7 +15,7 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { BadInput } from "../input/bad_input.ts";
 import { identify, loadMetadata, saveMetadata } from "../node/metadata.ts";
-import { readRecords, SystemState, writeSnapshot } from "../node/system_state.ts";
+import { readRecords, snapshotContents, SystemState } from "../node/system_state.ts";
 import { attempt, type Problem } from "../problem.ts";
 import type { Random } from "../random/random.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
@@ -87,7 +87,8 @@ async function restoreInto(
   system.setMembers(configuration, { addresses: members });
   const writer = storage.createSnapshot(snapshot);
   try {
-    await writeSnapshot(writer, system.records(), remainingChunks(chunks), new AbortController().signal);
+    const contents = snapshotContents(system.records(), remainingChunks(chunks), new AbortController().signal);
+    for await (const chunk of contents) writer.write(chunk);
   } catch (error) {
     writer.abandon(); // throws again if the storage has failed
     throw error;

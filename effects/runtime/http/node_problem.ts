@@ -103,5 +103,6 @@ const REJECTIONS: Readonly<Record<WhyRejected, Rejection>> = {
   TransferInProgress: { status: 503, message: "A leadership transfer is in progress. Retry the request." },
   TransferTimedOut: { status: 503, message: "The leadership transfer timed out." },
   Replaced: { status: 503, message: "A new leader overwrote the log entry. Retry the request." },
+  DiskFull: { status: 507, message: "A disk is nearly full, so writes that add data are rejected." },
   Aborted: { status: 503, message: "The request was aborted, or the node is shutting down." },
 };

@@ -108,7 +108,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
           retryMs: tickMs,
           timeoutMs: requestTimeoutMs,
           rejected: requests.rejected,
-          encode: (command) => writeQueue.encode(command),
+          encode: (command) => writeQueue.encodeIfFits(command),
           open,
           propose: (data, options) => writeQueue.add(proposal(data), options, requests.reply),
         })
@@ -186,6 +186,11 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
         )
       ),
     )();
+  }
+
+  async repairFrom(donor: NodeId): Promise<Either<ProposalRejected, void>> {
+    const refusal = await this.#node.integrity.repairFrom(donor);
+    return refusal === null ? E.right(undefined) : E.left(this.#node.requests.rejected("InvalidRequest", refusal));
   }
 
   async close({ handOver = true }: { readonly handOver?: boolean } = {}): Promise<void> {

@@ -20,6 +20,7 @@ import { stopReason } from "./failures.ts";
 import type { Meters } from "./settings.ts";
 import { StateCorruption, type StateMachine } from "./state_machine.ts";
 import { restoreMachine, type SystemState } from "./system_state.ts";
+import { openToRestore } from "./disk_space.ts";
 
 export interface ApplierParts<Command, Reply, Query, Answer> {
   readonly engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop">;
@@ -341,7 +342,7 @@ export class Applier<Command, Reply, Query, Answer> {
   async #restoreFrom(snapshot: Snapshot): Promise<void> {
     const { engine, machine, observer, storage, system } = this.#parts;
     const isRepair = this.corruption !== null;
-    const file = storage.openSnapshot(snapshot);
+    const file = openToRestore(storage, snapshot, machine.durability !== undefined);
     if (O.isNone(file)) throw new Error(`Cannot find the snapshot at index ${snapshot.index} that was received.`);
     try {
       await restoreMachine(file.value, machine, system, isRepair);

@@ -20,7 +20,7 @@ import type { ClusterGuard } from "./admission.ts";
 import type { ApplyProgress } from "./apply.ts";
 import type { ClientDirectory } from "./client_directory.ts";
 import type { CloseConnection, NodeContext } from "./engine.ts";
-import { stopReason } from "./failures.ts";
+import type { DiskWatch } from "./disk_space.ts";
 import { type Integrity, isRepairSnapshot } from "./integrity.ts";
 import type { Health, Transfers } from "./leadership.ts";
 import type { Membership } from "./membership.ts";
@@ -31,6 +31,7 @@ import { decodeRequest, encodeResponse, type PeerRequest, type ProbeResponse, Se
 import type { ProposeError, WhyRejected } from "./raft_node.ts";
 import type { ReadRounds } from "./reads.ts";
 import type { SelfWatch } from "./self_watch.ts";
+import type { MachineSnapshots } from "./snapshots.ts";
 import type { Stamping } from "./time.ts";
 import type { Writes } from "./writes.ts";
 
@@ -38,6 +39,7 @@ interface InboundParts extends NodeContext {
   readonly applier: ApplyProgress;
   readonly clients: ClientDirectory;
   readonly cluster: ClusterGuard;
+  readonly disk: DiskWatch;
   readonly health: Health;
   readonly integrity: Integrity;
   readonly membership: Pick<Membership<never>, "change" | "move">;
@@ -45,6 +47,7 @@ interface InboundParts extends NodeContext {
   readonly probes: PeerProbes;
   readonly readRounds: ReadRounds;
   readonly selfWatch: SelfWatch;
+  readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "receive">;
   readonly stamping: Stamping;
   readonly transfers: Transfers;
   readonly writes: Pick<Writes<never, never>, "receive">;
@@ -158,8 +161,16 @@ export class Inbound implements TransportHandler {
   }
 
   #probeResponse(withReport: boolean): ProbeResponse {
-    const { applier, clock, engine: { node }, health: { isEligible, priority, stalled } } = this.#parts;
-    const report = { promiseMs: node.options.promiseMs ?? 0, priority, isEligible, stalled, applied: applier.index };
+    const { applier, clock, disk: { own: disk }, engine: { node }, health: { isEligible, priority, stalled } } =
+      this.#parts;
+    const report = {
+      promiseMs: node.options.promiseMs ?? 0,
+      priority,
+      isEligible,
+      stalled,
+      applied: applier.index,
+      disk,
+    };
     // Only committed entries are claimed, since a later leader may truncate the others. A received snapshot
     // counts as stable before it is durable, and a crash would then look like a rollback.
     const durableIndex = O.isSome(node.pendingSnapshot) ? 0 : Math.min(node.stable, node.commit);
@@ -169,12 +180,12 @@ export class Inbound implements TransportHandler {
   /** Accepts a snapshot if it is ahead of the commit index and its term is not stale. */
   offerSnapshot(from: NodeId, message: InstallSnapshot, size: number): Either<string, SnapshotReceiver> {
     const { node } = this.#parts.engine;
-    const { index, term } = message.snapshot;
+    const { index } = message.snapshot;
     const refusal = this.#parts.cluster.received(from);
     if (refusal !== null) return E.left(refusal);
     if (isRepairSnapshot(message)) {
-      const accepted = this.#stopOnFailure(() => this.#parts.integrity.repair.offer(from, message.snapshot, size));
-      return E.isLeft(accepted) ? accepted : E.right(this.#guarded(accepted.right));
+      const unusable = this.#parts.integrity.repair.whyUnusable(from, message.snapshot);
+      return unusable === null ? this.#receiveSnapshot(from, message, size) : E.left(unusable);
     }
     if (message.term < node.term) return E.left(`The snapshot's leader is stale: the current term is ${node.term}.`);
     if (index <= node.commit) {
@@ -182,35 +193,16 @@ export class Inbound implements TransportHandler {
       this.snapshotReceived(from, message);
       return E.left(`Entries up to index ${node.commit} are already committed here.`);
     }
-    return E.right(
-      this.#stopOnFailure(() => this.#guarded(this.#parts.storage.receiveSnapshot(from, { index, term }, size))),
-    );
+    return this.#receiveSnapshot(from, message, size);
   }
 
-  /** Wraps `receiver` so that a disk failure stops the node, which the transport cannot do. */
-  #guarded(receiver: SnapshotReceiver): SnapshotReceiver {
-    return {
-      offset: receiver.offset,
-      write: (bytes) => this.#stopOnFailure(() => receiver.write(bytes)),
-      finish: async () => {
-        try {
-          return await receiver.finish();
-        } catch (error) {
-          this.#parts.engine.stop(stopReason(error, "Failed"));
-          throw error;
-        }
-      },
-      pause: () => receiver.pause(),
-    };
-  }
-
-  #stopOnFailure<A>(work: () => A): A {
-    try {
-      return work();
-    } catch (error) {
-      this.#parts.engine.stop(stopReason(error, "Failed"));
-      throw error;
-    }
+  #receiveSnapshot(from: NodeId, message: InstallSnapshot, size: number): Either<string, SnapshotReceiver> {
+    const { integrity, snapshots } = this.#parts;
+    const { index, term } = message.snapshot;
+    return snapshots.receive(from, { index, term }, size, {
+      isRepair: isRepairSnapshot(message),
+      beforeFinish: () => integrity.check.copying(index),
+    });
   }
 
   /** The reducer sees `InstallSnapshot` only after the file is durable. */

@@ -67,6 +67,11 @@ export interface NodeMetadata {
   readonly sawCluster: boolean;
   /** Whether this data directory is known to have lost acknowledged writes. */
   readonly rolledBack: boolean;
+  /**
+   * The index of the last snapshot that the node took from a peer, or 0 if its state has been confirmed since (see
+   * `integrity.ts`). Undefined if an older release has run, which did not record that.
+   */
+  readonly copiedAt?: number;
   /** How often the node has started. */
   readonly starts: number;
   /** One random token per recent start, newest first. An old copy of the directory lacks the later ones. */
@@ -114,7 +119,7 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
       rolledBack: t.boolean,
     })),
   }),
-  t.partial({ foundedAt: t.number, superseded: t.type({ clusterId: t.string, message: t.string }) }),
+  t.partial({ copiedAt: NATURAL, foundedAt: t.number, superseded: t.type({ clusterId: t.string, message: t.string }) }),
 ]);
 
 /** A member of which only the incarnation is known. */
@@ -154,6 +159,7 @@ export function loadMetadata(found: Pick<Found, "hardState" | "identity" | "peer
     appVersion: EMPTY_RECORD.appVersion,
     sawCluster: false,
     rolledBack: false,
+    copiedAt: commit === 0 ? 0 : undefined,
     startTokens: [],
     electionMs: 0,
     peers: new Map(legacy.peers.map(({ id, incarnation, session }) => [

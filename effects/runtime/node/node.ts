@@ -34,6 +34,7 @@ import type { ApplyBatch, EntryOutcome } from "./apply_batch.ts";
 import { ChangeHistory } from "./change_history.ts";
 import { ClientDirectory } from "./client_directory.ts";
 import { DiscoveryServer } from "./discovery_server.ts";
+import { DiskWatch } from "./disk_space.ts";
 import type { AppendResult, CloseConnection, Engine, NodeContext } from "./engine.ts";
 import { Events } from "./events.ts";
 import { describeStop, stopReason } from "./failures.ts";
@@ -98,6 +99,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly applier: Applier<Command, Reply, Query, Answer>;
   readonly cluster: ClusterGuard;
   readonly probes: PeerProbes;
+  readonly disk: DiskWatch;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
   readonly compaction: Compaction<Command, Reply, Query, Answer>;
   readonly integrity: Integrity;
@@ -167,8 +169,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     );
     const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
     const probes = this.probes = new PeerProbes({ ...context, cluster, rpc });
+    const disk = this.disk = new DiskWatch({ ...context, persistence, probes });
     const snapshots = this.snapshots = new MachineSnapshots({ ...context, applier, machine, network }, node.snapshot);
-    this.compaction = new Compaction({ ...context, applier, machine, probes, snapshots });
+    this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
     const integrity = this.integrity = new Integrity({ ...context, applier, cluster, machine, network, snapshots });
 
     // Log time.
@@ -179,7 +182,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     // Client requests.
     const clients = this.clients = new ClientDirectory({ ...context, cluster, network, rpc });
     const requests = this.requests = new Requests({ ...context, clients });
-    const queue = this.writeQueue = new WriteQueue({ ...context, machine, requests });
+    const queue = this.writeQueue = new WriteQueue({ ...context, disk, machine, requests });
     const writes = this.writes = new Writes({
       ...context,
       ...{ cluster, machine, persistence, queue, requests, rpc, stamping },
@@ -201,7 +204,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.inbound = new Inbound({
       ...context,
       ...{ applier, clients, cluster, health, integrity, membership, network, probes, readRounds, selfWatch },
-      ...{ stamping, transfers, writes },
+      ...{ disk, snapshots, stamping, transfers, writes },
     });
   }
 
@@ -324,6 +327,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   #runEffect(effect: Effect): void {
     switch (effect.type) {
       case "Persist":
+        for (const { data } of effect.entries) this.disk.written(data.length);
         return this.persistence.add(effect);
       case "Send":
         if (effect.message.type === "InstallSnapshot") return this.snapshots.send(effect.message);
@@ -447,6 +451,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.lease.report();
       this.persistence.tick();
       this.health.tick();
+      this.disk.tick();
       this.probes.tick();
       this.time.tick();
 
@@ -459,7 +464,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
       this.stamping.tick();
       this.expiry.poll();
-      this.compaction.compactIfDue();
+      this.snapshots.tick();
+      this.compaction.tick();
       this.integrity.tick();
 
       this.clients.tick();
@@ -505,6 +511,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     journal.close();
     this.#stopping.abort();
     await this.applier.stop();
+    this.snapshots.close();
     await this.network.transport?.close();
     await this.persistence.idle();
     try {

@@ -59,6 +59,11 @@ export class PeerProbes {
     this.#reportStatus(id);
   }
 
+  /** Probes a peer on the next tick. */
+  refresh(id: NodeId): void {
+    this.#peer(id).probeAt = -Infinity;
+  }
+
   lastContactMs(id: NodeId): number | undefined {
     const ms = this.#parts.clock.now() - this.#parts.cluster.heardAt(id);
     return ms === Infinity ? undefined : ms;

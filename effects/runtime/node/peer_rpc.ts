@@ -29,6 +29,7 @@ import { Writer } from "../wire/writer.ts";
 import { deadlineOf, type NodeContext } from "./engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { ClientAddresses, MemberChanges, RequestOptions, StalledComponent, WhyRejected } from "./raft_node.ts";
+import type { DiskSpace } from "../disk/disk.ts";
 
 /** Asks to append entries to the log. */
 export interface ProposeRequest extends Tagged<"Propose"> {
@@ -191,6 +192,7 @@ const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection
   InvalidRequest: 23,
   QueryFailed: 24,
   KeyReused: 25,
+  DiskFull: 26, // Never sent: the node that receives a command from its client checks the disks.
 });
 
 /** Shared by all small messages, because allocating a buffer costs more than encoding a read request. */
@@ -374,6 +376,8 @@ export interface ProbeReport {
   readonly isEligible: boolean;
   readonly stalled: StalledComponent | null;
   readonly applied: number;
+  /** Absent if the size of the node's volume is unknown, or the node runs an older release. */
+  readonly disk?: DiskSpace;
 }
 
 /** Indexed by wire code. */
@@ -385,6 +389,8 @@ function writeProbeReport(writer: Writer, report: ProbeReport): void {
   writer.u8(Number(report.isEligible));
   writer.u8(STALLS.indexOf(report.stalled));
   writer.varint(report.applied);
+  writer.varint(Math.min(report.disk?.freeBytes ?? 0, Number.MAX_SAFE_INTEGER));
+  writer.varint(Math.min(report.disk?.totalBytes ?? 0, Number.MAX_SAFE_INTEGER));
 }
 
 function readProbeReport(reader: Reader): ProbeReport {
@@ -395,8 +401,9 @@ function readProbeReport(reader: Reader): ProbeReport {
     stalled: STALLS[reader.u8()] ?? null,
     applied: reader.varint(),
   };
+  const disk = reader.rest > 0 ? { freeBytes: reader.varint(), totalBytes: reader.varint() } : null;
   reader.remaining(); // later releases may append fields
-  return report;
+  return disk !== null && disk.totalBytes > 0 ? { ...report, disk } : report;
 }
 
 // ---- Sending requests ----

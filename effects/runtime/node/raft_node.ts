@@ -9,6 +9,7 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
 import type { FaultReason, RejectReason, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
+import type { DiskSpace } from "../disk/disk.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import type { Address, Incarnation, SnapshotFile } from "../storage/storage.ts";
 
@@ -17,6 +18,8 @@ export type WhyRejected =
   | RejectReason
   /** Too many requests are pending. */
   | "Overloaded"
+  /** The command can add data, and a voter's disk is nearly full. See `message`. */
+  | "DiskFull"
   /** The encoded command exceeds `mostCommandBytes`. */
   | "TooLarge"
   /** The request was aborted or timed out, or the node closed, before it was submitted. */
@@ -120,6 +123,23 @@ export interface Session<Command, Reply> {
 /** A component that has made no progress for three election timeouts, and at least three seconds. */
 export type StalledComponent = "disk" | "stateMachine";
 
+/** The volume that holds a node's data directory. */
+export interface DiskStatus extends DiskSpace {
+  /** The bytes that the node keeps free: a tenth of the volume, at most 512 MiB. */
+  readonly reserveBytes: number;
+}
+
+/** A problem with the data of a node or its peers. */
+export interface IntegrityStatus {
+  /**
+   * `logLost` and `stateCorrupt` concern this node, which repairs them from its peers. `replicasDiffer` may need the
+   * operator's decision.
+   */
+  readonly problem: "logLost" | "stateCorrupt" | "replicasDiffer";
+  /** The evidence and the next step. */
+  readonly message: string;
+}
+
 /** A member, as seen by the reporting node. */
 export interface MemberStatus {
   /** The member's id. */
@@ -148,6 +168,8 @@ export interface MemberStatus {
   readonly leaderPriority?: number;
   /** Set if the member last reported a stall. */
   readonly stalled?: StalledComponent;
+  /** The free space on the member's volume in bytes, as last reported. */
+  readonly diskFreeBytes?: number;
   /** The member's client addresses by protocol (`resp`, `http`). Absent if unknown. */
   readonly clients?: ClientAddresses;
 }
@@ -201,6 +223,12 @@ export interface Status {
   readonly timeAheadMs?: number;
   /** Set while the node's disk or state machine hangs. */
   readonly stalled?: StalledComponent;
+  /** The node's volume. Absent if its size is unknown. */
+  readonly disk?: DiskStatus;
+  /** The voters whose free space is below their reserve. While it is set, commands that can add data are rejected. */
+  readonly diskFull?: readonly NodeId[];
+  /** Set while the node's data is being repaired, or replicas differ. */
+  readonly integrity?: IntegrityStatus;
   /** The applied configuration. */
   readonly configuration: ConfigurationIds;
   /** The members of the applied configuration. */
@@ -293,6 +321,11 @@ export interface RaftNode<Command, Reply, Query, Answer> {
   compact(): Promise<number>;
   /** Takes an online backup that contains every write acknowledged before the call. The caller must close the file. */
   backup(options?: RequestOptions): Promise<Either<ReadError, SnapshotFile>>;
+  /**
+   * Starts replacing this node's state with that of the member `donor`, after replicas were reported to differ. Resolves
+   * when the repair has started; `status().integrity` shows when it is done. The replaced state is kept on disk.
+   */
+  repairFrom?(donor: NodeId): Promise<Either<ProposalRejected, void>>;
   /** Shuts down gracefully. A leader first transfers leadership, unless `handOver` is false. */
   close(options?: { readonly handOver?: boolean }): Promise<void>;
   /** Resolves when the node has stopped, with the reason. */

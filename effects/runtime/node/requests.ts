@@ -28,6 +28,7 @@ const CLUSTER_FAILURES: ReadonlySet<WhyRejected> = new Set([
   "UncommittedSizeExceeded",
   "SteppedDown",
   "Overloaded",
+  "DiskFull",
   "TooManyKeys",
   "Aborted",
   "Replaced",

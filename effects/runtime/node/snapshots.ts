@@ -2,23 +2,31 @@
  * Creates state machine snapshots and sends them to followers that need compacted entries (§7). `Compaction`, below, decides
  * when to take one for compaction.
  *
+ * A snapshot is normally a file. If the volume has no room for it, a backup or a follower gets a stream instead.
+ *
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { type EntryId, NO_BYTES, type NodeId } from "../../../core/entry.ts";
+import { type Bytes, type EntryId, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { wait } from "../clock/clock.ts";
-import { isCorruption } from "../storage/health.ts";
-import { type SnapshotFile, type SnapshotWriter, StorageFailure } from "../storage/storage.ts";
+import { isCorruption, isDiskFull } from "../storage/health.ts";
+import { type SnapshotFile, type SnapshotReceiver, type SnapshotWriter, StorageFailure } from "../storage/storage.ts";
 import type { Applier, ApplyProgress } from "./apply.ts";
 import type { NodeContext } from "./engine.ts";
 import { stopReason } from "./failures.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerProbes } from "./peer_probes.ts";
 import type { StateMachine } from "./state_machine.ts";
-import { writeSnapshot } from "./system_state.ts";
+import { snapshotContents } from "./system_state.ts";
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import type { Node } from "../../../core/node.ts";
+import { reasonOf } from "../problem.ts";
+import { StreamedSnapshot } from "../storage/snapshots/streamed_snapshot.ts";
+import { diskOf, type DiskWatch, formatMib, roomForSnapshot } from "./disk_space.ts";
 
 interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
@@ -29,6 +37,24 @@ interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
 /** The delay before retrying after the state machine failed to produce a snapshot. */
 const RETRY_DELAY_MS = 60_000;
 
+/** The delay before retrying a snapshot for which this node or the receiver may have had no room. */
+const NO_ROOM_DELAY_MS = 5_000;
+
+/** The free space is checked whenever a snapshot file has grown by this much. */
+const SPACE_CHECK_BYTES = 1 << 16;
+
+/** A stream keeps the state machine from discarding old data, so it is closed when nobody has read it for this long. */
+const MAX_STREAM_IDLE_MS = 60_000;
+
+/** What a durable state machine needs besides the size of a snapshot that it restores. */
+const RESTORE_OVERHEAD = 0.1;
+
+interface OpenStream {
+  readonly progress: number;
+  readonly progressAt: number;
+  readonly freeAtStart: number;
+}
+
 export class MachineSnapshots<Command, Reply, Query, Answer> {
   readonly #parts: SnapshotParts<Command, Reply, Query, Answer>;
   #making: Promise<Option<Snapshot>> | null = null;
@@ -38,6 +64,17 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   /** The earliest time for an automatic retry after a failed snapshot. */
   #retryAt = 0;
   readonly #sending = new Map<NodeId, EntryId>();
+  /** The size of the last snapshot, which avoids starting a file that cannot fit. */
+  #expectedBytes = 0;
+  /** Whether the last file failed for lack of space. */
+  #lackedRoom = false;
+  readonly #streams = new Map<StreamedSnapshot, OpenStream>();
+  /** The stream that the reducer may send. A stream serves only one follower. */
+  #spare: StreamedSnapshot | null = null;
+  /** The entry after which the log must be kept while a stream for a follower is measured. */
+  #preparing: EntryId | null = null;
+  #streamAt = 0;
+  #isKeeping = false;
   readonly counters = { snapshotsMade: 0, snapshotsSent: 0, snapshotsFailed: 0 };
 
   /** `made` is the snapshot recovered at startup. */
@@ -52,17 +89,121 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   }
 
   get isMaking(): boolean {
-    return this.#making !== null;
+    return this.#making !== null || this.#isKeeping;
   }
 
-  /** The snapshots that are being sent. */
-  get sending(): Iterable<EntryId> {
-    return this.#sending.values();
+  /** The snapshots that are being sent, or are about to be. */
+  get sending(): readonly EntryId[] {
+    return [...this.#sending.values(), this.#preparing, this.#spare?.snapshot].filter((at) => at != null);
   }
 
   /** Handles `SnapshotWanted`: a follower needs a snapshot and none is available. */
   wanted(): void {
-    if (this.isReady) this.make().catch((error) => this.failed(error));
+    const { clock, engine: { node } } = this.#parts;
+    if (this.#spare !== null && this.#spare.snapshot.index >= node.log.snapshot.index) {
+      return this.#announce(this.#spare.snapshot);
+    }
+    this.#closeSpare();
+    if (this.#preparing !== null || clock.now() < this.#streamAt) return;
+    if (this.isReady || (this.#lackedRoom && this.#making === null)) {
+      this.#prepare().catch((error) => this.failed(error));
+    }
+  }
+
+  async #prepare(): Promise<void> {
+    const { engine } = this.#parts;
+    if ((this.isReady && O.isSome(await this.make())) || !this.#lackedRoom || this.#preparing !== null) return;
+    this.#preparing = engine.node.log.idAt(Math.max(this.#parts.applier.index, engine.node.log.snapshot.index));
+    this.#spare = await this.#stream();
+    this.#preparing = null;
+    if (this.#spare === null) this.#streamAt = this.#parts.clock.now() + NO_ROOM_DELAY_MS;
+    else if (lacksMember(this.#spare.snapshot, engine.node)) this.#closeSpare();
+    else this.#announce(this.#spare.snapshot);
+  }
+
+  /** Closes abandoned streams, and deletes a snapshot file that has become useless or takes up scarce space. */
+  tick(): void {
+    const { applier, clock, engine: { node }, logger, machine: { durability }, storage } = this.#parts;
+    const latest = durability === undefined || storage.dropSnapshots === undefined ? null : O.toNullable(this.#latest);
+    if (latest === null && this.#streams.size === 0) return;
+    const { freeBytes = Infinity, reserveBytes = 0 } = diskOf(storage) ?? {};
+    for (const [stream, open] of this.#streams) {
+      const isIdle = stream.progress === open.progress && clock.now() - open.progressAt > MAX_STREAM_IDLE_MS;
+      const fillsDisk = freeBytes < Math.min(reserveBytes / 4, open.freeAtStart / 2);
+      if (!stream.isClosed && (isIdle || fillsDisk)) {
+        logger.log(
+          "warn",
+          `A snapshot stream was closed, because ${isIdle ? "nobody reads it" : "the disk is filling up"}`,
+        );
+        if (stream === this.#spare) this.#closeSpare();
+        stream.close();
+      }
+      if (stream.isClosed) this.#streams.delete(stream);
+      else if (stream.progress !== open.progress) {
+        this.#streams.set(stream, { ...open, progress: stream.progress, progressAt: clock.now() });
+      }
+    }
+    if (latest === null || this.isMaking || applier.isRestoring || this.#sending.size > 0) return;
+    // The file is a second copy of the state, but it can be restored only while the log continues from it.
+    const isWanted = latest.index >= node.log.snapshot.index && freeBytes >= 2 * reserveBytes && this.#isStored(latest);
+    if (isWanted || applier.corruption !== null) return;
+    this.#latest = O.none;
+    this.compactedTo(node.log.snapshot.index);
+    this.#drop(latest.index).catch((error) => this.failed(error));
+  }
+
+  async #drop(index: number): Promise<void> {
+    const { machine: { durability }, storage } = this.#parts;
+    if (durability === undefined) return;
+    if (durability.durable() >= index || await durability.sync() >= index) await storage.dropSnapshots?.(index);
+  }
+
+  /** Call when the node stops. */
+  close(): void {
+    for (const stream of this.#streams.keys()) stream.close();
+  }
+
+  /**
+   * Starts or resumes receiving a peer's snapshot, or returns why there is no room for it. Other disk failures stop the
+   * node, which the transport cannot do.
+   */
+  receive(
+    from: NodeId,
+    at: EntryId,
+    size: number,
+    { isRepair, beforeFinish }: { readonly isRepair: boolean; readonly beforeFinish: () => Promise<void> },
+  ): Either<string, SnapshotReceiver> {
+    const { engine, identity, journal, machine, storage } = this.#parts;
+    const failed = (error: unknown): never => {
+      if (!isDiskFull(error)) engine.stop(stopReason(error, "Failed"));
+      throw error;
+    };
+    const guarded = <A>(work: () => A): A => {
+      try {
+        return work();
+      } catch (error) {
+        return failed(error);
+      }
+    };
+    const receiver = guarded(() => storage.receiveSnapshot(from, at, size, isRepair));
+    guarded(() => this.#removeOthers()); // Abandoned transfers may be in the way.
+    const needed = size * (machine.durability === undefined ? 1 : 1 + RESTORE_OVERHEAD) - receiver.offset;
+    if (needed > roomForSnapshot(diskOf(storage))) {
+      receiver.pause();
+      const what =
+        "its disk has no room for the snapshot that it needs. Enlarge its volume, or replace it with an empty node";
+      journal.recordOngoing({ type: "Alert", peer: identity.id, what });
+      return E.left(`Node ${identity.id} has no room for a snapshot of ${formatMib(size)}.`);
+    }
+    return E.right({
+      offset: receiver.offset,
+      write: (bytes) => guarded(() => receiver.write(bytes)),
+      finish: async () => {
+        const [, finished] = await Promise.all([beforeFinish(), receiver.finish().catch(failed)]);
+        return finished;
+      },
+      pause: () => receiver.pause(),
+    });
   }
 
   send(message: InstallSnapshot): void {
@@ -80,7 +221,12 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const { to: peer, snapshot } = message;
     if (this.#sending.has(peer)) return;
     const open = network.transport;
-    const file = storage.openSnapshot(snapshot);
+    const stream = this.#spare?.snapshot.index === snapshot.index ? this.#spare : null;
+    const file: Option<SnapshotFile> = stream === null ? storage.openSnapshot(snapshot) : O.some(stream);
+    if (stream !== null) {
+      this.#spare = null;
+      this.compactedTo(engine.node.log.snapshot.index);
+    }
     if (open === null || O.isNone(file)) return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
     this.#sending.set(peer, snapshot);
     const began = clock.now();
@@ -88,7 +234,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const [ms, bytes] = [Math.round(clock.now() - began), file.value.size];
     file.value.close();
     // The receiver verifies the file, so a failed transfer may mean that it is corrupt.
-    if (!arrived) await this.scrub();
+    if (!arrived && stream === null) await this.scrub();
+    if (!arrived && stream !== null) this.#streamAt = clock.now() + NO_ROOM_DELAY_MS;
     this.#sending.delete(peer);
     if (signal.aborted) return;
     if (arrived) this.counters.snapshotsSent++;
@@ -132,13 +279,12 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     this.#parts.events.emit({ type: "SnapshotRestored", index: snapshot.index });
   }
 
-  /** Withdraws the snapshot if a member is missing from its configuration, because that member would reject it. */
+  /** Withdraws the snapshot if a member is missing from its configuration. */
   reconfigured(): void {
     const { node } = this.#parts.engine;
+    if (this.#spare !== null && lacksMember(this.#spare.snapshot, node)) this.#closeSpare();
     if (O.isNone(node.snapshot) || node.snapshot.value.index === 0) return;
-    const { voters, votersOutgoing, learners } = node.snapshot.value.configuration;
-    const known = new Set([...voters, ...votersOutgoing, ...learners]);
-    if (node.configuration.members.some((id) => !known.has(id))) {
+    if (lacksMember(node.snapshot.value, node)) {
       this.#offered = false;
       this.#parts.engine.deliver({ type: "SnapshotUnavailable" });
     }
@@ -155,7 +301,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (O.toNullable(this.#latest)?.index === this.#parts.applier.index) await this.#verifyLatest(); // It is reused.
     await this.#making; // A snapshot in progress may predate this call.
     const made = await this.make();
-    return O.isSome(made) ? this.#parts.storage.openSnapshot(made.value) : O.none;
+    if (O.isSome(made)) return this.#parts.storage.openSnapshot(made.value);
+    return this.#lackedRoom ? O.fromNullable(await this.#stream()) : O.none;
   }
 
   /** Opens a snapshot that includes `index`, taking a new one if necessary. */
@@ -168,42 +315,77 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Takes a snapshot at the applied index, or joins the one in progress. */
   make(): Promise<Option<Snapshot>> {
-    this.#making ??= this.#makeOne().finally(() => this.#making = null);
+    this.#making ??= this.#atRest(() => this.#makeNow()).finally(() => this.#making = null);
     return this.#making;
   }
 
-  async #makeOne(): Promise<Option<Snapshot>> {
-    const { applier } = this.#parts;
-    await new Promise<void>((resolve) => applier.whenAtRest(resolve));
-    return await new Promise((resolve) => applier.whenAtRest(() => resolve(this.#makeNow())));
+  /**
+   * Writes the suspended state to a backup file before a repair replaces it, and resolves with whether that succeeded. A
+   * durable state machine keeps its own files instead.
+   */
+  async keepState(): Promise<boolean> {
+    const { logger, machine, storage } = this.#parts;
+    const create = storage.createBackup?.bind(storage);
+    if (machine.durability !== undefined || create === undefined) return true;
+    this.#isKeeping = true;
+    try {
+      return await this.#atRest(async () => {
+        const snapshot = this.#describeState();
+        if (snapshot === null) return false;
+        await this.#write(() => create(snapshot));
+        logger.log("warn", "The state that will be replaced was saved in the data directory", {
+          index: snapshot.index,
+        });
+        return true;
+      });
+    } catch (error) {
+      logger.log("error", "The state cannot be replaced, because saving it failed", { error: reasonOf(error) });
+      return false;
+    } finally {
+      this.#isKeeping = false;
+    }
   }
 
-  /** Must be called between batches. It captures the state before its first `await`. */
-  async #makeNow(): Promise<Option<Snapshot>> {
-    const { applier, clock, engine, events, logger, machine, signal, storage, system } = this.#parts;
-    const { index } = applier;
-    const { configuration, log } = engine.node;
+  /** Calls `capture` between batches. It must capture the state before its first `await`. */
+  async #atRest<A>(capture: () => Promise<A>): Promise<A> {
+    const { applier } = this.#parts;
+    await new Promise<void>((resolve) => applier.whenAtRest(resolve));
+    return await new Promise((resolve) => applier.whenAtRest(() => resolve(capture())));
+  }
+
+  /** Returns the position of the current state, or null if it cannot be used for a snapshot. */
+  #describeState(): Snapshot | null {
+    const { applier: { index }, engine: { node: { configuration, log } }, signal } = this.#parts;
     // Below the compaction point the term is unknown, and a leader's snapshot is about to replace the state.
-    if (index === 0 || index < log.snapshot.index || signal.aborted || applier.corruption !== null) return O.none;
-    if (O.isSome(this.#latest) && this.#latest.value.index === index) return this.#offer(this.#latest.value);
-    const snapshot: Snapshot = { index, term: log.termAt(index), configuration, data: NO_BYTES };
+    if (index === 0 || index < log.snapshot.index || signal.aborted) return null;
+    return { index, term: log.termAt(index), configuration, data: NO_BYTES };
+  }
+
+  async #makeNow(): Promise<Option<Snapshot>> {
+    const { applier, clock, events, logger, signal } = this.#parts;
+    const snapshot = applier.corruption === null ? this.#describeState() : null;
+    if (snapshot === null) return O.none;
+    const { index } = snapshot;
+    const latest = O.toNullable(this.#latest);
+    if (latest?.index === index && this.#isStored(latest)) return this.#offer(latest);
     const began = clock.now();
-    let writer: SnapshotWriter | null = null;
     try {
-      writer = storage.createSnapshot(snapshot);
-      await writeSnapshot(writer, system.copy(), machine.snapshot(), signal, () => wait(0, clock));
-      const size = await writer.finish();
+      const size = this.#expectedBytes = await this.#write(() => this.#parts.storage.createSnapshot(snapshot));
+      this.#lackedRoom = false;
       this.counters.snapshotsMade++;
       logger.log("info", "A snapshot was made", { index, bytes: size, ms: Math.round(clock.now() - began) });
       events.emit({ type: "SnapshotMade", index, size });
-      if (O.isNone(this.#latest) || this.#latest.value.index < index) this.#latest = O.some(snapshot);
+      if (O.isNone(this.#latest) || this.#latest.value.index <= index) this.#latest = O.some(snapshot);
       this.#removeOthers();
       return this.#offer(snapshot);
     } catch (error) {
-      abandon(writer);
+      this.#lackedRoom = isDiskFull(error);
       if (signal.aborted || applier.suspendIfCorrupt(error)) return O.none;
       const fields = { index, error: String(error) };
-      if (error instanceof StorageFailure) {
+      if (this.#lackedRoom) {
+        logger.log("warn", "The disk has no room for a snapshot file", { index, ...diskOf(this.#parts.storage) });
+        this.#retryAt = clock.now() + NO_ROOM_DELAY_MS;
+      } else if (error instanceof StorageFailure) {
         logger.log("error", "A snapshot could not be made", fields);
         this.failed(error);
       } else { // Keep running: nothing is lost, and the same error would stop every node after every restart.
@@ -214,14 +396,87 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     }
   }
 
-  #offer(snapshot: Snapshot): Option<Snapshot> {
-    const { index, term, configuration, data } = snapshot;
-    const { node } = this.#parts.engine;
-    if (index >= node.log.snapshot.index) {
-      this.#offered = true;
-      this.#parts.engine.deliver({ type: "SnapshotAvailable", index, term, configuration, data });
+  /** Writes the current state to a file and resolves with its size. A file that fails is deleted. */
+  async #write(create: () => SnapshotWriter): Promise<number> {
+    // Only a durable state machine can afford a wrong guess, because its log is compacted without a snapshot.
+    if (this.#parts.machine.durability !== undefined) this.#checkRoom(this.#expectedBytes, this.#expectedBytes);
+    const writer = create();
+    try {
+      let [size, checked] = [0, 0];
+      for await (const chunk of this.#contents()) {
+        size += chunk.length;
+        if (size - checked >= SPACE_CHECK_BYTES) this.#checkRoom(chunk.length, checked = size);
+        writer.write(chunk);
+      }
+      return await writer.finish();
+    } catch (error) {
+      abandon(writer);
+      throw error;
     }
+  }
+
+  /** Throws unless `bytes` more fit on the disk, for a file that then has `size` bytes. */
+  #checkRoom(bytes: number, size: number): void {
+    const disk = diskOf(this.#parts.storage);
+    if (disk === undefined) return;
+    // A large file that the node can do without must stay clear of the reserve, or it would block writes.
+    const isOptional = this.#parts.machine.durability !== undefined && size > disk.reserveBytes / 16;
+    if (bytes <= (isOptional ? disk.freeBytes - 2 * disk.reserveBytes : roomForSnapshot(disk))) return;
+    throw new StorageFailure({ type: "DiskFull", path: "", message: "The disk has no room for the snapshot." });
+  }
+
+  /** Opens a stream of the current state. Resolves with null if that fails. */
+  async #stream(): Promise<StreamedSnapshot | null> {
+    const { applier, clock, logger, signal, storage } = this.#parts;
+    try {
+      const stream = await this.#atRest(async () => {
+        const snapshot = applier.corruption === null ? this.#describeState() : null;
+        return snapshot && await StreamedSnapshot.of(snapshot, this.#contents(), this.#contents());
+      });
+      if (stream === null) return null;
+      if (signal.aborted) stream.close();
+      this.#expectedBytes = stream.size;
+      this.#streams.set(stream, { progress: 0, progressAt: clock.now(), freeAtStart: diskOf(storage)?.freeBytes ?? 0 });
+      logger.log("info", "A snapshot is streamed without a file", { index: stream.snapshot.index, bytes: stream.size });
+      return stream;
+    } catch (error) {
+      if (!signal.aborted && !applier.suspendIfCorrupt(error)) {
+        logger.log("error", "A snapshot could not be made", { error: String(error) });
+      }
+      return null;
+    }
+  }
+
+  #contents(): AsyncIterableIterator<Bytes> {
+    const { clock, machine, signal, system } = this.#parts;
+    return snapshotContents(system.copy(), machine.snapshot(), signal, () => wait(0, clock));
+  }
+
+  #closeSpare(): void {
+    if (this.#spare === null) return;
+    this.#spare.close();
+    this.#spare = null;
+    this.compactedTo(this.#parts.engine.node.log.snapshot.index);
+  }
+
+  /** False if restoring the snapshot has deleted its file. */
+  #isStored(at: EntryId): boolean {
+    const file = O.toNullable(this.#parts.storage.openSnapshot(at));
+    file?.close();
+    return file !== null;
+  }
+
+  #offer(snapshot: Snapshot): Option<Snapshot> {
+    if (snapshot.index >= this.#parts.engine.node.log.snapshot.index) this.#offered = true;
+    this.#announce(snapshot);
     return O.some(snapshot);
+  }
+
+  #announce({ index, term, configuration, data }: Snapshot): void {
+    const { engine } = this.#parts;
+    if (index >= engine.node.log.snapshot.index) {
+      engine.deliver({ type: "SnapshotAvailable", index, term, configuration, data });
+    }
   }
 
   #removeOthers(): void {
@@ -231,9 +486,15 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   }
 }
 
-function abandon(writer: SnapshotWriter | null): void {
+/** A member would reject a snapshot whose configuration does not list it. */
+function lacksMember({ configuration: { voters, votersOutgoing, learners } }: Snapshot, node: Node): boolean {
+  const known = new Set([...voters, ...votersOutgoing, ...learners]);
+  return node.configuration.members.some((id) => !known.has(id));
+}
+
+function abandon(writer: SnapshotWriter): void {
   try {
-    writer?.abandon();
+    writer.abandon();
   } catch {
     // The storage has already failed, and the node stops with that error.
   }
@@ -249,6 +510,7 @@ function abandon(writer: SnapshotWriter | null): void {
 interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly applier: ApplyProgress;
+  readonly disk: DiskWatch;
   readonly probes: PeerProbes;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
 }
@@ -259,6 +521,9 @@ interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
  */
 const TRANSFER_SLACK = { entries: 10, bytes: 4 };
 
+/** Roughly what an entry takes on disk besides its data, if it has a record of its own. */
+const ENTRY_OVERHEAD_BYTES = 48;
+
 export class Compaction<Command, Reply, Query, Answer> {
   readonly #parts: CompactionParts<Command, Reply, Query, Answer>;
   /** The size of the applied entries in the log. */
@@ -266,6 +531,7 @@ export class Compaction<Command, Reply, Query, Answer> {
   /** The index of the last requested compaction, which the reducer may not have processed yet. */
   #compacted = 0;
   #isSyncing = false;
+  #isFreeingSpace = false;
 
   /** Counts the recovered entries too, so that a node that restarts often still compacts. */
   constructor(parts: CompactionParts<Command, Reply, Query, Answer>) {
@@ -276,7 +542,7 @@ export class Compaction<Command, Reply, Query, Answer> {
   /** Call after each batch with the size of its entries. */
   appliedMore(bytes: number): void {
     this.#bytes += bytes;
-    this.compactIfDue();
+    this.#compactIfDue();
   }
 
   /** Call when a leader's snapshot has replaced the log. */
@@ -284,10 +550,15 @@ export class Compaction<Command, Reply, Query, Answer> {
     this.#bytes = 0;
   }
 
-  /**
-   * Compacts if a threshold is reached. Also call it periodically, because a snapshot transfer can postpone compaction.
-   */
-  compactIfDue(): void {
+  /** A snapshot transfer can postpone compaction, and the disk can fill up, without any entry being applied. */
+  tick(): void {
+    this.#compactIfDue();
+    if (!this.#parts.disk.isLow || this.#isFreeingSpace) return;
+    this.#isFreeingSpace = true;
+    this.#freeSpace().catch((error) => this.#parts.snapshots.failed(error)).finally(() => this.#isFreeingSpace = false);
+  }
+
+  #compactIfDue(): void {
     const { applier, engine, settings: { compaction: limits }, machine, snapshots } = this.#parts;
     const index = Math.max(engine.node.log.snapshot.index, this.#compacted);
     if (applier.index - index < limits.entries && this.#bytes < limits.bytes) return this.#compactEarly(index);
@@ -300,28 +571,53 @@ export class Compaction<Command, Reply, Query, Answer> {
    * Snapshots or syncs the state machine and compacts as far as allowed. Resolves with the index that is now durable.
    */
   async compact(): Promise<number> {
-    const { clock, engine, machine, snapshots } = this.#parts;
-    let covered = engine.node.log.snapshot.index;
-    if (this.#parts.applier.corruption !== null) return covered;
-    if (machine.durability !== undefined) covered = await machine.durability.sync();
-    else {
-      const made = await snapshots.make();
-      if (O.isSome(made)) covered = made.value.index;
-    }
+    const { applier, clock, engine } = this.#parts;
+    if (applier.corruption !== null) return engine.node.log.snapshot.index;
+    const covered = await this.#makeDurable();
     this.#compactTo(covered);
     // Let the event loop process the compaction before resolving.
     await new Promise<void>((resolve) => clock.soon(resolve));
     return covered;
   }
 
+  /** Resolves with the index up to which the state is durable. */
+  async #makeDurable(): Promise<number> {
+    const { engine, machine: { durability }, snapshots } = this.#parts;
+    const { index } = engine.node.log.snapshot;
+    return durability === undefined ? O.toNullable(await snapshots.make())?.index ?? index : await durability.sync();
+  }
+
+  /**
+   * Compacts a nearly full disk's log regardless of the thresholds. A member that needed a snapshot would probably have
+   * no room for it either, so its entries are kept until half of the reserve is gone.
+   */
+  async #freeSpace(): Promise<void> {
+    const { applier, disk: { own }, engine, machine, snapshots } = this.#parts;
+    if (own === undefined || applier.corruption !== null || (machine.durability === undefined && !snapshots.isReady)) {
+      return;
+    }
+    const compacted = (): number => Math.max(engine.node.log.snapshot.index, this.#compacted);
+    const limit = Math.min(applier.index, own.freeBytes < own.reserveBytes / 2 ? Infinity : this.#appliedByPeers());
+    const entryBytes = ENTRY_OVERHEAD_BYTES + this.#bytes / Math.max(1, applier.index - compacted());
+    if ((limit - compacted()) * entryBytes < own.reserveBytes / 16) return;
+    const covered = Math.min(await this.#makeDurable(), engine.node.applied);
+    if (Math.min(limit, covered) > compacted()) this.#discard(Math.min(limit, covered), covered);
+  }
+
+  /** The lowest applied index that the other members have reported. */
+  #appliedByPeers(): number {
+    const { engine: { node }, probes } = this.#parts;
+    const peers = node.configuration.members.filter((id) => id !== node.id);
+    return Math.min(...peers.map((id) => probes.reportOf(id)?.applied ?? 0));
+  }
+
   /** The log is held in memory, so it should fill its limit only while a member lags. */
   #compactEarly(compacted: number): void {
-    const { applier, engine, machine: { durability }, probes, settings: { historyBytes } } = this.#parts;
+    const { applier, engine, machine: { durability }, settings: { historyBytes } } = this.#parts;
     if (durability === undefined || this.#bytes < 2 * historyBytes || applier.corruption !== null) return;
     const retained = Math.ceil((applier.index - compacted) * historyBytes / this.#bytes);
     const covered = Math.min(durability.durable(), engine.node.applied);
-    const peers = engine.node.configuration.members.filter((id) => id !== engine.node.id);
-    const to = Math.min(covered, ...peers.map((id) => probes.reportOf(id)?.applied ?? 0), applier.index - retained);
+    const to = Math.min(covered, this.#appliedByPeers(), applier.index - retained);
     if (to - compacted >= retained) this.#discard(to, covered);
   }
 

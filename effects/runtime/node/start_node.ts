@@ -43,6 +43,7 @@ import {
 } from "./settings.ts";
 import type { Durability, StateMachine } from "./state_machine.ts";
 import { restoreMachine, SystemState } from "./system_state.ts";
+import { openToRestore } from "./disk_space.ts";
 
 /**
  * Starts a node that replicates your state machine. Rejects with a {@linkcode StartFailure} if it cannot start.
@@ -116,7 +117,11 @@ function startOn<Command, Reply, Query, Answer>(
   settings: CompleteSettings<Command, Reply, Query, Answer>,
   options: Options,
 ): TaskEither<StartFailure, RaftNode<Command, Reply, Query, Answer>> {
-  for (const notice of storage.found.notices) settings.logger.log("warn", notice);
+  const { logger, memoryBytes, stateMachine: { durability } } = settings;
+  for (const notice of [...durability?.notices ?? [], ...storage.found.notices]) logger.log("warn", notice);
+  if (memoryBytes < Infinity) {
+    logger.log("info", "The node has a memory budget", { mib: Math.round(memoryBytes / 2 ** 20) });
+  }
   const system = new SystemState(settings.sessions);
   return pipe(
     identityOf(storage, settings),
@@ -279,7 +284,7 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
     system.restore(durability.records);
     return E.right(durability.index);
   }
-  const file = O.isSome(snapshot) ? storage.openSnapshot(snapshot.value) : O.none;
+  const file = O.isSome(snapshot) ? openToRestore(storage, snapshot.value, durability !== undefined) : O.none;
   if (O.isNone(file)) {
     if (log.snapshot.index === 0) return E.right(0);
     return E.left(

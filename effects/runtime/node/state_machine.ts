@@ -114,6 +114,11 @@ export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown>
    * startup.
    */
   readonly durability?: Durability;
+  /**
+   * Whether `command` can make the state larger. While a voter's disk is nearly full, such commands are rejected as
+   * `DiskFull`, and the others can free space. Default: every command can.
+   */
+  mayGrow?(command: Command): boolean;
   /** Merges commands that are proposed together into one log entry. Default: one entry per command. */
   readonly merging?: CommandMerging<Command, Reply>;
   /**
@@ -145,7 +150,10 @@ export interface Restored {
   readonly index: number;
   /** All system records at that index. */
   readonly records: readonly SystemRecord[];
-  /** True if the snapshot replaces corrupt or diverged state, which may include a half-applied batch. */
+  /**
+   * True if the snapshot replaces corrupt or diverged state, which may include a half-applied batch. A durable state
+   * machine should keep a copy of that state for the operator.
+   */
   readonly isRepair?: boolean;
 }
 

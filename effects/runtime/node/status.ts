@@ -35,12 +35,15 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       time: system.time.now || undefined,
       timeAheadMs: running.time.aheadMs,
       stalled: health.stalled ?? (applier.corruption === null ? undefined : "stateMachine"),
+      disk: running.disk.own,
+      diskFull: running.disk.full.length > 0 ? running.disk.full : undefined,
+      integrity: running.integrity.status,
     }),
     configuration: { voters, votersOutgoing, learners, learnersNext, autoLeave },
     members: node.configuration.members.map((id) => {
       const known = memberStatus(id, node, system, peers?.get(id)?.connected ?? id === node.id);
       const report = id === node.id
-        ? { applied: applier.index, priority: health.priority, stalled: health.stalled }
+        ? { applied: applier.index, priority: health.priority, stalled: health.stalled, disk: running.disk.own }
         : running.probes.reportOf(id);
       const contactMs = running.probes.lastContactMs(id);
       const probed = withoutUndefined({
@@ -49,6 +52,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
         applied: report?.applied,
         leaderPriority: report?.priority,
         stalled: report?.stalled ?? undefined,
+        diskFreeBytes: report?.disk?.freeBytes,
       });
       return { ...known, ...running.cluster.versionsOf(id), ...probed, ...running.clients.about(id) };
     }),

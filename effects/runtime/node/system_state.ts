@@ -5,12 +5,12 @@
  * @module
  */
 import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
-import type { Bytes, NodeId } from "../../../core/entry.ts";
+import { type Bytes, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import { LogTime } from "../session/log_time.ts";
 import { type SessionLimits, Sessions } from "../session/sessions.ts";
 import type { SystemRecord } from "../session/system_record.ts";
 import { MAX_CHUNK_BYTES } from "../storage/snapshots/snapshot_format.ts";
-import { type Address, type SnapshotFile, type SnapshotWriter, StorageFailure } from "../storage/storage.ts";
+import { type Address, type SnapshotFile, StorageFailure } from "../storage/storage.ts";
 import { readAddresses, writeAddresses } from "../wire/addresses.ts";
 import { readConfiguration, writeConfiguration } from "../wire/configuration.ts";
 import { Reader } from "../wire/reader.ts";
@@ -145,45 +145,45 @@ export function decodeRecords(chunk: Bytes): readonly SystemRecord[] {
 const CHUNK = 256 * 1024;
 
 /**
- * Writes the system records and the state machine's chunks. The first chunk is requested synchronously, so that a
- * generator copies its state before the next batch is applied. `pause` yields to the event loop.
+ * Yields the system records and the state machine's chunks. The first of those is requested synchronously, so that a
+ * generator copies its state before the next batch is applied. `pause` yields to the event loop. The caller must
+ * exhaust the iterator or call `return`.
  */
-export async function writeSnapshot(
-  writer: SnapshotWriter,
+export function snapshotContents(
   records: Iterable<SystemRecord>,
   chunks: AsyncIterable<Bytes>,
   signal: AbortSignal,
   pause: () => Promise<void> = () => Promise.resolve(),
-): Promise<void> {
+): AsyncIterableIterator<Bytes> {
   const iterator = chunks[Symbol.asyncIterator]();
   const first = Promise.resolve(iterator.next());
   first.catch(() => {}); // It may reject before it is awaited below.
-  try {
-    const encoded: Bytes[] = [];
-    for (const chunk of chunksOf(records, CHUNK)) {
-      if (encoded.push(chunk) > 1) await pause();
-    }
-    if (signal.aborted) throw new Error("The node is stopping.");
-    writeRecords(writer, encoded);
-    for (let result = await first; !result.done; result = await iterator.next()) {
-      if (signal.aborted) throw new Error("The node is stopping.");
-      if (!(result.value instanceof Uint8Array)) {
-        throw new TypeError("`snapshot` must yield Uint8Array chunks.");
+  async function* contents(): AsyncGenerator<Bytes, void> {
+    let isExhausted = false;
+    try {
+      yield NO_BYTES;
+      const encoded: Bytes[] = [];
+      for (const chunk of chunksOf(records, CHUNK)) {
+        if (encoded.push(chunk) > 1) await pause();
       }
-      let at = 0;
-      do writer.write(result.value.subarray(at, at += MAX_CHUNK_BYTES)); while (at < result.value.length);
+      if (signal.aborted) throw new Error("The node is stopping.");
+      const head = new Writer();
+      head.varint(encoded.length);
+      yield* [head.copy(), ...encoded];
+      for (let result = await first; !result.done; result = await iterator.next()) {
+        if (signal.aborted) throw new Error("The node is stopping.");
+        if (!(result.value instanceof Uint8Array)) throw new TypeError("`snapshot` must yield Uint8Array chunks.");
+        let at = 0;
+        do yield result.value.subarray(at, at += MAX_CHUNK_BYTES); while (at < result.value.length);
+      }
+      isExhausted = true;
+    } finally {
+      if (!isExhausted) await iterator.return?.(); // Lets the state machine release the snapshot's resources.
     }
-  } catch (error) {
-    await iterator.return?.(); // Lets the state machine release the snapshot's resources.
-    throw error;
   }
-}
-
-function writeRecords(writer: SnapshotWriter, encoded: readonly Bytes[]): void {
-  const head = new Writer();
-  head.varint(encoded.length);
-  writer.write(head.copy());
-  for (const chunk of encoded) writer.write(chunk);
+  const started = contents();
+  void started.next(); // Skips a placeholder, because `return` does not run the `finally` of an unstarted generator.
+  return started;
 }
 
 /** Replaces the state of `machine` and `system` with the snapshot in `file`. */

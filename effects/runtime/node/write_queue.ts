@@ -15,6 +15,7 @@ import { deadlineOf, type NodeContext } from "./engine.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "./raft_node.ts";
 import { type Requests, Waiter, type Waiting } from "./requests.ts";
 import type { Codec, CommandMerging, StateMachine } from "./state_machine.ts";
+import type { DiskWatch } from "./disk_space.ts";
 
 /** Derives a client's result from an entry's outcome. */
 export type ReplyOf<Reply, A> = (outcome: EntryOutcome<Reply>) => Either<ProposeError, A>;
@@ -27,7 +28,8 @@ export interface SessionRequestOptions extends RequestOptions {
 }
 
 interface WriteQueueParts<Command, Reply> extends NodeContext {
-  readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "merging">;
+  readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "mayGrow" | "merging">;
+  readonly disk: Pick<DiskWatch, "whyFull">;
   readonly requests: Requests;
 }
 
@@ -70,6 +72,13 @@ export class WriteQueue<Command, Reply> {
     return encoded.right.length > settings.mostCommandBytes ? E.left(rejected("TooLarge")) : encoded;
   }
 
+  /** Like `encode`, for a command that is about to be queued. */
+  encodeIfFits(command: Command): Either<ProposeError, Bytes> {
+    const encoded = this.encode(command);
+    const refusal = E.isRight(encoded) ? this.#checkDisks(command, encoded.right.length) : null;
+    return refusal ?? encoded;
+  }
+
   /** Queues a command, to be merged with its neighbors if the state machine allows it. */
   addCommand(
     command: Command,
@@ -83,8 +92,12 @@ export class WriteQueue<Command, Reply> {
     const bytes = isPlain && tracer === undefined ? merging?.sizeOf(command) ?? null : null;
     if (merger === null || bytes === null) {
       const data = this.#envelope(command, options);
-      return E.isLeft(data) ? Promise.resolve(data) : this.add(proposal(data.right), options, replyOf);
+      if (E.isLeft(data)) return Promise.resolve(data);
+      const refusal = this.#checkDisks(command, data.right.length);
+      return refusal === null ? this.add(proposal(data.right), options, replyOf) : Promise.resolve(refusal);
     }
+    const refusal = this.#checkDisks(command, bytes);
+    if (refusal !== null) return Promise.resolve(refusal);
     if (options.signal?.aborted) return Promise.resolve(E.left(rejected("Aborted")));
     const waiter = this.#waiter(options, replyOf, writeFailed);
     waiter.abortWith(options, () => merger.holds(waiter) ? rejected("Aborted") : { type: "Timeout" });
@@ -135,6 +148,16 @@ export class WriteQueue<Command, Reply> {
   close(): void {
     this.#isClosed = true;
     this.expire(Infinity, "Aborted");
+  }
+
+  /** Returns the rejection if `command` can add data and the voters have no room for it. */
+  #checkDisks(command: Command, bytes: number): Either<ProposeError, never> | null {
+    const { disk, machine, requests } = this.#parts;
+    const why = disk.whyFull(this.#bytes + bytes);
+    if (why === null || machine.mayGrow?.(command) === false) return null;
+    const rejection = requests.rejected("DiskFull", why);
+    requests.writeFailed(rejection);
+    return E.left(rejection);
   }
 
   #waiter<A>(

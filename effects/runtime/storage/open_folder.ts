@@ -292,6 +292,10 @@ class OpenFileStorage implements OpenStorage {
     return this.#attemptSpare(() => this.#parts.snapshots.create(snapshot, "Replaced"));
   }
 
+  takeSnapshot(at: EntryId): Option<SnapshotFile> {
+    return this.#attempt(() => this.#parts.snapshots.take(at));
+  }
+
   async dropSnapshots(upTo: number): Promise<void> {
     const { log, snapshots } = this.#parts;
     const names = this.#attempt(() => log.uncover(upTo) ? snapshots.forget(upTo) : []);

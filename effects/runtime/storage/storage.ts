@@ -123,6 +123,11 @@ export interface OpenStorage {
   keepSnapshots(kept: readonly EntryId[]): void;
   /** Deletes the snapshots up to index `upTo`, even the latest. Call only if the state machine is durable up to there. */
   dropSnapshots?(upTo: number): Promise<void>;
+  /**
+   * Like `openSnapshot`, but removes the snapshot from the storage, and its `chunks` free the disk space as they are
+   * read. Call `dropSnapshots` once the state machine has stored them. After a crash before that, the log counts as lost.
+   */
+  takeSnapshot?(at: EntryId): Option<SnapshotFile>;
   /** Starts writing a copy of state that a repair is about to replace. It is kept for the operator and never restored. */
   createBackup?(snapshot: Snapshot): SnapshotWriter;
   /** Measures the storage's volume, or returns null if its size is unknown. */

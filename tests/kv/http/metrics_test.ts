@@ -17,6 +17,20 @@ function valuesOf(metrics: ReadonlyMap<string, ParsedMetric>, name: string): Rec
   return Object.fromEntries(samples.map(({ labels, value }) => [Object.values(labels).join(" "), value]));
 }
 
+serverTest("/metrics shows a full disk and an integrity problem", async ({ ask, node }) => {
+  const status = node.status();
+  const disk = { freeBytes: 5, totalBytes: 100, reserveBytes: 10 };
+  node.status = () => ({ ...status, disk, diskFull: [1], integrity: { problem: "logLost", message: "" } });
+  const text = await (await ask("GET", "/metrics")).text();
+  assertEquals(text.split("\n").filter((line) => /^raftfold_(disk|integrity).* [1-9]/.test(line)), [
+    "raftfold_disk_free_bytes 5",
+    "raftfold_disk_total_bytes 100",
+    "raftfold_disk_reserve_bytes 10",
+    "raftfold_disk_full 1",
+    'raftfold_integrity_problem{problem="logLost"} 1',
+  ]);
+});
+
 serverTest("/metrics reflects the node's status", async ({ ask, node }) => {
   const metrics = await metricsOf({ ask });
   const all: Record<string, Record<string, number>> = {
@@ -36,6 +50,11 @@ serverTest("/metrics reflects the node's status", async ({ ask, node }) => {
     raftfold_member_connected: { 1: 0, 2: 1, 3: 0 },
     raftfold_member_match_index: { 1: 12, 2: 10 },
     raftfold_member_clock_ahead_seconds: { 2: 0.25 },
+    raftfold_disk_free_bytes: {},
+    raftfold_disk_total_bytes: {},
+    raftfold_disk_reserve_bytes: {},
+    raftfold_disk_full: { "": 0 },
+    raftfold_integrity_problem: { logLost: 0, stateCorrupt: 0, replicasDiffer: 0 },
     raftfold_requests_waiting: { "": 4 },
     raftfold_syncs_total: { "": 21 },
     raftfold_slow_syncs_total: { "": 1 },

@@ -12,6 +12,7 @@ import {
   assertNotMatch,
   assertStringIncludes,
 } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { KvCommand, KvReply } from "../../../effects/kv/machine/command.ts";
 import { allCommands } from "../../../effects/kv/redis/all_commands.ts";
@@ -696,6 +697,14 @@ Deno.test("RAFT MEMBER rejects invalid ids, addresses and verbs", async () => {
     assertEquals(await redis.ask(`RAFT MEMBER ${line}`), reply, line);
   }
   assertEquals(redis.node.changes, []);
+});
+
+Deno.test("RAFT REPAIR starts a repair from the given node", async () => {
+  const redis = new TestClient();
+  const donors: number[] = [];
+  Object.assign(redis.node, { repairFrom: (id: number) => Promise.resolve(E.right(void donors.push(id))) });
+  assertEquals(await redis.ask("RAFT REPAIR x"), "-ERR a node id must be a positive integer\r\n");
+  assertEquals([await redis.ask("RAFT REPAIR 2"), donors], ["+OK\r\n", [2]]);
 });
 
 Deno.test("RAFT SNAPSHOT makes a snapshot and returns its index", async () => {

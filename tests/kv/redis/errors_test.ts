@@ -48,6 +48,15 @@ Deno.test("the reason for a rejection is reported on one line", async () => {
   assertEquals(await redis.ask("RAFT MEMBER ADD 4 a:1"), `-REJECTED InvalidRequest Node 4 is a member.${CLUE}\r\n`);
 });
 
+Deno.test("a full disk has its own error code", async () => {
+  const redis = new TestClient();
+  redis.node.failure = O.some({ ...rejection("DiskFull"), message: "Node 2 has no room." });
+  assertEquals(
+    await redis.ask("SET a 1"),
+    `-DISKFULL not executed: a disk is nearly full. Node 2 has no room.${CLUE}\r\n`,
+  );
+});
+
 for (const reason of REASONS) {
   Deno.test(`a request rejected for ${reason} is reported as not executed`, async () => {
     const expected = reason === "Overloaded"

@@ -11,7 +11,7 @@ import type { Address } from "../../../runtime/storage/storage.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { unknownSubcommand, wrongArity } from "../../engine/errors.ts";
 import { parseSafe } from "../../engine/integer.ts";
-import { error, integer, list, map, NIL, type RespReply, text } from "../../engine/reply.ts";
+import { error, integer, list, map, NIL, OK, type RespReply, text } from "../../engine/reply.ts";
 import { asText, isWord } from "../../engine/words.ts";
 import { type Action, answer } from "../action.ts";
 import { splitAddress } from "../address.ts";
@@ -52,6 +52,7 @@ export const RAFT: CommandSpec = container(
         { ...NODE, token: "REMOVE" },
       ],
     }, { name: "force", type: "pure-token", token: "FORCE", optional: true }], member),
+    subcommand("repair", 3, "Starts replacing this node's data with that of another node", [NODE], repair),
     subcommand(
       "snapshot",
       2,
@@ -101,6 +102,14 @@ function transfer(request: RespRequest, context: CommandContext): Action {
   const to = request.length === 3 ? nodeId(request[2]) : undefined;
   if (to !== undefined && Number.isNaN(to)) return answer(NOT_A_NODE);
   return work(context, (node) => node.transferLeadership(to), integer);
+}
+
+function repair(request: RespRequest, context: CommandContext): Action {
+  const donor = nodeId(request[2]);
+  const repairFrom = context.server.node.repairFrom?.bind(context.server.node);
+  if (Number.isNaN(donor)) return answer(NOT_A_NODE);
+  if (repairFrom === undefined) return answer(error("ERR this node has no repairFrom method"));
+  return work(context, () => repairFrom(donor), () => OK);
 }
 
 function member(request: RespRequest, context: CommandContext): Action {

@@ -58,7 +58,7 @@ export function readEnds(file: DiskFile, path: string): Either<StorageError, Sna
  * Yields the chunks of `file`, verifying checksums, order and count. Throws {@linkcode StorageFailure} on corruption.
  */
 export async function* readChunks(
-  file: DiskFile,
+  file: Pick<DiskFile, "read">,
   { begin, size }: SnapshotEnds,
   { path, pause }: { readonly path: string; readonly pause: Pause },
 ): AsyncGenerator<Bytes, void, void> {

@@ -95,6 +95,18 @@ export class StoredSnapshots {
     return O.some(new OpenSnapshot(this, found, file));
   }
 
+  /** See `OpenStorage.takeSnapshot`. The temporary name makes recovery delete what a crash leaves of the file. */
+  take(at: EntryId): Option<SnapshotFile> {
+    const found = this.#all.get(key(at));
+    if (found === undefined) return O.none;
+    const name = partialSnapshotName(this.#made++);
+    this.folder.rename(found.name, name);
+    this.folder.sync();
+    this.#all.delete(key(at));
+    if (key(this.#newest) === key(at)) this.#newest = ORIGIN;
+    return O.some(new ShrinkingSnapshot(this, { ...found, name }));
+  }
+
   /** Deletes snapshots older than the latest usable one, except `kept`. Newer ones may be about to be installed. */
   keep(kept: readonly EntryId[]): void {
     const keys = new Set(kept.map(key));
@@ -188,6 +200,51 @@ class OpenSnapshot implements SnapshotFile {
 
   close(): void {
     this.#file.close();
+  }
+}
+
+/** A file can shrink only at its end, so this one is reversed in place and then read backwards. */
+class ShrinkingSnapshot implements SnapshotFile {
+  readonly snapshot: Snapshot;
+  readonly size: number;
+  readonly #store: StoredSnapshots;
+  readonly #ends: CompleteSnapshot;
+  readonly #file: DiskFile;
+
+  constructor(store: StoredSnapshots, ends: CompleteSnapshot) {
+    ({ snapshot: this.snapshot, size: this.size } = ends);
+    this.#store = store;
+    this.#ends = ends;
+    this.#file = store.folder.open(ends.name);
+  }
+
+  /** Only for `chunks`. It discards the bytes before `at`. */
+  read(into: Bytes, at: number): number {
+    const bytes = into.subarray(0, this.size - at);
+    this.#file.truncate(this.size - at);
+    this.#file.read(bytes, this.size - at - bytes.length);
+    return bytes.reverse().length;
+  }
+
+  async *chunks(): AsyncGenerator<Bytes, void, void> {
+    const { folder, pause } = this.#store;
+    const half = Math.floor(this.size / 2);
+    for (let front = 0; front < half; front += MAX_CHUNK_BYTES) {
+      const length = Math.min(MAX_CHUNK_BYTES, half - front);
+      const [back, first, last] = [this.size - front - length, new Uint8Array(length), new Uint8Array(length)];
+      this.#file.read(first, front);
+      this.#file.read(last, back);
+      this.#file.write(last.reverse(), front);
+      this.#file.write(first.reverse(), back);
+      await pause();
+    }
+    yield* readChunks(this, this.#ends, { path: folder.show(this.#ends.name), pause });
+  }
+
+  close(): void {
+    const { folder, health } = this.#store;
+    this.#file.close();
+    health.attempt(() => folder.remove(this.#ends.name));
   }
 }
 

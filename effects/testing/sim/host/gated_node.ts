@@ -33,6 +33,7 @@ export function gatedNode<Command, Reply, Query, Answer>(
     changeMembers: (changes, options) => passed(() => node.changeMembers(changes, options)),
     compact: () => passed(() => node.compact()),
     backup: (options) => passed(() => node.backup(options)),
+    repairFrom: node.repairFrom?.bind(node),
     close: (options) => node.close(options),
   };
 }

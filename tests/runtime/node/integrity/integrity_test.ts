@@ -1,6 +1,7 @@
 import { assertEquals, assertGreater, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
 import { afterEach, describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
+import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { wait } from "../../../../effects/runtime/clock/clock.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { StateCorruption } from "../../../../effects/runtime/node/state_machine.ts";
@@ -75,9 +76,9 @@ describe("integrity of a running cluster", () => {
     await cluster.stop(id);
   }
 
-  function flipMarker(id: number, extension: string): void {
+  function flipMarker(id: number, extension: string, marker = MARKER): void {
     const [name] = disks[id].list(FOLDER).filter((name) => name.endsWith(extension));
-    const at = new TextDecoder("latin1").decode(contentOf(disks[id], name)).indexOf(String(MARKER));
+    const at = new TextDecoder("latin1").decode(contentOf(disks[id], name)).indexOf(String(marker));
     assertGreater(at, 0);
     disks[id].flip(`${FOLDER}/${name}`, at);
   }
@@ -143,6 +144,106 @@ describe("integrity of a running cluster", () => {
       assertEquals(await read(3), await read(1));
     });
   }
+
+  it("keeps the outvoted state as a backup, and logs the digests", async () => {
+    await setUp();
+    cluster.counter(3).apply({ commands: [MARKER] });
+    await cluster.clock.advance(10_000);
+    assertEquals([await read(3), cluster.node(3).status().integrity], [E.right(1), undefined]);
+    assertMatch(warnings, /3: A majority of independent voters/);
+    const [name] = disks[3].list(FOLDER).filter((name) => name.endsWith(".backup"));
+    const chunks = await Array.fromAsync(right(openBackup(disks[3], `${FOLDER}/${name}`, cluster.clock)).chunks());
+    assertEquals(new TextDecoder().decode(chunks.at(-1)), `[1,${MARKER}]`);
+  });
+
+  /** Node 1 diverges while node 3 is down, and node 3 then catches up from its snapshot. */
+  async function copyDivergedLeader(): Promise<void> {
+    await kill(3);
+    cluster.counter(1).apply({ commands: [1000] });
+    await add(1);
+    await cluster.waitFor(cluster.node(1).compact());
+    await start(3);
+    await cluster.counts(3, 1002);
+  }
+
+  for (const restarts of [false, true]) {
+    it(`a copy of a diverged replica is no second witness${restarts ? ", even after a crash" : ""}`, async () => {
+      await setUp();
+      await copyDivergedLeader();
+      if (restarts) await kill(3).then(() => start(3));
+      await cluster.clock.advance(20_000);
+      assertEquals(await read(2), E.right(2));
+      assertMatch(
+        JSON.stringify(cluster.node(2).status().integrity),
+        /replicasDiffer.*1, 3 \(a copy.*node 2.*RAFT REPAIR/,
+      );
+    });
+  }
+
+  it("the operator resolves a difference, after which the copies are witnesses again", async () => {
+    await setUp();
+    await copyDivergedLeader();
+    for (const id of [1, 3]) right(await cluster.waitFor(cluster.node(id).repairFrom!(2)));
+    await cluster.clock.advance(10_000);
+    assertEquals([await read(1), await read(3), cluster.node(2).status().integrity], [
+      E.right(2),
+      E.right(2),
+      undefined,
+    ]);
+    cluster.counter(2).apply({ commands: [50] });
+    await add(1);
+    await cluster.clock.advance(10_000);
+    assertEquals(await read(2), E.right(3));
+  });
+
+  it("refuses a repair from a node that is no peer or is down", async () => {
+    await setUp();
+    await kill(3);
+    for (const donor of [1, 3, 9]) left(await cluster.waitFor(cluster.node(1).repairFrom!(donor)));
+    assertEquals(await read(1), E.right(1));
+  });
+
+  it("diverged learners do not outvote a voter", async () => {
+    await setUp();
+    for (const id of [4, 5]) {
+      await start(id, true);
+      right(await cluster.waitFor(cluster.node(1).changeMembers({ learners: new Map([[id, `node-${id}`]]) })));
+      await cluster.counts(id, 1);
+    }
+    await cluster.clock.advance(10_000);
+    await kill(3);
+    for (const id of [1, 4, 5]) cluster.counter(id).apply({ commands: [1000] });
+    await add(1);
+    await cluster.clock.advance(20_000);
+    assertEquals([await read(2), cluster.node(2).status().integrity?.problem], [E.right(2), "replicasDiffer"]);
+  });
+
+  it("nodes that have each lost a different entry fill each other's gaps without a leader", async () => {
+    await setUp();
+    for (const id of [1, 2, 3]) await add(MARKER + id);
+    await add(1);
+    await cluster.clock.advance(500);
+    for (const id of [1, 2, 3]) await kill(id);
+    for (const id of [1, 2, 3]) flipMarker(id, ".seg", MARKER + id);
+    await start(1);
+    await cluster.clock.advance(2000);
+    assertEquals(cluster.node(1).status().integrity?.problem, "logLost");
+    await kill(1);
+    for (const id of [1, 2]) await start(id);
+    assertEquals(await read(1), E.right(3 * MARKER + 8));
+  });
+
+  it("a sole voter gets its lost entries from a learner", async () => {
+    await setUp(undefined, 1);
+    await start(2, true);
+    right(await cluster.waitFor(cluster.node(1).changeMembers({ learners: new Map([[2, "node-2"]]) })));
+    await add(MARKER);
+    await cluster.counts(2, MARKER + 1);
+    await kill(1);
+    flipMarker(1, ".seg");
+    await start(1);
+    assertEquals(await read(1), E.right(MARKER + 1));
+  });
 
   it("without a digest, differing replies are reported but nothing is overwritten", async () => {
     await setUp(() => new Counter());

@@ -9,10 +9,14 @@ import {
   findDivergence,
 } from "../../../../effects/runtime/node/integrity.ts";
 
-/** Each string is a node, each character its digest at that index, and a space is no digest. Nodes 1 to 3 vote. */
+/** Each string is a node, each character its digest at that index, and a space is no digest. Nodes 1 to 3 vote. Capitals mark a copy. */
 function compare(...nodes: readonly string[]) {
   const digests = (text: string) => new Map([...[...text].entries()].filter(([, digest]) => digest !== " "));
-  return findDivergence(new Map(nodes.map((text, i) => [i + 1, digests(text)])), [1, 2, 3]);
+  const reports = nodes.map((text, i) =>
+    [i + 1, { digests: digests(text.toLowerCase()), isCopy: /[A-Z]/.test(text) }] as const
+  );
+  const found = findDivergence(new Map(reports), [1, 2, 3], -1);
+  return found && { index: found.index, majority: found.majority, differing: found.differing };
 }
 
 describe("replica comparison", () => {
@@ -26,6 +30,11 @@ describe("replica comparison", () => {
     assertEquals(compare("a", "x", "", "x", "x"), { index: 0, majority: [], differing: [1, 2, 4, 5] });
   });
 
+  it("counts a copy as no witness, but lets witnesses outvote it", () => {
+    assertEquals(compare("x", "a", "X")?.majority, []);
+    assertEquals(compare("a", "a", "X")?.majority, [1, 2]);
+  });
+
   it("stretches the period by powers of two", () => {
     assertEquals([0, 600, 601, 5000].map((ms) => checkPeriodMs(60_000, ms) / 60_000), [1, 1, 2, 16]);
   });
@@ -37,10 +46,11 @@ describe("replica comparison", () => {
   });
 
   it("ignores digests from another version and malformed messages", () => {
-    const bytes = encodeDigests("v1", new Map([[300, "abc"]]));
-    assertEquals([decodeDigests("v1", bytes).get(300), decodeDigests("v2", bytes).size], ["abc", 0]);
-    for (let size = 0; size < bytes.length; size++) assertEquals(decodeDigests("v1", bytes.subarray(0, size)).size, 0);
-    for (const bad of [[], [0], [0, 1], [0, 2, 1], [0, 1, 255]]) {
+    const report = { digests: new Map([[300, "abc"]]), isCopy: true };
+    const bytes = encodeDigests("v1", report);
+    assertEquals([decodeDigests("v1", bytes), decodeDigests("v2", bytes)], [report, null]);
+    for (let size = 0; size < bytes.length; size++) assertEquals(decodeDigests("v1", bytes.subarray(0, size)), null);
+    for (const bad of [[], [0], [0, 1], [0, 2, 1], [0, 3], [0, 1, 255]]) {
       assertEquals(decodeRequest(Uint8Array.from(bad)), null);
     }
   });

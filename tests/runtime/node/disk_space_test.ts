@@ -1,0 +1,203 @@
+import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
+import { afterEach, describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import { openBackup } from "../../../effects/runtime/backup/backup_file.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import type { Restored } from "../../../effects/runtime/node/state_machine.ts";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
+import { left, right } from "../../either.ts";
+import { Cluster } from "./cluster.ts";
+import { Counter } from "./counter.ts";
+
+const CAPACITY = 1_000_000;
+const PIECE = 50_000;
+
+/** A durable counter whose state takes one piece of its disk per unit. Negative commands free space. */
+class StoredCounter extends Counter {
+  readonly durability = { index: 0, records: [], durable: () => this.#index, sync: () => Promise.resolve(this.#index) };
+  openSnapshots = 0;
+  #index = 0;
+
+  constructor(readonly disk: MemoryDisk) {
+    super();
+  }
+
+  mayGrow(command: number): boolean {
+    return command > 0;
+  }
+
+  override apply(batch: { readonly commands: readonly number[]; readonly index?: number }) {
+    const replies = super.apply(batch);
+    this.#store(this.value);
+    this.#index = batch.index ?? 0;
+    return replies;
+  }
+
+  override async *snapshot(): AsyncGenerator<Uint8Array> {
+    this.openSnapshots++;
+    try {
+      for (let left = this.value; left > 0; left--) yield new Uint8Array(PIECE).fill(left);
+    } finally {
+      this.openSnapshots--;
+    }
+  }
+
+  override async restore(chunks: AsyncIterable<Uint8Array>, at?: Restored): Promise<void> {
+    this.value = 0;
+    for await (const _ of chunks) this.#store(++this.value);
+    this.#index = at?.index ?? 0;
+  }
+
+  #store(pieces: number): void {
+    const file = this.disk.open("state", { create: true });
+    const size = file.size();
+    if (size > pieces * PIECE) file.truncate(pieces * PIECE);
+    else file.write(new Uint8Array(pieces * PIECE - size), size);
+  }
+}
+
+describe("a cluster on small disks", () => {
+  let cluster: Cluster;
+  let disks: MemoryDisk[];
+  let machines: StoredCounter[];
+  afterEach(() => cluster.close());
+
+  async function start(id: number, capacity = CAPACITY): Promise<void> {
+    const disk = disks[id] ??= memoryDisk({ capacity });
+    const stateMachine = machines[id] = new StoredCounter(disk);
+    const storage = fileStorage("data", { disk, clock: cluster.clock, segmentBytes: 2048 });
+    await cluster.start(id, { storage, stateMachine, compaction: { keep: 0 }, join: id > cluster.members.size });
+    cluster.counters.set(id, stateMachine);
+  }
+
+  async function setUp(...capacities: readonly number[]): Promise<void> {
+    [cluster, disks, machines] = [new Cluster(capacities.length), [], []];
+    for (const [i, capacity] of capacities.entries()) await start(i + 1, capacity);
+    right(await add(0));
+    await cluster.waitFor(cluster.node(1).transferLeadership(1));
+  }
+
+  const add = (by: number, id = 1) => cluster.waitFor(cluster.node(id).propose(by));
+  const files = (id: number) => disks[id].list("data").filter((name) => /snap|part/.test(name));
+
+  async function addLearner(capacity: number): Promise<void> {
+    await cluster.waitFor(cluster.node(1).compact());
+    await start(2, capacity);
+    right(await cluster.waitFor(cluster.node(1).changeMembers({ learners: new Map([[2, "node-2"]]) })));
+  }
+
+  it("rejects growing writes on every node before the smallest disk is full, and recovers by itself", async () => {
+    await setUp(2 * CAPACITY, 2 * CAPACITY, CAPACITY);
+    while (E.isRight(await add(1, 2))) await cluster.clock.advance(1500);
+    const { value } = machines[1];
+    assertEquals([value, cluster.node(1).status().diskFull], [18, [3]]);
+    assertMatch(JSON.stringify(left(await add(1))), /"DiskFull".*Node 3 has only 0.1 MiB/);
+    const session = right(await cluster.waitFor(cluster.node(1).openSession()));
+    assertMatch(JSON.stringify(left(await cluster.waitFor(session.propose(1)))), /DiskFull/);
+    await cluster.stop(1);
+    assertEquals(await cluster.waitFor(cluster.node(3).read(null)), E.right(value));
+    right(await add(-2, 3));
+    await cluster.clock.advance(1500);
+    assertEquals([await add(1, 2), cluster.node(2).status().diskFull], [E.right(value - 1), undefined]);
+  });
+
+  it("accepts writes again once the voter with the full disk is down", async () => {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    disks[3].open("other", { create: true }).truncate(0.92 * CAPACITY);
+    await cluster.clock.advance(1500);
+    left(await add(1));
+    await cluster.stop(3);
+    await cluster.clock.advance(6000);
+    right(await add(1));
+  });
+
+  it("rejects a burst that would use up the reserve before the next measurement", async () => {
+    await setUp(CAPACITY);
+    right(await add(17));
+    await cluster.clock.advance(200);
+    machines[1].codec.command.encode = () => new TextEncoder().encode("1".padEnd(PIECE / 2));
+    const results = await cluster.waitFor(Promise.all(Array.from({ length: 5 }, () => cluster.node(1).propose(1))));
+    assertEquals(results.map(E.isRight), [true, false, false, false, false]);
+  });
+
+  it("compacts the log while it is full, so that deletes can continue", async () => {
+    await setUp(CAPACITY / 10);
+    disks[1].open("other", { create: true }).truncate(0.087 * CAPACITY);
+    for (let i = 0; i < 400; i++) {
+      right(await add(0));
+      await cluster.clock.advance(20);
+    }
+    assertGreater(cluster.node(1).status().first, 300);
+  });
+
+  it("streams a backup for which the disk has no room", async () => {
+    await setUp(CAPACITY);
+    right(await add(16));
+    const file = right(await cluster.waitFor(cluster.node(1).backup()));
+    right(await add(-1));
+    const elsewhere = memoryDisk();
+    const [copy, buffer] = [elsewhere.open("copy", { create: true }), new Uint8Array(30_000)];
+    for (let at = 0; at < file.size; at = copy.size()) {
+      await file.prefetch?.(at);
+      copy.write(buffer.subarray(0, file.read(buffer, at)), at);
+    }
+    file.close();
+    const chunks = await Array.fromAsync(right(openBackup(elsewhere, "copy", cluster.clock)).chunks());
+    assertEquals([chunks.filter(({ length }) => length === PIECE).length, files(1), machines[1].openSnapshots], [
+      16,
+      [],
+      0,
+    ]);
+  });
+
+  it("closes a stream that nobody reads", async () => {
+    await setUp(CAPACITY);
+    right(await add(16));
+    const file = right(await cluster.waitFor(cluster.node(1).backup()));
+    await cluster.clock.advance(61_000);
+    assertEquals(machines[1].openSnapshots, 0);
+    await assertRejects(() => Array.fromAsync(file.chunks()), Error, "closed");
+  });
+
+  it("deletes a snapshot file when its space is needed", async () => {
+    await setUp(CAPACITY);
+    right(await add(5));
+    right(await cluster.waitFor(cluster.node(1).backup())).close();
+    await cluster.clock.advance(500);
+    assertEquals(files(1).length, 1);
+    right(await add(7));
+    await cluster.clock.advance(500);
+    assertEquals(files(1), []);
+  });
+
+  it("sends a snapshot that fills 80 % of both disks", async () => {
+    await setUp(10 * CAPACITY);
+    right(await add(160));
+    await addLearner(10 * CAPACITY);
+    await cluster.counts(2, 160);
+    await cluster.clock.advance(500);
+    assertEquals([files(1), files(2), machines[1].openSnapshots], [[], [], 0]);
+  });
+
+  it("fetches the snapshot again after a crash while its file was being consumed", async () => {
+    await setUp(10 * CAPACITY);
+    right(await add(110));
+    await addLearner(10 * CAPACITY);
+    await cluster.clock.runUntil(() => machines[2].value > 0, 20_000);
+    disks[2] = disks[2].crash(seededRandom(1));
+    await cluster.stop(2);
+    await start(2);
+    await cluster.counts(2, 110);
+  });
+
+  it("declines a snapshot until it fits, and keeps running", async () => {
+    await setUp(CAPACITY);
+    right(await add(16));
+    await addLearner(CAPACITY / 2);
+    await cluster.clock.advance(8000);
+    assertEquals([machines[2].value, disks[2].used() < 10_000], [0, true]);
+    disks[2].resize(3 * CAPACITY);
+    await cluster.counts(2, 16);
+  });
+});
