@@ -339,14 +339,14 @@ export interface WitnessedRead extends Tagged<"WitnessedRead"> {
  * - `Backlog`: too many committed entries wait to be applied. The leader resends the entries later.
  * - `Unexpected`: the host does not use this kind of message.
  */
-export type WhyIgnored = "PeerRefused" | "PeerUnconfirmed" | "Backlog" | "Unexpected";
+export type IgnoreReason = "PeerRefused" | "PeerUnconfirmed" | "Backlog" | "Unexpected";
 
 /** Changes nothing. It lets a recording distinguish a message that the host ignored from one that never arrived. */
 export interface MessageIgnored extends Tagged<"MessageIgnored"> {
   /** The message that arrived. Its entries may lack their data. */
   readonly message: PeerMessage;
   /** Why the host did not step it. */
-  readonly reason: WhyIgnored;
+  readonly reason: IgnoreReason;
 }
 
 /** A fact that the host observed and that the election rules depend on. */

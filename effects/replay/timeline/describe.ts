@@ -8,7 +8,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { Message, OwnStatus, RequestPreVote, RequestVote, WhyIgnored } from "../../../core/message.ts";
+import type { IgnoreReason, Message, OwnStatus, RequestPreVote, RequestVote } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
 import { whyNoVote } from "../../../core/vote.ts";
@@ -36,7 +36,7 @@ export function many(count: number, one: string, more: string = `${one}s`): stri
 }
 
 /** Each reason for ignoring a message, as a clause that follows "because". */
-export const WHY_IGNORED: Readonly<Record<WhyIgnored, string>> = {
+export const WHY_IGNORED: Readonly<Record<IgnoreReason, string>> = {
   PeerRefused: "the sender was refused as a member of this cluster",
   PeerUnconfirmed: "the sender's identity was not yet stored durably",
   Backlog: "too many committed entries were waiting to be applied",

@@ -5,7 +5,7 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import type { Message, PeerMessage, Persisted, WhyIgnored } from "../../../core/message.ts";
+import type { IgnoreReason, Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
@@ -93,7 +93,7 @@ export interface Delivery {
     /** The step that recorded the decision. */
     readonly step: number;
     /** Why the message was ignored. */
-    readonly reason: WhyIgnored;
+    readonly reason: IgnoreReason;
   } | undefined;
 }
 

@@ -11,7 +11,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES, type NodeId, type Proposal } from "../../../core/entry.ts";
-import type { InstallSnapshot, MessageIgnored, PeerMessage, WhyIgnored } from "../../../core/message.ts";
+import type { IgnoreReason, InstallSnapshot, MessageIgnored, PeerMessage } from "../../../core/message.ts";
 import { dateOf } from "../clock/clock.ts";
 import { decodeEnvelope } from "../session/envelope.ts";
 import type { SnapshotReceiver } from "../storage/storage.ts";
@@ -92,7 +92,7 @@ export class Inbound implements TransportHandler {
   }
 
   /** The gate: returns why the reducer must not see a peer's message, or null. Call just before stepping it. */
-  whyIgnored(message: PeerMessage): WhyIgnored | null {
+  whyIgnored(message: PeerMessage): IgnoreReason | null {
     const { applier, cluster, settings } = this.#parts;
     if (cluster.isRefused(message.from)) return "PeerRefused";
     if (message.type === "InstallSnapshot") return this.#storedSnapshots.has(message) ? null : "Unexpected";
@@ -233,7 +233,7 @@ function isProtocolViolation(message: PeerMessage): boolean {
 }
 
 /** The record of the gate's decision. It omits the entries' data, which a recording may not be allowed to keep. */
-export function ignored(message: PeerMessage, reason: WhyIgnored): MessageIgnored {
+export function ignored(message: PeerMessage, reason: IgnoreReason): MessageIgnored {
   const withoutData = <A extends Proposal>(entries: readonly A[]): readonly A[] =>
     entries.map((entry) => ({ ...entry, data: NO_BYTES }));
   const stripped = message.type === "Append"

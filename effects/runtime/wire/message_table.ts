@@ -12,7 +12,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Bytes, Entry, EntryId, NodeId, Proposal } from "../../../core/entry.ts";
-import type { Header, HostMessage, MessageType, PeerMessage, WhyIgnored } from "../../../core/message.ts";
+import type { Header, HostMessage, IgnoreReason, MessageType, PeerMessage } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { Enumeration } from "./enumeration.ts";
 
@@ -32,7 +32,7 @@ export interface Values {
   readonly configuration: ConfigurationIds;
   readonly confChange: ConfChange;
   readonly peerMessage: PeerMessage;
-  readonly whyIgnored: WhyIgnored;
+  readonly whyIgnored: IgnoreReason;
   readonly "whole?": Option<number>;
   readonly "position?": Option<EntryId>;
 }
@@ -93,7 +93,7 @@ export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("message 
   MessageIgnored: 90,
 });
 
-export const IGNORE_REASONS: Enumeration<WhyIgnored> = new Enumeration("reason for ignoring a message", {
+export const IGNORE_REASONS: Enumeration<IgnoreReason> = new Enumeration("reason for ignoring a message", {
   PeerRefused: 0,
   PeerUnconfirmed: 1,
   Backlog: 2,
