@@ -1,8 +1,10 @@
 /** The npm and JSR packages must match. */
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import imports from "../../import_map.json" with { type: "json" };
 import project from "../../deno.json" with { type: "json" };
 import npm from "../../package.json" with { type: "json" };
+import { testsThatNeed } from "../permissions.ts";
+import { listFiles } from "./cycles.ts";
 
 Deno.test("package.json has the name, version and entry points of deno.json, but for the command line", () => {
   const { "./cli": _, ...exports } = project.exports;
@@ -24,4 +26,25 @@ Deno.test("package.json depends on the tested versions of fp-ts and io-ts", () =
 Deno.test("every command uses the frozen lock file", () => {
   assertEquals(project.lock, { frozen: true });
   assertEquals(Object.values(project.tasks).filter((task) => /--(no-)?lock/.test(task)), []);
+});
+
+// A project that links a clone installs every package that the import map names, in its scopes too.
+Deno.test("the import map names only the packages that users need", () => {
+  const targets = [imports.imports, ...Object.values(imports.scopes)].flatMap(Object.values);
+  const packages = targets.filter((target) => !target.startsWith("./")).map((target) =>
+    /^\w+:\/?(.[^@]+)/.exec(target)?.[1]
+  );
+  assertEquals(
+    new Set(packages),
+    new Set(["@opentelemetry/api", "cli-progress", "commander", "fengari", "fp-ts", "io-ts"]),
+  );
+});
+
+// `deno publish --dry-run` accepts a static text import, but JSR then rejects the package.
+testsThatNeed("read")("published modules import text only dynamically", async () => {
+  const isStatic = /^\s*(import|export)\b[^;(]*\bwith\s*\{\s*type:\s*"(text|bytes)"/m;
+  assert(isStatic.test('import page from "./page.html" with { type: "text" };'));
+  for (const file of await listFiles(new URL("../../effects/", import.meta.url))) {
+    assert(!isStatic.test(await Deno.readTextFile(new URL(file))), `${file} imports text statically.`);
+  }
 });

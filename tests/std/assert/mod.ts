@@ -4,7 +4,7 @@
  * It has the signatures of the real package and judges alike, on top of `node:assert/strict`, which also draws the
  * diffs. It is stricter in two details: 0 and -0 differ, and so do `{}` and `Object.create(null)`. Like the real one it
  * cannot look into `#private` fields: of class instances it compares the class and the visible members. With
- * `"@std/assert": "jsr:@std/assert@^1"` in `import_map.json` the real package is used.
+ * `deno task test:std` the real package is used.
  *
  * @module
  */

@@ -16,6 +16,7 @@ const COPIED = [
   "deno.lock",
   "package.json",
   "import_map.json",
+  "tests/deps",
   "tests/guard.ts",
   "tests/std",
   "tests/testing/mutants",

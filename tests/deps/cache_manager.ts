@@ -1,0 +1,1 @@
+export * from "npm:cache-manager@7.2.9";

@@ -1,0 +1,1 @@
+export * from "npm:connect-redis@11.0.0";

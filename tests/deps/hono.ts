@@ -1,0 +1,1 @@
+export * from "npm:hono@5.0.3";

@@ -1,0 +1,1 @@
+export * from "npm:redis@6.4.0";

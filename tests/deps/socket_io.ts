@@ -1,0 +1,1 @@
+export * from "npm:socket.io@4.8.4";
