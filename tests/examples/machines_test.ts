@@ -37,7 +37,7 @@ async function onThreeNodes<C, R, Q, A>(
   try {
     await test(nodes, clock);
   } finally {
-    await clock.waitFor(Promise.all(nodes.map((node) => node.close({ handOver: false }))));
+    await clock.waitFor(Promise.all(nodes.map((node) => node.close({ transferLeadership: false }))));
   }
 }
 

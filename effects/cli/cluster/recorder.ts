@@ -25,7 +25,7 @@ export function openRecorder(
   logger: Logger,
 ): TaskEither<Problem, Recorder | undefined> {
   if (record === undefined) return TE.right(undefined);
-  const mostBytes = (recordMib ?? 0) * 2 ** 20;
+  const maxBytes = (recordMib ?? 0) * 2 ** 20;
   const open = (): Recorder =>
     fileRecorder({
       disk: systemDisk(record),
@@ -33,9 +33,7 @@ export function openRecorder(
       payloads: recordPayloads,
       logger,
       wall: () => new Date().toISOString(),
-      ...(recordMib === undefined
-        ? {}
-        : { mostBytes, segmentBytes: mostBytes / SEGMENTS, mostLogBytes: mostBytes / 4 }),
+      ...(recordMib === undefined ? {} : { maxBytes, segmentBytes: maxBytes / SEGMENTS, maxLogBytes: maxBytes / 4 }),
     });
   return pipe(
     TE.fromEither(createDataDir(record, "--record")),

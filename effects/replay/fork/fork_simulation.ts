@@ -38,11 +38,15 @@ export class ForkSimulation {
   #now: number;
 
   /** Starts from the states after step `at`. */
-  constructor(timeline: Timeline, at: number, { most = DEFAULT_MAX_STEPS, step = coreStep }: ForkTimelineOptions) {
+  constructor(
+    timeline: Timeline,
+    at: number,
+    { most, maxSteps = most ?? DEFAULT_MAX_STEPS, step = coreStep }: ForkTimelineOptions,
+  ) {
     this.#timeline = timeline;
     this.#at = at;
     this.#now = at;
-    this.#limit = most;
+    this.#limit = maxSteps;
     for (const node of timeline.state(at).values()) this.#machines.set(node.id, new ForkedNode(node, step));
     this.#fates = new RecordedNetwork(timeline, at);
     const begun = new Set<NodeId>();

@@ -64,5 +64,7 @@ export interface ForkTimelineOptions {
   /** The reducer to use. Default: the core's `step`. */
   readonly step?: Reducer;
   /** The maximum number of steps, since a cluster may never stop sending. Default: 100,000. */
+  readonly maxSteps?: number;
+  /** @deprecated Use `maxSteps`. */
   readonly most?: number;
 }

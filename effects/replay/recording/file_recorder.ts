@@ -241,10 +241,10 @@ class FileRecorder implements Recorder {
 
   /** Deletes an old segment if the current one lacks room to reach its full size. Returns whether it did. */
   #makeRoom(): boolean {
-    const { mostBytes, segmentBytes } = this.#settings;
-    if (mostBytes === Infinity) return false;
+    const { maxBytes, segmentBytes } = this.#settings;
+    if (maxBytes === Infinity) return false;
     const growth = this.#largestSegment() - this.#files.length;
-    return this.#files.prune(mostBytes - Math.max(segmentBytes, growth, mostBytes / RESERVE_DIVISOR));
+    return this.#files.prune(maxBytes - Math.max(segmentBytes, growth, maxBytes / RESERVE_DIVISOR));
   }
 
   #rotate(node: Node): void {
@@ -311,8 +311,8 @@ class FileRecorder implements Recorder {
 
   /** Whether the log has more bytes than a keyframe may have. */
   #isTooLong({ log }: Node): boolean {
-    const { mostLogBytes, payloads } = this.#settings;
-    return mostLogBytes !== Infinity && payloads === "full" && isLongerThan(mostLogBytes, log);
+    const { maxLogBytes, payloads } = this.#settings;
+    return maxLogBytes !== Infinity && payloads === "full" && isLongerThan(maxLogBytes, log);
   }
 
   #write(): void {

@@ -20,14 +20,18 @@ export interface FileRecorderOptions {
   readonly logger?: Logger;
   /** How much of each command to record. Default: "full". */
   readonly payloads?: Payloads;
-  /** The size in bytes at which a new segment file starts. Default: 64 MiB, and at most a quarter of `mostBytes`. */
+  /** The size in bytes at which a new segment file starts. Default: 64 MiB, and at most a quarter of `maxBytes`. */
   readonly segmentBytes?: number;
   /** The total size in bytes above which the oldest segments are deleted. Default: 1 GiB. */
+  readonly maxBytes?: number;
+  /** @deprecated Use `maxBytes`. */
   readonly mostBytes?: number;
   /**
    * Recording pauses while the Raft log is larger than this many bytes, because every segment starts with a copy of it.
-   * A quarter of `mostBytes` keeps the files within that limit. Default: no limit.
+   * A quarter of `maxBytes` keeps the files within that limit. Default: no limit.
    */
+  readonly maxLogBytes?: number;
+  /** @deprecated Use `maxLogBytes`. */
   readonly mostLogBytes?: number;
   /** The maximum number of steps between full hashes. Default: 256. */
   readonly hashEvery?: number;
@@ -44,11 +48,13 @@ export interface FileRecorderOptions {
 }
 
 /** The options with their defaults. */
-export type RecorderSettings = Required<Omit<FileRecorderOptions, "cluster" | "wall">> & FileRecorderOptions;
+export type RecorderSettings =
+  & Required<Omit<FileRecorderOptions, "cluster" | "wall" | "mostBytes" | "mostLogBytes">>
+  & FileRecorderOptions;
 
 /** Applies defaults. At least four segments fit into the size limit, so one can be deleted while another grows. */
 export function recorderSettings(options: FileRecorderOptions): RecorderSettings {
-  const { mostBytes = 1 << 30, segmentBytes = 1 << 26 } = options;
+  const { maxBytes = options.mostBytes ?? 1 << 30, segmentBytes = 1 << 26 } = options;
   return {
     folder: "",
     logger: silentLogger,
@@ -57,9 +63,9 @@ export function recorderSettings(options: FileRecorderOptions): RecorderSettings
     keyframeEvery: 20_000,
     bufferBytes: 1 << 24,
     flushMs: 100,
-    mostLogBytes: Infinity,
     ...options,
-    mostBytes,
-    segmentBytes: Math.min(segmentBytes, Math.floor(mostBytes / 4)),
+    maxLogBytes: options.maxLogBytes ?? options.mostLogBytes ?? Infinity,
+    maxBytes,
+    segmentBytes: Math.min(segmentBytes, Math.floor(maxBytes / 4)),
   };
 }

@@ -193,9 +193,14 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return refusal === null ? E.right(undefined) : E.left(this.#node.requests.rejected("InvalidRequest", refusal));
   }
 
-  async close({ handOver = true }: { readonly handOver?: boolean } = {}): Promise<void> {
+  async close(
+    { handOver = true, transferLeadership = handOver }: {
+      readonly handOver?: boolean;
+      readonly transferLeadership?: boolean;
+    } = {},
+  ): Promise<void> {
     const { context: { signal }, node, settings, transfers } = this.#node;
-    if (handOver && !signal.aborted && node.role === "leader" && node.configuration.voters.length > 1) {
+    if (transferLeadership && !signal.aborted && node.role === "leader" && node.configuration.voters.length > 1) {
       await transfers.transfer(O.none, { timeoutMs: settings.electionMs });
       // Requests forwarded during the transfer need an answer, or their outcome would be unknown.
       await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, signal);

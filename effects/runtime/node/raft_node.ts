@@ -20,7 +20,7 @@ export type WhyRejected =
   | "Overloaded"
   /** The command can add data, and a voter's disk is nearly full. See `message`. */
   | "DiskFull"
-  /** The encoded command exceeds `mostCommandBytes`. */
+  /** The encoded command exceeds `maxCommandBytes`. */
   | "TooLarge"
   /** The request was aborted or timed out, or the node closed, before it was submitted. */
   | "Aborted"
@@ -326,8 +326,13 @@ export interface RaftNode<Command, Reply, Query, Answer> {
    * when the repair has started; `status().integrity` shows when it is done. The replaced state is kept on disk.
    */
   repairFrom?(donor: NodeId): Promise<Either<ProposalRejected, void>>;
-  /** Shuts down gracefully. A leader first transfers leadership, unless `handOver` is false. */
-  close(options?: { readonly handOver?: boolean }): Promise<void>;
+  /** Shuts down gracefully. A leader first transfers leadership, unless `transferLeadership` is false. */
+  close(options?: {
+    /** Whether a leader first transfers leadership, which spares the cluster an election timeout. Default: true. */
+    readonly transferLeadership?: boolean;
+    /** @deprecated Use `transferLeadership`. */
+    readonly handOver?: boolean;
+  }): Promise<void>;
   /** Resolves when the node has stopped, with the reason. */
   readonly stopped: Promise<StopReason>;
 }

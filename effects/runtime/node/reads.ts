@@ -149,7 +149,7 @@ export class Reads {
       options,
       timedOut,
     );
-    if (this.#size >= settings.mostWaiting) waiter.reject(rejected("Overloaded"));
+    if (this.#size >= settings.maxWaiting) waiter.reject(rejected("Overloaded"));
     if (!waiter.waits) return waiter.answered;
     this.#size++;
     waiter.whenSettled(this.#settled);

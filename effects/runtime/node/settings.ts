@@ -106,8 +106,12 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
    */
   readonly skipEntries?: readonly number[];
   /** The maximum number of pending proposals, and of pending reads. Default: 100,000. */
+  readonly maxWaiting?: number;
+  /** @deprecated Use `maxWaiting`. */
   readonly mostWaiting?: number;
   /** The maximum size of an encoded command in bytes, up to 60 MiB. Default: 8 MiB. */
+  readonly maxCommandBytes?: number;
+  /** @deprecated Use `maxCommandBytes`. */
   readonly mostCommandBytes?: number;
 }
 
@@ -116,7 +120,17 @@ export interface CompleteSettings<Command, Reply, Query, Answer> extends
   Required<
     Omit<
       NodeSettings<Command, Reply, Query, Answer>,
-      "compaction" | "address" | "recorder" | "sessions" | "cluster" | "peers" | "tracer" | "meters" | "skipEntries"
+      | "compaction"
+      | "address"
+      | "recorder"
+      | "sessions"
+      | "cluster"
+      | "peers"
+      | "tracer"
+      | "meters"
+      | "skipEntries"
+      | "mostWaiting"
+      | "mostCommandBytes"
     >
   > {
   readonly cluster: ReadonlyMap<NodeId, Address>;
@@ -147,8 +161,9 @@ export function completeSettings<Command, Reply, Query, Answer>(
 ): CompleteSettings<Command, Reply, Query, Answer> {
   const { electionMs = 1_000, heartbeatMs = 100, memoryBytes = containerMemory() } = settings;
   const shares = memoryShares(memoryBytes);
+  const { maxCommandBytes, maxWaiting } = requestLimitsOf(settings);
   return {
-    maxQueuedBytes: Math.max(shares.queued, 2 * (settings.mostCommandBytes ?? 0)),
+    maxQueuedBytes: Math.max(shares.queued, 2 * maxCommandBytes),
     maxBacklogBytes: shares.backlog,
     historyBytes: wantsLongLog(settings.compaction) ? Infinity : HISTORY_BYTES,
 
@@ -165,8 +180,8 @@ export function completeSettings<Command, Reply, Query, Answer>(
     leaseReads: settings.leaseReads ?? false,
     leaderPriority: settings.leaderPriority ?? 0,
     integrityCheckMs: settings.integrityCheckMs ?? 60_000,
-    mostWaiting: settings.mostWaiting ?? 100_000,
-    mostCommandBytes: settings.mostCommandBytes ?? 8 * 1024 * 1024,
+    maxWaiting,
+    maxCommandBytes,
     cluster: addressesOf(settings.cluster),
     memoryBytes,
     compaction: compactionLimits(shares.log, settings.compaction),
@@ -182,6 +197,16 @@ export function completeSettings<Command, Reply, Query, Answer>(
     heartbeatMs,
     tickMs: heartbeatMs,
     electionTick: Math.ceil(electionMs / heartbeatMs - 1e-9), // the margin absorbs floating-point error
+  };
+}
+
+/** The limits on requests, under their current or their former names. */
+export function requestLimitsOf(
+  settings: Pick<NodeSettings<never, never, never, never>, `${"max" | "most"}${"CommandBytes" | "Waiting"}`>,
+): { readonly maxCommandBytes: number; readonly maxWaiting: number } {
+  return {
+    maxCommandBytes: settings.maxCommandBytes ?? settings.mostCommandBytes ?? 8 * 1024 * 1024,
+    maxWaiting: settings.maxWaiting ?? settings.mostWaiting ?? 100_000,
   };
 }
 
@@ -346,13 +371,13 @@ function findTimingError(
   return `\`heartbeatMs\` must be at most half of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
 }
 
-function findLimitError({ compaction, mostCommandBytes, mostWaiting, sessions, skipEntries }: Pick<
+function findLimitError({ compaction, maxCommandBytes, maxWaiting, sessions, skipEntries }: Pick<
   Checked,
-  "compaction" | "mostCommandBytes" | "mostWaiting" | "sessions" | "skipEntries"
+  "compaction" | "maxCommandBytes" | "maxWaiting" | "sessions" | "skipEntries"
 >): string | null {
   const { bytes, entries, keep } = compaction;
   const limits: readonly (readonly [string, unknown])[] = [
-    ...Object.entries({ mostCommandBytes, mostWaiting }),
+    ...Object.entries({ maxCommandBytes, maxWaiting }),
     ...Object.entries({ bytes, entries, keep }).map(([name, limit]) => [`compaction.${name}`, limit] as const),
     ...Object.entries(sessions ?? {}).map(([name, limit]) => [`sessions.${name}`, limit] as const),
   ];
@@ -367,8 +392,8 @@ function findLimitError({ compaction, mostCommandBytes, mostWaiting, sessions, s
   if (wrong !== undefined) {
     return `\`skipEntries\` must be an array of log indexes, as in [17], got ${formatValue(wrong)}.`;
   }
-  if (mostCommandBytes <= MAX_COMMAND_BYTES) return null;
-  return `\`mostCommandBytes\` must be at most ${MAX_COMMAND_BYTES} to fit into a peer message, got ${mostCommandBytes}.`;
+  if (maxCommandBytes <= MAX_COMMAND_BYTES) return null;
+  return `\`maxCommandBytes\` must be at most ${MAX_COMMAND_BYTES} to fit into a peer message, got ${maxCommandBytes}.`;
 }
 
 function formatValue(value: unknown): string {

@@ -69,7 +69,7 @@ export class WriteQueue<Command, Reply> {
     const { machine, requests: { rejected }, settings } = this.#parts;
     const encoded = encodeAndVerify(machine.codec.command, command);
     if (E.isLeft(encoded)) return E.left(rejected("InvalidRequest", encoded.left));
-    return encoded.right.length > settings.mostCommandBytes ? E.left(rejected("TooLarge")) : encoded;
+    return encoded.right.length > settings.maxCommandBytes ? E.left(rejected("TooLarge")) : encoded;
   }
 
   /** Like `encode`, for a command that is about to be queued. */
@@ -170,9 +170,9 @@ export class WriteQueue<Command, Reply> {
 
   /** Counts a new proposal, or rejects it and returns false. */
   #admit<A>(waiter: Waiter<EntryOutcome<Reply>, A>, bytes: number): boolean {
-    const { engine, requests: { rejected }, settings: { maxQueuedBytes, mostWaiting } } = this.#parts;
+    const { engine, requests: { rejected }, settings: { maxQueuedBytes, maxWaiting } } = this.#parts;
     if (this.#isClosed) waiter.reject(rejected("Aborted"));
-    else if (this.#pendingCount >= mostWaiting || this.#bytes + bytes > maxQueuedBytes) {
+    else if (this.#pendingCount >= maxWaiting || this.#bytes + bytes > maxQueuedBytes) {
       waiter.reject(rejected("Overloaded"));
     }
     if (!waiter.waits) return false;

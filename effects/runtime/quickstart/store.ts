@@ -16,6 +16,7 @@ import { type Cancel, type Clock, systemClock, wait } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
 import { CHANGES_VERSION } from "../node/cluster_record.ts";
 import type { MemberStatus, ProposeError, RaftNode, WhyRejected } from "../node/raft_node.ts";
+import { requestLimitsOf } from "../node/settings.ts";
 import { reasonOf } from "../problem.ts";
 import { randomName, systemRandom } from "../random/random.ts";
 import { retentionOf, SESSION_LIMITS } from "../session/sessions.ts";
@@ -240,19 +241,19 @@ export class Store {
 
   /** Returns the action's JSON, or throws a `StoreError`. */
   #validate(action: unknown, key: string | undefined, timeoutMs: number): string {
-    const { mostCommandBytes = 8 * 1024 * 1024, mostWaiting = 100_000 } = this.#options;
+    const { maxCommandBytes, maxWaiting } = requestLimitsOf(this.#options);
     checkTimeout(timeoutMs);
     if (key !== undefined && (typeof key !== "string" || key === "" || key.length > 128)) {
       throw new StoreError("InvalidRequest", "idempotencyKey must be a string of 1 to 128 characters.");
     }
-    if (this.#requests.size >= mostWaiting) throw storeError(rejection("Overloaded"), "write", false);
+    if (this.#requests.size >= maxWaiting) throw storeError(rejection("Overloaded"), "write", false);
     let json: string;
     try {
       json = toJson(action, "action");
     } catch (error) {
       throw error instanceof NotJson ? new StoreError("NotSerializable", error.message) : error;
     }
-    if (json.length > mostCommandBytes) throw storeError(rejection("TooLarge"), "write", false);
+    if (json.length > maxCommandBytes) throw storeError(rejection("TooLarge"), "write", false);
     return json;
   }
 
@@ -432,8 +433,8 @@ export class Store {
 
   /** A UTF-16 code unit takes up to three bytes. */
   #maxPartLength(): number {
-    const { mostCommandBytes = Infinity } = this.#options;
-    return Math.max(2, Math.min(MAX_PART_LENGTH, Math.floor((mostCommandBytes - MAX_HEADER_BYTES) / 3)));
+    const { maxCommandBytes } = requestLimitsOf(this.#options);
+    return Math.max(2, Math.min(MAX_PART_LENGTH, Math.floor((maxCommandBytes - MAX_HEADER_BYTES) / 3)));
   }
 
   /** Proposes a commit until its outcome is known, or no caller waits for it. */

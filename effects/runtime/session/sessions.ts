@@ -18,7 +18,7 @@ import type { SystemRecord } from "./system_record.ts";
 
 export type { CachedReply };
 
-/** When sessions and idempotency keys expire. `entries`, `sessions` and `most` must be the same on every node. */
+/** When sessions and idempotency keys expire. `entries`, `sessions` and `max` must be the same on every node. */
 export interface SessionLimits {
   /** A session or key expires when unused for this many log entries, once `rememberMs` has passed. */
   readonly entries: number;
@@ -30,6 +30,8 @@ export interface SessionLimits {
    */
   readonly rememberMs?: number;
   /** At this many sessions and keys, new ones are rejected until old ones expire. Default: 200,000. */
+  readonly max?: number;
+  /** @deprecated Use `max`. */
   readonly most?: number;
   /**
    * The maximum total size of cached replies in bytes. Beyond it the oldest are dropped: a retry is still not applied again,
@@ -81,14 +83,14 @@ const KEY_PREFIX = "k";
 
 /** The session table, ordered from least to most recently used. */
 export class Sessions {
-  readonly #limits: Required<Omit<SessionLimits, keyof Retention>>;
+  readonly #limits: Required<Omit<SessionLimits, keyof Retention | "most">>;
   readonly #time: LogTime;
   readonly #sessions = new Map<string, StoredSession>();
   readonly #changed = new Set<string>();
   #replies = new ReplyBudget();
 
   constructor(limits: SessionLimits = SESSION_LIMITS, time: LogTime = new LogTime()) {
-    this.#limits = { ...limits, most: limits.most ?? DEFAULT_MAX_SESSIONS };
+    this.#limits = { ...limits, max: limits.max ?? limits.most ?? DEFAULT_MAX_SESSIONS };
     this.#time = time;
   }
 
@@ -259,7 +261,7 @@ export class Sessions {
 
   /** Without log time the table is never full, because the oldest session is evicted regardless of age. */
   #isFull(): boolean {
-    return this.#time.now > 0 && this.#sessions.size >= this.#limits.most;
+    return this.#time.now > 0 && this.#sessions.size >= this.#limits.max;
   }
 }
 

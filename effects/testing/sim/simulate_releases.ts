@@ -146,7 +146,7 @@ class World {
   constructor(seed: number, tally: ReleaseTally) {
     this.random = seededRandom(seed);
     this.tally = tally;
-    this.#network = memoryNetwork(this.clock, this.random, { leastDelayMs: 1, mostDelayMs: 10 });
+    this.#network = memoryNetwork(this.clock, this.random, { minDelayMs: 1, maxDelayMs: 10 });
   }
 
   async run(program: Program, releases: number, faults: number): Promise<void> {

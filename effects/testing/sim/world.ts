@@ -185,8 +185,8 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     if (isCut) this.network.cut(from, to);
     else this.network.heal(from, to);
     if (delayMs === before.delayMs) return;
-    const [leastDelayMs, max] = this.plan.faults.delayMs;
-    this.network.set({ leastDelayMs, mostDelayMs: max + delayMs }, { from, to });
+    const [minDelayMs, max] = this.plan.faults.delayMs;
+    this.network.set({ minDelayMs, maxDelayMs: max + delayMs }, { from, to });
   }
 
   /** A host that reuses a member's ID without its data. Its peers must refuse it. */

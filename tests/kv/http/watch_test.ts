@@ -145,7 +145,7 @@ testsThatNeed("net")(
       }
     }
     assertEquals(keys, ["0a", "0b", "1a", "1b", "2a", "2b"]);
-    for (const { node } of nodes) await node.close({ handOver: false });
+    for (const { node } of nodes) await node.close({ transferLeadership: false });
   },
 );
 

@@ -239,7 +239,7 @@ testsThatNeed("net")(
     await hear(message("all", "end"));
     for (const client of [...subscribers, ...publishers]) client.close();
     for (const server of servers) await server.close();
-    for (const node of nodes) await node.close({ handOver: false });
+    for (const node of nodes) await node.close({ transferLeadership: false });
   },
 );
 

@@ -132,7 +132,9 @@ Deno.test("invalid cluster edits are reported", async () => {
 
 Deno.test("a fork that would never end stops", async () => {
   const timeline = await timelineIn(LEADER_PARTITIONED);
-  const fork = forkTimeline(timeline, { at: 10, insert: [{ node: 2, message: { type: "Campaign" } }] }, { most: 25 });
+  const fork = forkTimeline(timeline, { at: 10, insert: [{ node: 2, message: { type: "Campaign" } }] }, {
+    maxSteps: 25,
+  });
   assertLessOrEqual(fork.steps.length, 25 + 5);
 });
 

@@ -185,7 +185,7 @@ Deno.test("the oldest segments are deleted, and the rest still replays", async (
   const maxBytes = 60_000;
   const peaks: number[] = [];
   const disk = memoryDisk({ onOperation: () => void peaks.push(disk.used()) });
-  await recordOn(disk, [LONG, LONG], { segmentBytes: 10_000, mostBytes: maxBytes, msPerStep: 10 });
+  await recordOn(disk, [LONG, LONG], { segmentBytes: 10_000, maxBytes: maxBytes, msPerStep: 10 });
   assert(Math.max(...peaks) <= maxBytes, `${Math.max(...peaks)} bytes at most`);
   assert(disk.used() > maxBytes / 2, `${disk.used()} bytes`);
   const records = await recordsOn(disk);
@@ -203,7 +203,7 @@ Deno.test("the oldest segments are deleted, and the rest still replays", async (
 });
 
 Deno.test("without a size limit, no segment is deleted", async () => {
-  const disk = await record([SHORT, SHORT, SHORT], { mostBytes: Infinity });
+  const disk = await record([SHORT, SHORT, SHORT], { maxBytes: Infinity });
   assertEquals(disk.list("").filter((name) => name.endsWith(".recording")).length, 3);
 });
 
@@ -212,7 +212,7 @@ Deno.test("total size stays within the limit as keyframes grow", async () => {
   const peaks: number[] = [];
   const disk = memoryDisk({ onOperation: () => void peaks.push(disk.used()) });
   const nodeRuns = [LONG, LONG, withLongLog({ entries: 1_800, bytes: 100, commands: 2_500 })];
-  await recordOn(disk, nodeRuns, { segmentBytes: maxBytes / 64, mostBytes: maxBytes, msPerStep: 10 });
+  await recordOn(disk, nodeRuns, { segmentBytes: maxBytes / 64, maxBytes: maxBytes, msPerStep: 10 });
   assert(Math.max(...peaks) <= maxBytes, `${Math.max(...peaks)} bytes at most`);
   assert(disk.used() > maxBytes / 2, `${disk.used()} bytes`);
   await assertReplayable(disk);
@@ -221,9 +221,9 @@ Deno.test("total size stays within the limit as keyframes grow", async () => {
 Deno.test("recording pauses while the log is too large, then resumes", async () => {
   const [maxBytes, log] = [200_000, { entries: 1_000, bytes: 100 }];
   const recording = new Recording(memoryDisk(), {
-    mostBytes: maxBytes,
+    maxBytes: maxBytes,
     segmentBytes: maxBytes / 64,
-    mostLogBytes: maxBytes / 4,
+    maxLogBytes: maxBytes / 4,
   });
   recording.recorder.begin(LONG.first, []);
   await recording.take(LONG.steps.slice(0, 2_000));
@@ -246,7 +246,7 @@ Deno.test("recording pauses while the log is too large, then resumes", async () 
 Deno.test("an old segment stays until the keyframe of a newer one is complete", async () => {
   const nodeRun = withLongLog({ entries: 2_100, bytes: 1, commands: 1_500 }); // two slices
   const disk = memoryDisk();
-  const recording = new Recording(disk, { segmentBytes: 1_000, mostBytes: 4_000, keyframeEvery: Infinity });
+  const recording = new Recording(disk, { segmentBytes: 1_000, maxBytes: 4_000, keyframeEvery: Infinity });
   recording.recorder.begin(nodeRun.first, []);
   const oldest = new Set<string>();
   for (let i = 0; i < nodeRun.steps.length; i += 150) {
@@ -471,7 +471,7 @@ Deno.test("a new run waits while another recorder holds the directory lock", asy
 });
 
 Deno.test("failing to delete an old segment logs a warning", async () => {
-  const recording = new Recording(memoryDisk(), { segmentBytes: 5_000, mostBytes: 20_000 });
+  const recording = new Recording(memoryDisk(), { segmentBytes: 5_000, maxBytes: 20_000 });
   recording.recorder.begin(LONG.first, []);
   recording.disk.fail("remove");
   await recording.take(LONG.steps, 10);
@@ -524,7 +524,7 @@ Deno.test("closing a recorder cancels its timers", async () => {
 Deno.test("files other than segments are left alone", async () => {
   const disk = memoryDisk();
   disk.open("notes.txt", { create: true }).write(Uint8Array.of(1), 0);
-  await recordOn(disk, [LONG], { segmentBytes: 5_000, mostBytes: 20_000, msPerStep: 10 });
+  await recordOn(disk, [LONG], { segmentBytes: 5_000, maxBytes: 20_000, msPerStep: 10 });
   assertArrayIncludes(disk.list(""), ["notes.txt"]);
 });
 

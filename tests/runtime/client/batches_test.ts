@@ -46,7 +46,7 @@ Deno.test("concurrent commands share one request, and so do concurrent reads", a
 Deno.test("a client that keeps writing does not fill the table of idempotency keys", async () => {
   const served = await ServedCluster.started(1);
   await served.cluster.stop(1);
-  await served.start(1, { sessions: { entries: 1_000_000, sessions: 10_000, most: 200 } });
+  await served.start(1, { sessions: { entries: 1_000_000, sessions: 10_000, max: 200 } });
   await served.cluster.leader();
   const client = served.client({ timeoutMs: 1_000 });
   for (let round = 0; round < 20; round++) (await proposeAll(served, client, Array(50).fill(1))).forEach(right);
@@ -97,7 +97,7 @@ Deno.test("an invalid command fails alone", () =>
 Deno.test("a batch larger than the node's queue completes in parts", async () => {
   const served = await ServedCluster.started(1);
   await served.cluster.stop(1);
-  await served.start(1, { mostWaiting: 10 });
+  await served.start(1, { maxWaiting: 10 });
   await served.cluster.leader();
   (await proposeAll(served, served.client(), range(60))).forEach(right);
   assertEquals(sorted(appliedBy(served)), range(60));

@@ -69,7 +69,7 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
       await world.kill(follower);
       await world.pass(3_000);
       for (const id of [1, 2, 3]) world.machine(id).syncMs = 190;
-      world.cluster.network.set({ leastDelayMs: 90, mostDelayMs: 90 });
+      world.cluster.network.set({ minDelayMs: 90, maxDelayMs: 90 });
       await world.pass(8_000);
       return { [follower]: "refused" };
     },
@@ -156,7 +156,7 @@ const LONG: typeof SHORT = {
   "a slow link": [
     async (world, { follower, leader }) => {
       for (const [from, to] of [[follower, leader], [leader, follower]]) {
-        world.cluster.network.set({ leastDelayMs: 400, mostDelayMs: 400 }, { from, to });
+        world.cluster.network.set({ minDelayMs: 400, maxDelayMs: 400 }, { from, to });
       }
       await world.pass(40_000);
     },

@@ -30,7 +30,7 @@ export class Cluster {
   constructor(size: number, seed = 1) {
     this.#seed = seed;
     // Without a delay, a client that writes in a loop would keep the time from passing.
-    this.network = memoryNetwork(this.clock, seededRandom(seed), { leastDelayMs: 0.2, mostDelayMs: 1 });
+    this.network = memoryNetwork(this.clock, seededRandom(seed), { minDelayMs: 0.2, maxDelayMs: 1 });
     this.members = new Map(Array.from({ length: size }, (_, i) => [i + 1, `node-${i + 1}`]));
   }
 
@@ -64,7 +64,7 @@ export class Cluster {
 
   /** Stops a node without a leadership transfer. To its peers this looks like a crash. */
   async stop(id: number): Promise<void> {
-    await this.clock.waitFor(this.node(id).close({ handOver: false }));
+    await this.clock.waitFor(this.node(id).close({ transferLeadership: false }));
     this.nodes.delete(id);
   }
 
@@ -130,7 +130,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     const nodes = [...this.nodes.values()];
-    await this.clock.waitFor(Promise.all(nodes.map((node) => node.close({ handOver: false }))));
+    await this.clock.waitFor(Promise.all(nodes.map((node) => node.close({ transferLeadership: false }))));
   }
 }
 

@@ -91,10 +91,10 @@ async function crashAt(size: number, at: number, seed: number): Promise<boolean>
     if (!crashed()) await Promise.race([node.transferLeadership(1, { timeoutMs: 100 }), run.clock.advance(500)]);
   }
   const acknowledged = await addAll(run, node, 30, crashed);
-  await run.clock.waitFor(node.close({ handOver: false })); // The crashed disk is a copy, so this does not affect it.
+  await run.clock.waitFor(node.close({ transferLeadership: false })); // The crashed disk is a copy, so this does not affect it.
   const disk2 = left;
   if (disk2 === undefined) {
-    await run.clock.waitFor(Promise.all(others.map((other) => other.close({ handOver: false }))));
+    await run.clock.waitFor(Promise.all(others.map((other) => other.close({ transferLeadership: false }))));
     return false;
   }
   const again = await run.start(1, disk2, 1);
@@ -108,7 +108,7 @@ async function crashAt(size: number, at: number, seed: number): Promise<boolean>
   assertEquals(new Set(added).size, added.length, `seed ${seed}, crash at ${at}: applied twice`);
   const more = await run.clock.waitFor(again.propose(1_000, { timeoutMs: 20_000 }));
   assert(E.isRight(more), `no write after a crash at ${at}`);
-  await run.clock.waitFor(Promise.all([again, ...others].map((one) => one.close({ handOver: false }))));
+  await run.clock.waitFor(Promise.all([again, ...others].map((one) => one.close({ transferLeadership: false }))));
   return true;
 }
 

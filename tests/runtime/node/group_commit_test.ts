@@ -24,7 +24,7 @@ async function duringFsync(syncMs: number): Promise<Cluster> {
 describe("forwarded writes", () => {
   it("share the leader's next batch, and each gets its own reply", async () => {
     const cluster = await ledByNode1();
-    cluster.network.set({ leastDelayMs: 2, mostDelayMs: 2 });
+    cluster.network.set({ minDelayMs: 2, maxDelayMs: 2 });
     void cluster.node(1).propose(0);
     await cluster.clock.advance(0);
     const sizes: number[] = [];
@@ -42,8 +42,8 @@ describe("forwarded writes", () => {
 
   it("wait at most 5 ms for the previous batch to commit", async () => {
     const cluster = await ledByNode1();
-    cluster.network.set({ leastDelayMs: 1, mostDelayMs: 1 });
-    cluster.network.set({ leastDelayMs: 50, mostDelayMs: 50 }, { from: 1 });
+    cluster.network.set({ minDelayMs: 1, maxDelayMs: 1 });
+    cluster.network.set({ minDelayMs: 50, maxDelayMs: 50 }, { from: 1 });
     const leader = cluster.node(1);
     void leader.propose(1);
     await cluster.clock.advance(0);

@@ -42,7 +42,7 @@ describe("whileLeader", () => {
   it("logs why it cannot start if round trips outlast the lease", async () => {
     const lines: string[] = [];
     const cluster = await ledByNode1(() => ({ electionMs: 200, logger: { log: (_, line) => void lines.push(line) } }));
-    cluster.network.set({ leastDelayMs: 40, mostDelayMs: 40 });
+    cluster.network.set({ minDelayMs: 40, maxDelayMs: 40 });
     const workers = new Workers(cluster);
     await cluster.clock.advance(3_000);
     assertEquals([workers.maxActive, lines.filter((line) => line.includes("Increase electionMs")).length], [0, 1]);

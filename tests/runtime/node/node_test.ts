@@ -126,8 +126,8 @@ Deno.test("aborting a submitted command returns Timeout, and an unsubmitted one 
   });
 });
 
-Deno.test("commands beyond mostWaiting are rejected as Overloaded", async () => {
-  await withCluster(3, { mostWaiting: 10 }, async (cluster) => {
+Deno.test("commands beyond maxWaiting are rejected as Overloaded", async () => {
+  await withCluster(3, { maxWaiting: 10 }, async (cluster) => {
     const leader = await cluster.leader();
     const outcomes = await cluster.waitFor(Promise.all(Array.from({ length: 15 }, () => leader.propose(1))));
     assertEquals(outcomes.filter(E.isRight).length, 10);
@@ -136,8 +136,8 @@ Deno.test("commands beyond mostWaiting are rejected as Overloaded", async () => 
   });
 });
 
-Deno.test("reads beyond mostWaiting are rejected as Overloaded", async () => {
-  await withCluster(3, { mostWaiting: 10 }, async (cluster) => {
+Deno.test("reads beyond maxWaiting are rejected as Overloaded", async () => {
+  await withCluster(3, { maxWaiting: 10 }, async (cluster) => {
     const leader = await cluster.leader();
     const outcomes = await cluster.waitFor(Promise.all(Array.from({ length: 15 }, () => leader.read(null))));
     assertEquals(outcomes.filter(E.isRight).length, 10);
@@ -162,7 +162,7 @@ Deno.test("a read times out while waiting for the state machine", async () => {
 });
 
 Deno.test("a command that is too large is rejected", async () => {
-  await withCluster(1, { mostCommandBytes: 3 }, async (cluster) => {
+  await withCluster(1, { maxCommandBytes: 3 }, async (cluster) => {
     const leader = await cluster.leader();
     const outcome = left(await leader.propose(1234));
     assertObjectMatch(outcome, { type: "Rejected", reason: "TooLarge" });

@@ -97,7 +97,7 @@ Deno.test("a proposal that a later one has overtaken is rejected, not retried ou
     },
     clock: new SimulatedClock(),
     identity: { id: 1 },
-    settings: { mostWaiting: 10, maxQueuedBytes: 1_000 },
+    settings: { maxWaiting: 10, maxQueuedBytes: 1_000 },
     machine: {},
     requests: { rejected, timeoutMs: 1_000 },
     rpc: { run: "0123456789abcdef" },

@@ -8,7 +8,7 @@ import { applyValve, ledByNode1 } from "./faults.ts";
 describe("a read on the leader", () => {
   it("queries during the quorum round and answers after it", async () => {
     const cluster = await ledByNode1();
-    cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+    cluster.network.set({ minDelayMs: 10, maxDelayMs: 10 });
     let [queries, isAnswered] = [0, false];
     cluster.counter(1).query = () => ++queries;
     const read = cluster.node(1).read(null).finally(() => isAnswered = true);

@@ -79,7 +79,7 @@ Deno.test("closing a follower settles its forwarded reads", () =>
 
 Deno.test("replication resumes after a snapshot's acknowledgement is lost", () =>
   withCluster(3, { compaction: { entries: 8, keep: 1 } }, async (cluster) => {
-    cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+    cluster.network.set({ minDelayMs: 10, maxDelayMs: 10 });
     const leader = await cluster.leader();
     const away = await cluster.follower();
     await cluster.waitFor(leader.propose(1));

@@ -52,7 +52,7 @@ Deno.test("forwarded writes get their replies and apply once, whenever the leade
       const { id: leader } = await cluster.leader();
       const followers = [1, 2, 3].filter((id) => id !== leader).map((id) => cluster.node(id));
       await cluster.clock.advance(500);
-      cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+      cluster.network.set({ minDelayMs: 10, maxDelayMs: 10 });
       const writes = Promise.all(followers.flatMap((node) => [node.propose(1), node.propose(1)]));
       await cluster.clock.advance(ms);
       await cluster.stop(leader);
@@ -81,7 +81,7 @@ Deno.test("a forwarded write gets its reply, whenever a newly elected leader cra
       const first = await cluster.leader();
       const [second, third] = [1, 2, 3].filter((id) => id !== first.id).map((id) => cluster.node(id));
       await cluster.clock.advance(500);
-      cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+      cluster.network.set({ minDelayMs: 10, maxDelayMs: 10 });
       void first.transferLeadership(second.id);
       await cluster.clock.runUntil(() => second.status().role === "leader", ELECTION_MS);
       const write = third.propose(1);
@@ -98,7 +98,7 @@ Deno.test("a forwarded write gets its reply if the crashed leader restarts befor
     try {
       const [leader, follower] = [await cluster.leader(), await cluster.follower()];
       await cluster.clock.advance(500);
-      cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+      cluster.network.set({ minDelayMs: 10, maxDelayMs: 10 });
       const write = follower.propose(1);
       await cluster.clock.advance(5);
       await cluster.stop(leader.id);

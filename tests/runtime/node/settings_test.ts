@@ -17,12 +17,12 @@ const REFUSED: readonly (readonly [Wishes, string])[] = [
   [{ electionMs: Infinity }, "at most half of `electionMs` (Infinity)"],
   [{ requestTimeoutMs: NaN }, "`requestTimeoutMs` must be"],
   [{ compaction: { bytes: -1 } }, "`compaction.bytes` must be a non-negative number, got -1"],
-  [{ mostWaiting: NaN }, "`mostWaiting` must be"],
+  [{ maxWaiting: NaN }, "`maxWaiting` must be"],
   [{ sessions: { entries: NaN, sessions: 10 } }, "`sessions.entries` must be a non-negative number, got NaN"],
   [{ sessions: { entries: 10, sessions: 10, rememberMs: NaN } }, "`sessions.rememberMs` must be"],
   [{ skipEntries: JSON.parse('["17"]') }, '`skipEntries` must be an array of log indexes, as in [17], got "17"'],
   [{ skipEntries: JSON.parse("17") }, "`skipEntries` must be an array of log indexes, as in [17], got 17"],
-  [{ mostCommandBytes: 2 ** 30 }, "`mostCommandBytes` must be at most"],
+  [{ maxCommandBytes: 2 ** 30 }, "`maxCommandBytes` must be at most"],
 ];
 
 for (const [overrides, message] of REFUSED) {

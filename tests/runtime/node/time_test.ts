@@ -143,7 +143,7 @@ Deno.test("an idle leader appends one timestamp when something expires", async (
 });
 
 Deno.test("a key is kept for the retention period regardless of other keys, then evicted", async () => {
-  const sessions = { entries: 1_000_000, sessions: 5, most: 50 };
+  const sessions = { entries: 1_000_000, sessions: 5, max: 50 };
   await withCluster(1, { requestTimeoutMs: 200, sessions }, async (cluster) => {
     await add(cluster, 1, "key");
     const others = Array.from({ length: 49 }, (_, i) => cluster.node(1).propose(0, { idempotencyKey: `other ${i}` }));

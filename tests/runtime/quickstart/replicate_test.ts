@@ -167,7 +167,7 @@ describe("replicate", () => {
 
   it("commits a change that is larger than a command, across a snapshot and a new leader", async () => {
     const world = simulatedWorld(3);
-    const options = (id: number) => ({ ...world.options(id), mostCommandBytes: 500, compaction: { entries: 6 } });
+    const options = (id: number) => ({ ...world.options(id), maxCommandBytes: 500, compaction: { entries: 6 } });
     const repeat = (_: string, count: number): string => "🙂\ufeffé".repeat(count);
     const { clock, follower, isolate, leader, network, run, stores } = await started(repeat, "", { ...world, options });
     const result = follower.dispatch(2_000);

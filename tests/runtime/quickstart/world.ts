@@ -6,7 +6,7 @@ import type { MemberOptions } from "../../../effects/runtime/quickstart/mod.ts";
 
 export function simulatedWorld(size: number, seed = 1) {
   const [clock, random] = [new SimulatedClock(), seededRandom(seed)];
-  const network = memoryNetwork(clock, random, { leastDelayMs: 1, mostDelayMs: 3 });
+  const network = memoryNetwork(clock, random, { minDelayMs: 1, maxDelayMs: 3 });
   const ids = Array.from({ length: size }, (_, i) => i + 1);
   const cluster = ids.map((id) => `n${id}:1`);
   const storages = ids.map(() => memoryStorage());

@@ -199,7 +199,7 @@ Deno.test("a clock jump expires no key", () => {
 });
 
 Deno.test("a full table rejects new keys and still serves known ones", () => {
-  const { sessions, pass } = timed({ sessions: 1, most: 3 });
+  const { sessions, pass } = timed({ sessions: 1, max: 3 });
   sessions.judge(open, 1);
   for (const key of ["a", "b"]) reply(sessions.judge(keyed(key, "set"), 2), key);
   assertEquals(sessions.judge(keyed("c", "set"), 3), { type: "TooManyKeys" });

@@ -52,7 +52,7 @@ export async function servedKv() {
     },
     async stop(id: number): Promise<void> {
       await servers[id - 1].close();
-      await run(nodes[id - 1].close({ handOver: false }));
+      await run(nodes[id - 1].close({ transferLeadership: false }));
       await clock.advance(10_000);
     },
     async [Symbol.asyncDispose](): Promise<void> {

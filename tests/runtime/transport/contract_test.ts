@@ -19,7 +19,7 @@ import { memoryWorld, QUICK, tcpWorld, type World } from "./world.ts";
 const always = (name: string, fn: () => Promise<void>): void => Deno.test(name, fn);
 
 testContract("memory", () => memoryWorld(), always);
-testContract("memory with delays", () => memoryWorld({ leastDelayMs: 1, mostDelayMs: 20 }), always);
+testContract("memory with delays", () => memoryWorld({ minDelayMs: 1, maxDelayMs: 20 }), always);
 testContract("the protocol on pipes", () => pipeWorld(), always);
 testContract("tcp", () => tcpWorld({ limits: QUICK }), testsThatNeed("net"));
 testContract("tcp in Node and Bun", nodeWorld, testsThatNeed("net"));

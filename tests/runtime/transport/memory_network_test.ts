@@ -53,7 +53,7 @@ Deno.test("the in-memory network", async (t) => {
   });
 
   await t.step("delays a batch as a whole and preserves order", async () => {
-    const world = memoryWorld({ leastDelayMs: 5, mostDelayMs: 40 });
+    const world = memoryWorld({ minDelayMs: 5, maxDelayMs: 40 });
     const members = await startCluster(world, 2);
     const before = world.clock.now();
     send(members[0], heartbeat(1, 2, 0), heartbeat(1, 2, 1));
@@ -87,7 +87,7 @@ Deno.test("the in-memory network", async (t) => {
   });
 
   await t.step("is deterministic for a seed and differs between seeds", async () => {
-    const conditions: Partial<LinkConditions> = { loss: 0.1, duplication: 0.1, reordering: 0.1, mostDelayMs: 30 };
+    const conditions: Partial<LinkConditions> = { loss: 0.1, duplication: 0.1, reordering: 0.1, maxDelayMs: 30 };
     const run = async (seed: number): Promise<readonly number[]> => {
       const world = memoryWorld(conditions, seed);
       const members = await startCluster(world, 3);
@@ -137,7 +137,7 @@ Deno.test("the in-memory network", async (t) => {
         super.after(0, callback); // immediate callbacks do not count as timers
       }
     }
-    const world = memoryWorld({ leastDelayMs: 5, mostDelayMs: 40 }, 1, new CountingClock());
+    const world = memoryWorld({ minDelayMs: 5, maxDelayMs: 40 }, 1, new CountingClock());
     const members = await startCluster(world, 3);
     const late = await start(world, 4); // it is still connecting
     introduce([...members, late]);
@@ -149,7 +149,7 @@ Deno.test("the in-memory network", async (t) => {
   });
 
   await t.step("silently drops in-flight messages on a one-way cut", async () => {
-    const world = memoryWorld({ leastDelayMs: 10, mostDelayMs: 10 });
+    const world = memoryWorld({ minDelayMs: 10, maxDelayMs: 10 });
     const members = await startCluster(world, 2);
     const [a, b] = members;
     send(a, heartbeat(1, 2, 1));

@@ -37,7 +37,7 @@ export type { MemoryNetwork };
  * import { seededRandom } from "../../random/random.ts";
  * import { memoryNetwork } from "./memory_network.ts";
  *
- * const network = memoryNetwork(new SimulatedClock(), seededRandom(1), { mostDelayMs: 20, loss: 0.1 });
+ * const network = memoryNetwork(new SimulatedClock(), seededRandom(1), { maxDelayMs: 20, loss: 0.1 });
  * const transport = network.transport("node-1:7000"); // for `startNode`
  * network.cut(1, 2);
  * assertEquals(typeof transport.open, "function");
@@ -66,7 +66,7 @@ class MemoryFabric implements MemoryNetwork, NetworkInternals {
     readonly random: Pick<Random, "next">,
     conditions: Partial<LinkConditions> = {},
   ) {
-    this.conditions = new Conditions({ ...GOOD_CONDITIONS, ...conditions });
+    this.conditions = new Conditions(conditions);
   }
 
   /** @deprecated Use `faults`. */

@@ -9,8 +9,12 @@ import type { PeerMessage } from "../../../../core/message.ts";
 /** The behavior of one direction of a link. Probabilities range from 0 to 1. */
 export interface LinkConditions {
   /** The minimum latency in milliseconds. Default: 0. */
-  readonly leastDelayMs: number;
+  readonly minDelayMs?: number;
   /** The maximum latency in milliseconds. Messages flushed together arrive together and in order. Default: 0. */
+  readonly maxDelayMs?: number;
+  /** @deprecated Use `minDelayMs`. */
+  readonly leastDelayMs: number;
+  /** @deprecated Use `maxDelayMs`. */
   readonly mostDelayMs: number;
   /** The probability that a message, request or response is lost. Default: 0. */
   readonly loss: number;
@@ -81,8 +85,8 @@ export class Conditions {
   readonly #cuts = new Set<string>();
   readonly #known = new Map<string, LinkConditions>();
 
-  constructor(base: LinkConditions) {
-    this.#base = base;
+  constructor(base: Partial<LinkConditions>) {
+    this.#base = { ...GOOD_CONDITIONS, ...withRequiredNames(base) };
   }
 
   /** How many rules there are. */
@@ -90,7 +94,8 @@ export class Conditions {
     return this.#rules.length;
   }
 
-  set(conditions: Partial<LinkConditions>, where: Where): void {
+  set(given: Partial<LinkConditions>, where: Where): void {
+    const conditions = withRequiredNames(given);
     const kept = this.#rules.filter((rule) => !isWithin(rule.where, where) || !isCovered(rule.conditions, conditions));
     this.#rules = [...kept, { where, conditions }];
     this.#known.clear();
@@ -122,6 +127,15 @@ export class Conditions {
   isCut(from: NodeId, to: NodeId): boolean {
     return this.#cuts.size > 0 && this.#cuts.has(`${from} ${to}`);
   }
+}
+
+/** The former names of the delays are required fields of a released type, so the delays are stored under them. */
+function withRequiredNames({ maxDelayMs, minDelayMs, ...others }: Partial<LinkConditions>): Partial<LinkConditions> {
+  return {
+    ...others,
+    ...minDelayMs !== undefined && { leastDelayMs: minDelayMs },
+    ...maxDelayMs !== undefined && { mostDelayMs: maxDelayMs },
+  };
 }
 
 function isWithin(inner: Where, outer: Where): boolean {

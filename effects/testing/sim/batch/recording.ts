@@ -111,7 +111,7 @@ class SimulationRecorder implements Recorder {
     const clock = this.#clock = new ManualClock(now);
     // Use simulated time as wall time, so that all nodes' recordings share one clock.
     const wall = (): string => new Date(now()).toISOString();
-    this.#inner = fileRecorder({ ...place, clock, wall, mostBytes: Infinity, bufferBytes: Infinity });
+    this.#inner = fileRecorder({ ...place, clock, wall, maxBytes: Infinity, bufferBytes: Infinity });
   }
 
   begin(...start: Parameters<Recorder["begin"]>): void {

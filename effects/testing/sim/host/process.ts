@@ -85,13 +85,13 @@ export class Process<Command, Reply, Query, Answer> {
     this.#parts.gate.thaw();
     const closed = this.#transport?.close();
     const node = this.raft ?? await this.#starting?.catch(() => null);
-    await node?.close({ handOver: false }); // writes during shutdown go to the discarded pre-crash disk
+    await node?.close({ transferLeadership: false }); // writes during shutdown go to the discarded pre-crash disk
     await closed;
   }
 
   async close(): Promise<void> {
     const node = await this.#starting?.catch(() => null);
-    await node?.close({ handOver: false });
+    await node?.close({ transferLeadership: false });
   }
 
   #loggedError(message: string): void {

@@ -27,7 +27,7 @@ class Deployment {
 
   constructor(seed = 1) {
     this.random = seededRandom(seed);
-    this.network = memoryNetwork(this.clock, this.random, { leastDelayMs: 0.2, mostDelayMs: 1 });
+    this.network = memoryNetwork(this.clock, this.random, { minDelayMs: 0.2, maxDelayMs: 1 });
   }
 
   /** Starts the three listed nodes and sets the counter to 1. */
@@ -57,7 +57,7 @@ class Deployment {
     this.#stops.set(name, async () => {
       controller.abort();
       await started;
-      await this.nodes.get(name)?.close({ handOver: false });
+      await this.nodes.get(name)?.close({ transferLeadership: false });
       this.nodes.delete(name);
     });
   }

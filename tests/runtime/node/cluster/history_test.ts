@@ -117,7 +117,7 @@ describe("a new epoch", () => {
     const backup = await backUp(fleet);
     for (let round = 0; round < 10; round++) {
       await fleet.wipe(1, 2, 3);
-      fleet.network.set({ leastDelayMs: 10, mostDelayMs: 10 }, { from: 3 });
+      fleet.network.set({ minDelayMs: 10, maxDelayMs: 10 }, { from: 3 });
       for (const id of [1, 2, 3]) {
         await fleet.clock.advance(20);
         await restore(fleet, backup, [id]);

@@ -44,7 +44,7 @@ describe("versions", () => {
     for (let ms = 0; ms <= 40; ms += 5) {
       for (const via of [0, 1]) {
         await using fleet = new Fleet(3);
-        fleet.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+        fleet.network.set({ minDelayMs: 10, maxDelayMs: 10 });
         for (const id of [1, 2, 3]) await fleet.start(id);
         const findLeader = () => [...fleet.nodes.values()].find((node) => node.status().role === "leader");
         await fleet.clock.runUntil(() => findLeader() !== undefined, 30_000);
