@@ -83,6 +83,7 @@ export const BITMAP_COMMANDS: readonly DataCommand[] = [
       if (isNot && keys.length > 1) fail("BITOP NOT must be called with a single source key.");
       const values = yield* mapSteps(keys, (key) => context.string(key) ?? NO_BYTES);
       const result = new Uint8Array(values.reduce((max, { length }) => Math.max(max, length), 0));
+      context.space.journal.borrow(result.length);
       result.set(values[0]);
       for (const value of isNot ? values : values.slice(1)) {
         context.space.journal.charge(result.length - value.length);

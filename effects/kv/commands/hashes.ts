@@ -147,8 +147,9 @@ export const HASH_COMMANDS: readonly DataCommand[] = [
   ),
 ];
 
-export function getField({ tree }: Collection, field: Bytes): Bytes | undefined {
-  return tree.get(memberKey(field))?.subarray(UINT48);
+export function getField(hash: Collection, field: Bytes): Bytes | undefined {
+  hash.pin();
+  return hash.tree.get(memberKey(field))?.subarray(UINT48);
 }
 
 function readField(toReply: (value: Bytes | undefined) => RespReply): Handler {

@@ -246,7 +246,7 @@ function* search(
 ): Steps<number[]> {
   const ranks: number[] = [];
   let seen = 0;
-  for (const { value } of tree.items(0, size, isReversed)) {
+  for (const { value } of tree.scan(isReversed)) {
     if (equalBytes(value, element)) ranks.push(isReversed ? size - 1 - seen : seen);
     if (ranks.length >= count || ++seen >= maxLength) break;
     if (seen % 16 === 0) yield;

@@ -6,6 +6,7 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { compareBytes } from "../../runtime/bytes.ts";
 import type { Collection, Context, Handler } from "../engine/context.ts";
 import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
 import { bulk, forProtocol, integer, list, pairList, type RespReply, text } from "../engine/reply.ts";
@@ -29,6 +30,10 @@ export function memberKey(member: Bytes): Bytes {
 
 export function memberOf({ key }: Pair): Bytes {
   return key.subarray(UINT48);
+}
+
+export function byKey(a: Pair, b: Pair): number {
+  return compareBytes(a.key, b.key);
 }
 
 /** The items of a small set of integers in numeric order; undefined for any other set. */
@@ -79,18 +84,21 @@ export function randomMembers({ type, compact, replies }: Members, option?: stri
     if (count < -MAX_SAMPLES) fail(`value is out of range: count must be at least -${MAX_SAMPLES}`);
     const found = context.find(key, type);
     const items = (count >= found.size ? compact(found) : undefined) ?? (yield* sample(context, found, count));
+    found.derive(words.length * items.length);
     if (word === undefined) return bulk(items[0] && memberOf(items[0]));
     return words.length === 0 ? list(yield* memberReplies(items)) : pairList(yield* flatReplies(items, replies));
   };
 }
 
 /** Up to `count` distinct random items, or exactly `-count` with repetitions. */
-export function* sample(context: Context, { size, tree }: Collection, count: number): Steps<readonly Pair[]> {
+export function* sample(context: Context, source: Collection, count: number): Steps<readonly Pair[]> {
+  const { size, tree } = source;
   const items: Pair[] = [];
   // A Fisher-Yates shuffle that stores only the ranks it has displaced.
   const displaced = new Map<number, number>();
   for (let left = size; left > 0 && items.length < Math.abs(count);) {
     const rank = Math.floor(context.random() * left);
+    source.pin();
     items.push(tree.at(displaced.get(rank) ?? rank));
     if (count > 0) displaced.set(rank, displaced.get(--left) ?? left);
     yield;

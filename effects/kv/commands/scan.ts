@@ -15,6 +15,7 @@ import { bulk, error, type ErrorReply, integer, list, type RespReply, text } fro
 import { awaited, type Steps } from "../engine/steps.ts";
 import { asLatin1, commonPrefix, fromLatin1, hash48, withUint48 } from "../engine/words.ts";
 import { MIN_ENTRY_BYTES } from "../machine/registries.ts";
+import { ITEM_BYTES } from "../machine/tree.ts";
 import { int, keyword, parseOptions } from "./parse.ts";
 
 const PAGE = 256;
@@ -62,7 +63,10 @@ export const SCAN_COMMANDS: readonly DataCommand[] = [
   }),
   command("RANDOMKEY", "1.0.0 O(1) readonly", "Returns a random one of the first 100 keys", function* (context) {
     const keys: Bytes[] = [];
-    yield* visitKeys(context, NO_BYTES, NO_BYTES, RANDOM_AMONG, (key) => keys.push(key) < RANDOM_AMONG);
+    yield* visitKeys(context, NO_BYTES, NO_BYTES, RANDOM_AMONG, (key) => {
+      context.space.journal.borrow(key.length);
+      return keys.push(key) < RANDOM_AMONG;
+    });
     return bulk(keys[Math.floor(context.random() * keys.length)]);
   }),
 ];
@@ -90,8 +94,10 @@ export function matches({ space }: Context, pattern: Bytes, name: Bytes): boolea
   const worstCase = pattern.length * name.length;
   if (worstCase > 1 << 20) space.journal.charge(4 * worstCase);
   const isMatch = matchesGlob(pattern, name);
-  if (isMatch) space.journal.charge(name.length);
-  return isMatch;
+  if (!isMatch) return false;
+  space.journal.charge(name.length);
+  space.journal.borrow(ITEM_BYTES + name.length);
+  return true;
 }
 
 /** Visits the live keys with `prefix` from `start` on, until `visit` returns false. */

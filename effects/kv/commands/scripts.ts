@@ -22,6 +22,8 @@ const MAX_LOG_LINES = 100;
 
 export const NO_SCRIPT: ErrorReply = error("NOSCRIPT No matching script. Please use EVAL.");
 
+export const NOT_BUSY: ErrorReply = error("NOTBUSY No scripts in execution right now.");
+
 export const SCRIPT_COMMANDS: readonly DataCommand[] = [
   command(`EVAL script ${INPUTS}`, `2.6.0 O(N) may_replicate ${FLAGS}`, "Runs a Lua script", evaluate("source", false)),
   command(
@@ -75,7 +77,7 @@ export const SCRIPT_COMMANDS: readonly DataCommand[] = [
       "SCRIPT|KILL",
       "2.6.0 O(1) noscript allow_busy",
       "Has no effect: scripts end at their instruction limit",
-      () => error("NOTBUSY No scripts in execution right now."),
+      () => NOT_BUSY,
     ),
   ]),
 ];
@@ -92,7 +94,7 @@ function sourceOf(context: Context, sha: Bytes): Bytes | undefined {
 function* load(context: Context, source: Bytes, kind: keyof typeof MAX_BYTES): Steps<Script> {
   const { followUps, registries } = context.environment;
   const sha = sha1(source);
-  const [script, name] = [yield* compile(sha, source), fromLatin1(sha)];
+  const [script, name] = [yield* compile(sha, source, context.space.journal), fromLatin1(sha)];
   if ((context.lookUp(kind, name) ?? context.lookUp("loadedScripts", name)) !== undefined) return script;
   if (kind === "loadedScripts") registries[0].evaluatedScripts.delete(name);
   if (followUps === undefined) registries[0][kind].put(name, source, MAX_BYTES[kind]);
@@ -108,7 +110,7 @@ function evaluate(by: "source" | "sha", isReadOnly: boolean): Handler {
     if (count > words.length) fail("Number of keys can't be greater than number of args");
     const sha = by === "sha" ? first.map(toLower) : undefined;
     const script = yield* sha
-      ? compile(asLatin1(sha), sourceOf(context, sha) ?? fail(NO_SCRIPT))
+      ? compile(asLatin1(sha), sourceOf(context, sha) ?? fail(NO_SCRIPT), context.space.journal)
       : load(context, first, "evaluatedScripts");
     if (isReadOnly && script.flags?.includes("no-writes") === false) {
       fail("Can not execute a script with write flag using *_ro command.");
@@ -122,6 +124,7 @@ function evaluate(by: "source" | "sha", isReadOnly: boolean): Handler {
         log: (level, message) => logs.length < MAX_LOG_LINES && logs.push({ level, text: message }),
         random: () => context.random(),
       },
+      context.space.journal,
       words.slice(0, count),
       words.slice(count),
     );

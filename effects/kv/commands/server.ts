@@ -5,7 +5,7 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 import type { WatchedKey } from "../engine/call.ts";
-import type { Args, DataCommand, Translation } from "../engine/context.ts";
+import type { Args, Context, DataCommand, Translation } from "../engine/context.ts";
 import { command, inGroup, typed } from "../engine/definition.ts";
 import { fail, NO_SUCH_DATABASE, SYNTAX_ERROR, wrongArity } from "../engine/errors.ts";
 import { bulk, integer, line, list, OK, type RespReply, text, verbatim } from "../engine/reply.ts";
@@ -13,10 +13,11 @@ import { mapSteps } from "../engine/steps.ts";
 import { REDIS_VERSION } from "../engine/version.ts";
 import { readUint48, withUint48 } from "../engine/words.ts";
 import type { KeySpace } from "../machine/key_space.ts";
-import { either, int } from "./parse.ts";
+import { either, int, keyword } from "./parse.ts";
 import { asResult, asStatus } from "./replies.ts";
 
 const MAX_WATCH_BYTES = 16 << 20;
+const MIN_SETTINGS = new Map([["request-max-memory", 1 << 20], ["script-max-instructions", 1_000]]);
 
 export const SERVER_COMMANDS: readonly DataCommand[] = [
   ...inGroup("server", [
@@ -38,6 +39,8 @@ export const SERVER_COMMANDS: readonly DataCommand[] = [
       () => verbatim(`# Server\r\nredis_version:${REDIS_VERSION}\r\nredis_mode:standalone\r\n`),
     ),
   ]),
+  // Scripts get the same error for it as on a release without it, and clients reach the server's own CONFIG instead.
+  command("CONFIG [word [word ...]]", "0.2.0 O(1) may_replicate noscript internal", "Stores limits", configure),
   ...inGroup("pubsub", [
     typed(
       "PUBLISH channel message",
@@ -85,6 +88,24 @@ export function hasChanged(space: KeySpace, { key, token }: WatchedKey): boolean
 function tokenOf(space: KeySpace, key: Bytes): number {
   const registration = space.registries.watches.get(key);
   return registration === undefined ? -1 : 2 * readUint48(registration) + (space.has("default", key) ? 1 : 0);
+}
+
+/** `CONFIG SET name value` changes a setting. `CONFIG BUDGET id bytes member...` records a budget, or none for 0. */
+function configure({ space: { limits } }: Context, [action, name, value, ...members]: Args): RespReply {
+  if (value === undefined) fail(SYNTAX_ERROR);
+  if (either(action, "set", "budget")) {
+    const setting = keyword(name);
+    const min = MIN_SETTINGS.get(setting) ??
+      fail(`Unknown option or number of arguments for CONFIG SET - '${setting}'`);
+    const number = int(value);
+    if (number !== 0 && number < min) fail(`${setting} must be 0 for the default, or at least ${min}, got ${number}`);
+    limits.update({ [setting]: number });
+    return OK;
+  }
+  const [id, bytes, known] = [int(name), int(value), limits.current?.budgets ?? {}];
+  const budgets = members.map((word) => int(word)).map((member) => [member, member === id ? bytes : known[member]]);
+  limits.update({ budgets: Object.fromEntries(budgets.filter(([, budget]) => budget > 0)) });
+  return OK;
 }
 
 export function timeReply(ms: number): RespReply {

@@ -9,11 +9,12 @@ import type { Args, Collection, Context, DataCommand, Handler } from "../engine/
 import { command } from "../engine/definition.ts";
 import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
 import { bulk, integer, list, NIL, ONE, oneIf, set, ZERO } from "../engine/reply.ts";
-import { countSteps, mapSteps, type Steps } from "../engine/steps.ts";
+import { countSteps, mapSteps, sortSteps, type Steps } from "../engine/steps.ts";
 import { asLatin1 } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
 import {
   affected,
+  byKey,
   cardinality,
   memberKey,
   memberOf,
@@ -163,6 +164,7 @@ export function* combineMembers(
       const belongs = operation === "union"
         ? seen.add(asLatin1(item.key)).size > result.length
         : others.every(({ tree }) => (tree.get(item.key) !== undefined) === (operation === "inter"));
+      if (belongs) source.derive(1);
       if (belongs && result.push(item) >= limit) return result;
       yield;
     }
@@ -192,7 +194,8 @@ function stored(operation: SetOperation): Handler {
   return function* (context, [destination, ...keys]) {
     const items = yield* combineMembers(operation, yield* setsAt(context, keys));
     const target = context.create(destination, "set");
-    yield* mapSteps(items, ({ key }) => target.tree.put(key, NO_BYTES));
+    if (!target.fillsPages) yield* mapSteps(items, ({ key }) => target.tree.put(key, NO_BYTES));
+    else yield* target.tree.fill(yield* sortSteps(items, byKey));
     target.changed(`s${operation}store`);
     return integer(items.length);
   };

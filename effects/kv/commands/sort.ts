@@ -11,12 +11,15 @@ import { command } from "../engine/definition.ts";
 import { bulk, integer, list, type RespReply } from "../engine/reply.ts";
 import { mapSteps, sortSteps, type Steps } from "../engine/steps.ts";
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
+import { ITEM_BYTES } from "../machine/tree.ts";
 import { getField } from "./hashes.ts";
 import { insertElement } from "./lists.ts";
 import { memberOf } from "./members.ts";
 import { float, int, parseOptions } from "./parse.ts";
 import { readRanks } from "./sorted_sets/scores.ts";
 
+/** The memory of an element's score and its places in the merge sort. */
+const ROW_BYTES = 96;
 const OPTIONS = "[BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]";
 
 export const SORT_COMMANDS: readonly DataCommand[] = [
@@ -49,8 +52,10 @@ function* sort(context: Context, [key, ...words]: Args, mayStore: boolean): Step
   let elements = yield* elementsOf(context, key);
   if (isUnsorted && context.space.describe(key)?.type === "set") [by, isAlpha, isUnsorted] = ["#", true, false];
   if (!isUnsorted) {
+    const weightOf = lookupOf(context, by);
+    context.space.journal.borrow(ROW_BYTES * elements.length);
     const rows = yield* mapSteps(elements, (element) => {
-      const value = dereference(context, by, element);
+      const value = weightOf(element);
       if (isAlpha) return { element, score: value === undefined ? 0 : 1, label: value ?? NO_BYTES };
       return {
         element,
@@ -62,15 +67,18 @@ function* sort(context: Context, [key, ...words]: Args, mayStore: boolean): Step
     elements = sorted.map(({ element }) => element);
   } else if (direction < 0) elements.reverse();
   const values: (Bytes | undefined)[] = [];
+  const lookups = (patterns.length > 0 ? patterns : ["#"]).map((one) => [one.length, lookupOf(context, one)] as const);
   for (const element of elements.slice(offset, count < 0 ? undefined : offset + count)) {
-    for (const pattern of patterns.length > 0 ? patterns : ["#"]) {
-      context.space.journal.charge(pattern.length);
-      yield void values.push(dereference(context, pattern, element));
+    for (const [length, lookUp] of lookups) {
+      context.space.journal.charge(length);
+      if (patterns.length > 0) context.space.journal.borrow(ITEM_BYTES + element.length);
+      yield void values.push(lookUp(element));
     }
   }
   if (destinations.length === 0) return list(values.map(bulk));
   const target = context.create(destinations[0], "list");
-  yield* mapSteps(values, (value) => insertElement(target, target.size, value ?? NO_BYTES));
+  if (target.fillsPages) yield* target.tree.fill(values.map((value = NO_BYTES) => ({ key: NO_BYTES, value })));
+  else yield* mapSteps(values, (value) => insertElement(target, target.size, value ?? NO_BYTES));
   target.changed("sortstore");
   return integer(values.length);
 }
@@ -82,13 +90,14 @@ function* elementsOf(context: Context, key: Bytes): Steps<Bytes[]> {
   return yield* mapSteps(source.tree.items(), (item) => type === "set" ? memberOf(item) : item.value);
 }
 
-/** Resolves `#`, `prefix*suffix` or `prefix*suffix->field` for one element. */
-function dereference(context: Context, pattern: string, element: Bytes): Bytes | undefined {
-  const [, prefix, suffix, field] = /^([^*]*)\*(.*?)(?:->(.+))?$/s.exec(pattern) ?? [];
-  if (prefix === undefined) return pattern === "#" ? element : undefined;
-  const key = concatBytes([fromLatin1(prefix), element, fromLatin1(suffix)]);
-  if (field === undefined) return O.toUndefined(context.space.get("default", key));
-  return context.space.describe(key)?.type === "hash"
-    ? getField(context.find(key, "hash"), fromLatin1(field))
-    : undefined;
+/** The function that resolves `#`, `prefix*suffix` or `prefix*suffix->field` for an element. */
+function lookupOf(context: Context, pattern: string): (element: Bytes) => Bytes | undefined {
+  const [, ...parts] = /^([^*]*)\*(.*?)(?:->(.+))?$/s.exec(pattern) ?? [];
+  if (parts.length === 0) return (element) => pattern === "#" ? element : undefined;
+  const [prefix, suffix, field] = parts.map((part) => fromLatin1(part ?? ""));
+  return (element) => {
+    const key = concatBytes([prefix, element, suffix]);
+    if (field.length === 0) return O.toUndefined(context.space.get("default", key));
+    return context.space.describe(key)?.type === "hash" ? getField(context.find(key, "hash"), field) : undefined;
+  };
 }

@@ -171,22 +171,24 @@ function add(context: Context, args: Args): RespReply {
   return bulk(formatId(id));
 }
 
-function entryReply({ key, value }: Pair): RespReply {
+function entryReply(stream: Collection, { key, value }: Pair): RespReply {
+  stream.derive(1 + new Reader(value).count());
   return list([bulk(formatId(decodeId(key))), list(readList(new Reader(value), (reader) => bulk(reader.bytes())))]);
 }
 
 /** Up to `count` entries with ids in [first, last]. */
 function entries(
-  { size, tree }: Collection,
+  stream: Collection,
   first: bigint,
   last: bigint,
   count: number,
   isReversed = false,
 ): Steps<RespReply[]> {
+  const { size, tree } = stream;
   const [from, to] = [first, last + 1n].map((id) => id > MAX_ID ? size : tree.rank(encodeId(id)));
   return mapSteps(
     isReversed ? tree.items(Math.max(from, to - count), to, true) : tree.items(from, Math.min(to, from + count)),
-    entryReply,
+    (item) => entryReply(stream, item),
   );
 }
 
@@ -276,8 +278,8 @@ function* describeStream(context: Context, [, key, full, ...words]: Args): Steps
     "recorded-first-entry-id": bulk(formatId(size > 0 ? decodeId(tree.at(0).key) : 0n)),
     ...full !== undefined ? { "entries": list(yield* entries(stream, 0n, MAX_ID, count)), "groups": list([]) } : {
       "groups": ZERO,
-      "first-entry": size > 0 ? entryReply(tree.at(0)) : NIL,
-      "last-entry": size > 0 ? entryReply(tree.at(size - 1)) : NIL,
+      "first-entry": size > 0 ? entryReply(stream, tree.at(0)) : NIL,
+      "last-entry": size > 0 ? entryReply(stream, tree.at(size - 1)) : NIL,
     },
   };
   return map(Object.entries(fields).flatMap(([name, value]) => [text(name), value]));

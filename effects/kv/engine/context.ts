@@ -10,10 +10,10 @@ import type { Attributes, KeyType } from "../machine/attributes.ts";
 import type { KvReply } from "../machine/command.ts";
 import type { KvEvent, ScriptLog } from "../machine/events.ts";
 import { execute, type SingleCommand, type SingleReply } from "../machine/execute.ts";
-import { eventsOf, toWatchers } from "../machine/key_changes.ts";
+import { eventsOf, sizeOfEvent, toWatchers } from "../machine/key_changes.ts";
 import type { KeySpace } from "../machine/key_space.ts";
 import type { Registries } from "../machine/registries.ts";
-import { Tree } from "../machine/tree.ts";
+import { ITEM_BYTES, Tree } from "../machine/tree.ts";
 import { type Call, type CallLimits, DEFAULT_CALL_LIMITS } from "./call.ts";
 import { type CommandInfo, type CommandTable, keysIn } from "./command_table.ts";
 import { fail, replyOfError, WRONG_TYPE } from "./errors.ts";
@@ -97,10 +97,16 @@ export class Context {
     const reply = yield* complete(execute(this.space, command));
     const kept = toWatchers(command, reply);
     for (const event of kept === null ? [] : eventsOf({ command, reply: kept, time: this.space.time })) {
-      this.environment.changes.push(event);
+      this.emit(event);
     }
     if (reply.type !== "Failed") this.environment.writes?.push(command);
     return reply;
+  }
+
+  /** Reports a change to watchers. */
+  emit(event: KvEvent): void {
+    this.space.journal.keep(sizeOfEvent(event));
+    this.environment.changes.push(event);
   }
 
   /** The collection at `key`, for reading or removing. A missing key is an empty collection. */
@@ -186,16 +192,32 @@ export class Collection {
     return this.tree.size;
   }
 
+  /** Whether bulk writes go by pages. The page layout is replicated state, so it changes only with the stored limits. */
+  get fillsPages(): boolean {
+    return this.#context.space.journal.limits !== undefined;
+  }
+
+  /** Charges for objects that a command derives from `count` elements. */
+  derive(count: number): void {
+    this.#context.space.journal.borrow(ITEM_BYTES * count);
+  }
+
+  /** Charges for an element that was looked up alone. A view of it keeps its whole page in memory. */
+  pin(): void {
+    this.derive(4);
+  }
+
   /** Completes a write: creates the key or deletes it if it is empty, aborts its watchers and emits `event`. */
   changed(event: string): void {
-    const { space, changes } = this.#context.environment;
+    const context = this.#context;
+    const { space } = context;
     const [cf, key] = ["default", this.key] as const;
     const isEmpty = this.size === 0 && this.#attributes.type !== "stream";
-    if (this.exists || !isEmpty) changes.push({ type: "Changed", cf, key, event });
+    if (this.exists || !isEmpty) context.emit({ type: "Changed", cf, key, event });
     if (isEmpty) {
       if (!this.exists && !space.has(cf, key)) return;
       space.remove(cf, key);
-      changes.push({ type: "Deleted", cf, key });
+      context.emit({ type: "Deleted", cf, key });
     } else if (this.exists) space.touch(key);
     else space.put(cf, key, NO_BYTES, this.#attributes);
     this.exists = !isEmpty;

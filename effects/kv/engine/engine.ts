@@ -15,6 +15,7 @@ import type { KeySpace } from "../machine/key_space.ts";
 import { Pages } from "../machine/pages.ts";
 import type { Read, Replies } from "../machine/query.ts";
 import { Registries } from "../machine/registries.ts";
+import { WORD_BYTES } from "../machine/cluster_limits.ts";
 import { memoryStore } from "../store/memory_store.ts";
 import { StoreFailure } from "../store/store.ts";
 import type { Call } from "./call.ts";
@@ -40,8 +41,10 @@ export class Engine {
     }
     const environment: Environment = { space, now: space.time, registries: [space.registries], changes: [], logs: [] };
     const replies: RespReply[] = [];
+    let used = 0;
     for (const call of calls) {
-      replies.push(yield* runCall(environment, call));
+      replies.push(yield* runCall(environment, call, { used }));
+      used += space.journal.memory;
       yield;
     }
     const { changes, logs } = environment;
@@ -61,8 +64,10 @@ export class Engine {
     };
     const replies: RespReply[] = [];
     for (const call of calls) {
-      const reply = yield* runCall(environment, call, true);
-      if (replies.push(reply) === calls.length || (maxBytes -= sizeOfReply(reply)) < 0) break;
+      const reply = yield* runCall(environment, call, { isReadOnly: true });
+      // Many small elements take far more memory than their bytes.
+      maxBytes -= Math.max(sizeOfReply(reply), space.journal.memory >> 4);
+      if (replies.push(reply) === calls.length || maxBytes < 0) break;
       if (replies.length % 8 === 1 || space.journal.bytes > 4_096) yield;
     }
     if (this.#local.pages.isDirty) yield* this.#local.pages.flush();
@@ -75,6 +80,7 @@ export class Engine {
       followUps,
       logs,
       scripts,
+      limits: space.limits.current,
       keepsCollections: space.store.keepsCollections === true,
     };
   }
@@ -85,12 +91,19 @@ export function localRegistries(): Registries {
   return new Registries(new Pages(memoryStore(), "system", new Journal()));
 }
 
-/** Runs a call. If it exceeds a limit, it is rolled back and answered with an error. */
-export function* runCall(environment: Environment, call: Call, isReadOnly = false): Steps<RespReply> {
+/**
+ * Runs a call. If it exceeds a limit, it is rolled back and answered with an error. `used` is the memory that the
+ * earlier calls of its log entry hold.
+ */
+export function* runCall(
+  environment: Environment,
+  call: Call,
+  { isReadOnly = false, used = 0 } = {},
+): Steps<RespReply> {
   const { changes, space, writes } = environment;
   const changesBefore = changes.length;
   const context = new Context(environment, DATA_COMMANDS, call);
-  space.journal.begin(true);
+  space.journal.beginCall(space.limits.current, used);
   try {
     if (!call.multi && call.requests.length !== 1) {
       return error("ERR a call without multi must have exactly one request");
@@ -101,6 +114,7 @@ export function* runCall(environment: Environment, call: Call, isReadOnly = fals
     const replies: RespReply[] = [];
     let bytes = 0;
     for (const request of call.requests) {
+      space.journal.borrow(WORD_BYTES * request.length);
       const command = resolve(request, isReadOnly);
       const reply = "run" in command ? yield* context.run(command, request) : command;
       bytes += sizeOfReply(reply);

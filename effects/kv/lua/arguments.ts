@@ -5,7 +5,7 @@
  */
 import { formatDouble, parseDouble } from "../engine/doubles.ts";
 import type { Step } from "../engine/steps.ts";
-import { meter } from "./meter.ts";
+import { meter, STRING_BYTES } from "./meter.ts";
 import { Table, type Value } from "./table.ts";
 
 /** One return value, or several. */
@@ -146,6 +146,7 @@ export class TextBuilder {
     meter.checkLength(this.text.length + part.length);
     meter.execute(1);
     meter.scan(part.length);
+    meter.hold(part.length + STRING_BYTES);
     this.text += part;
   }
 }

@@ -229,14 +229,19 @@ function meterInstructions({ ldebug }: Untyped, onPause: (thread: Untyped) => vo
     }
     meter.execute(1);
     if (stack.length > thread.chargedSlots) {
-      meter.allocate(OBJECT_BYTES * (stack.length - thread.chargedSlots));
+      allocateObjects(stack.length - thread.chargedSlots);
       thread.chargedSlots = stack.length;
     }
     const { opcode, B, C, Bx } = ci.l_code[ci.l_savedpc - 1];
-    if (opcode === OP_CLOSURE) meter.allocate(OBJECT_BYTES * (1 + ci.func.value.p.p[Bx].upvalues.length));
+    if (opcode === OP_CLOSURE) allocateObjects(1 + ci.func.value.p.p[Bx].upvalues.length);
     else if (opcode === OP_VARARG) meter.execute(ci.l_base - ci.funcOff);
     else if (opcode === OP_CONCAT) concatenate(stack, ci.l_base + B, ci.l_base + C);
   };
+}
+
+/** Charges for stack slots with their call frames, or for a closure and its upvalues. */
+function allocateObjects(count: number): void {
+  meter.allocate(OBJECT_BYTES * count, 3 * OBJECT_BYTES * count);
 }
 
 function reportExceptions(lvm: Untyped, onException: Hooks["onException"]): void {

@@ -19,7 +19,7 @@ import {
 } from "./arguments.ts";
 import { type Fengari, loadFengari, withPortablePow } from "./fengari.ts";
 import type { Untyped } from "./fengari_modules.ts";
-import { Meter, meter, metered } from "./meter.ts";
+import { type Meter, meter, metered } from "./meter.ts";
 import { toLua51Message, toLua53Source } from "./syntax.ts";
 import { type Reference, Table, type Value } from "./table.ts";
 
@@ -103,7 +103,7 @@ export class Interpreter<State> {
 
   /** Wraps a library function as a Lua value. */
   native(work: Native<State>): Value {
-    meter.allocate(256);
+    meter.allocate(256, 768);
     return this.#reference((thread) => {
       const args = new Arguments(this.#fengari.pop(thread, this.#fengari.api.lua_gettop(thread)));
       meter.execute(CALL_COST + args.count / 4);
@@ -130,12 +130,24 @@ export class Interpreter<State> {
     return typeof result === "string" ? toLua51Message(result) : result;
   }
 
+  /** The approximate memory of a compiled function. */
+  sizeOf(compiled: Value): number {
+    const sizeOf = ({ code, k, p }: Untyped): number =>
+      p.reduce((sum: number, inner: Untyped) => sum + sizeOf(inner), 1_024 + 128 * (code.length + k.length));
+    return sizeOf(((compiled as Reference).value as Untyped).p);
+  }
+
   /** Runs a compiled function with additional globals. `finish` converts its outcome, still within the script's limits. */
-  *run<A>(compiled: Value, state: State, globals: Record<string, Value>, finish: (outcome: Outcome) => A): Steps<A> {
+  *run<A>(
+    compiled: Value,
+    state: State,
+    usage: Meter,
+    globals: Record<string, Value>,
+    finish: (outcome: Outcome) => A,
+  ): Steps<A> {
     const thread = this.#newThread().value;
     this.#fengari.push(thread, compiled);
     const execution: Execution<State> = { state, thread };
-    const usage = new Meter();
     for (;;) {
       // Other nodes in this process may have run scripts during the pause.
       for (const name in globals) this.globals.set(name, globals[name]);
@@ -144,7 +156,8 @@ export class Interpreter<State> {
       try {
         status = metered(usage, () => withPortablePow(() => this.#resume(thread, null, 0)));
       } finally {
-        this.#execution = undefined;
+        this.#execution = this.#caller = undefined;
+        for (const name in globals) this.globals.set(name, false);
       }
       if (execution.pause === undefined) return metered(usage, () => finish(this.#outcome(thread, status)));
       yield execution.pause.step;
@@ -228,7 +241,9 @@ export class Interpreter<State> {
   #popError(thread: Untyped): Value {
     meter.execute(100);
     const [error] = this.#fengari.pop(thread, 1);
-    return typeof error === "string" ? toLua51Message(error) : error;
+    if (typeof error !== "string") return error;
+    meter.hold(2 * error.length);
+    return toLua51Message(error);
   }
 
   /** `pcall`, or `xpcall` with a handler. As in Redis, `pcall` turns the error table of a command into a string. */
@@ -254,7 +269,7 @@ export class Interpreter<State> {
     };
     const create = (args: Arguments): Reference => {
       if (typeOf(args.optional(1)) !== "function") throw new BadArgument(1, "Lua function expected");
-      meter.allocate(1_024);
+      meter.allocate(1_024, 2_048);
       const thread = this.#newThread();
       push(thread.value, args.optional(1));
       return thread;

@@ -5,28 +5,47 @@
  * @module
  */
 import { LimitExceeded } from "../engine/errors.ts";
+import { Journal } from "../machine/journal.ts";
+import { DEFAULT_INSTRUCTIONS } from "../machine/cluster_limits.ts";
 
-const MAX_INSTRUCTIONS = 10_000_000;
-/** Includes garbage, because the time of a collection differs between replicas. */
-const MAX_ALLOCATED_MIB = 256;
+/** The limit on nominal allocations, which is all that applies before the cluster has stored its limits. */
+const BASE_ALLOCATED_MIB = 256;
 const MAX_STRING_MIB = 16;
 const BYTES_PER_INSTRUCTION = 16;
 const PAUSE_INTERVAL = 10_000;
 
+/** A script that works through a long reply earns instructions for it, whereas an endless loop still ends early. */
+const INSTRUCTIONS_PER_ELEMENT = 1_000;
+const MAX_EARNED_FACTOR = 10;
+
 /** The resources that one script has used. */
 export class Meter {
+  readonly journal: Journal;
   #instructions: number;
   #bytes: number;
+  #maxInstructions: number;
   #pausedAt = 0;
 
-  constructor(start = 0) {
-    this.#instructions = this.#bytes = start;
+  /** Memory is charged to `journal`. Without one, nothing is limited. */
+  constructor(journal?: Journal) {
+    this.journal = journal ?? new Journal();
+    this.#instructions = this.#bytes = journal === undefined ? -Infinity : 0;
+    this.#maxInstructions = journal?.limits?.instructions ?? DEFAULT_INSTRUCTIONS;
   }
 
   execute(instructions: number): void {
-    if ((this.#instructions += instructions) > MAX_INSTRUCTIONS) {
-      throw new LimitExceeded(`the script executed more than ${MAX_INSTRUCTIONS} instructions`);
+    if ((this.#instructions += instructions) > this.#maxInstructions) {
+      const setting = this.journal.limits === undefined ? "" : " (script-max-instructions)";
+      throw new LimitExceeded(`the script executed more than ${this.#maxInstructions} instructions${setting}`);
     }
+  }
+
+  /** Call when a command has replied with this many elements. */
+  received(elements: number): void {
+    const base = this.journal.limits?.instructions;
+    if (base === undefined) return;
+    const earned = Math.min(base + INSTRUCTIONS_PER_ELEMENT * elements, MAX_EARNED_FACTOR * base);
+    this.#maxInstructions = Math.max(this.#maxInstructions, earned);
   }
 
   /** Charges for reading `bytes` in native code. */
@@ -34,10 +53,27 @@ export class Meter {
     this.execute(bytes / BYTES_PER_INSTRUCTION);
   }
 
-  allocate(bytes: number): void {
-    if ((this.#bytes += bytes) > MAX_ALLOCATED_MIB << 20) {
-      throw new LimitExceeded(`the script allocated more than ${MAX_ALLOCATED_MIB} MiB of memory`);
+  /**
+   * Charges for an allocation of `real` bytes. The `nominal` size paces the pauses and counts towards the base limit.
+   * Both include garbage, because the time of a collection differs between replicas.
+   */
+  allocate(nominal: number, real: number = nominal): void {
+    if ((this.#bytes += nominal) > BASE_ALLOCATED_MIB << 20 && this.journal.limits === undefined) {
+      throw new LimitExceeded(`the script allocated more than ${BASE_ALLOCATED_MIB} MiB of memory`);
     }
+    this.journal.borrow(real);
+    if (this.#bytes > BASE_ALLOCATED_MIB << 20 || this.#instructions > DEFAULT_INSTRUCTIONS) this.journal.exceedBase();
+  }
+
+  /** Charges for memory that has no nominal size. */
+  hold(bytes: number): void {
+    this.allocate(0, bytes);
+  }
+
+  /** Checks that there is room for memory which is released again at once. */
+  reserve(bytes: number): void {
+    this.hold(bytes);
+    this.journal.borrow(-bytes);
   }
 
   /** Call before building a string. */
@@ -60,8 +96,14 @@ export class Meter {
   }
 }
 
+/** The memory of a string besides its characters. */
+export const STRING_BYTES = 48;
+
+/** The memory that compiling takes per byte of source, at worst. */
+export const COMPILED_BYTES = 80;
+
 /** The meter of the running script. It is global because the interpreter's callbacks carry no context. */
-export let meter: Meter = new Meter(-Infinity);
+export let meter: Meter = new Meter();
 
 /** Charges synchronous `work` to `current`. */
 export function metered<A>(current: Meter, work: () => A): A {

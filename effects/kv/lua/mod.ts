@@ -8,6 +8,7 @@ import { fail, LimitExceeded } from "../engine/errors.ts";
 import { error, type RespReply } from "../engine/reply.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
 import { asLatin1 } from "../engine/words.ts";
+import type { Journal } from "../machine/journal.ts";
 import { LuaError, toText } from "./arguments.ts";
 import { Interpreter } from "./interpreter.ts";
 import { baseLibrary, type BaseState } from "./library/base.ts";
@@ -18,6 +19,7 @@ import { REDIS, type RedisState, type ScriptHost } from "./library/redis.ts";
 import { stringLibrary } from "./library/string.ts";
 import { STRUCT } from "./library/struct.ts";
 import { TABLE } from "./library/table.ts";
+import { COMPILED_BYTES, Meter } from "./meter.ts";
 import { toReply } from "./replies.ts";
 import { Table, type Value } from "./table.ts";
 
@@ -28,12 +30,12 @@ type State = BaseState & JsonState & MathState & RedisState;
 export interface Script {
   /** The flags in its shebang line, if it has one. */
   readonly flags?: readonly string[];
-  run(host: ScriptHost, keys: readonly Bytes[], args: readonly Bytes[]): Steps<RespReply>;
+  run(host: ScriptHost, journal: Journal, keys: readonly Bytes[], args: readonly Bytes[]): Steps<RespReply>;
 }
 
 /** Compiling cannot pause. */
 const MAX_SCRIPT_BYTES = 1 << 20;
-const MAX_CACHED_BYTES = 2 << 20;
+const MAX_CACHED_BYTES = 16 << 20;
 const FLAGS = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
 let loading: Promise<Interpreter<State>> | undefined;
@@ -47,7 +49,9 @@ export async function loadLua(): Promise<unknown> {
 }
 
 /** Compiles the script with this SHA-1, or fails the command. */
-export function* compile(sha: string, source: Bytes): Steps<Script> {
+export function* compile(sha: string, source: Bytes, journal: Journal): Steps<Script> {
+  // The cache differs between replicas, so a hit needs as much room as a miss.
+  if (source.length <= MAX_SCRIPT_BYTES) new Meter(journal).reserve(COMPILED_BYTES * source.length);
   const cached = cache.get(sha);
   if (cached !== undefined) return cached;
   if (source.length > MAX_SCRIPT_BYTES) {
@@ -59,10 +63,12 @@ export function* compile(sha: string, source: Bytes): Steps<Script> {
   if (typeof compiled === "string") fail(`Error compiling script (new function): ${compiled}`);
   const script: Script = {
     flags,
-    *run(host, keys, args) {
+    *run(host, journal, keys, args) {
       const state: State = { call: host.call, log: host.log, random: host.random, protocol: 2 };
+      const before = journal.borrowed;
       try {
-        return yield* lua.run(compiled, state, { KEYS: tableOf(keys), ARGV: tableOf(args) }, ({ ok, value, line }) => {
+        const globals = { KEYS: tableOf(keys), ARGV: tableOf(args) };
+        return yield* lua.run(compiled, state, new Meter(journal), globals, ({ ok, value, line }) => {
           if (ok) return toReply(value, state.protocol);
           return error(errorText(value) + (line === undefined ? "" : ` script: ${sha}, on @user_script:${line}.`));
         });
@@ -70,14 +76,17 @@ export function* compile(sha: string, source: Bytes): Steps<Script> {
         // A defect in the interpreter recurs on every replica and must not stop them. A failing store must stop this one.
         if (cause instanceof LimitExceeded || state.isInCommand) throw cause;
         throw new LimitExceeded("the script caused an internal error in the interpreter", { cause });
+      } finally {
+        journal.borrowed = before;
       }
     },
   };
-  if (cachedBytes > MAX_CACHED_BYTES) {
+  const size = source.length + lua.sizeOf(compiled);
+  if (cachedBytes + size > MAX_CACHED_BYTES) {
     cache.clear();
     cachedBytes = 0;
   }
-  cachedBytes += source.length + 256;
+  cachedBytes += size;
   cache.set(sha, script);
   return script;
 }

@@ -28,6 +28,7 @@ import { Table, type Value } from "./table.ts";
 
 const MAX_DEPTH = 200;
 const VALUE_COST = 10;
+const [REPLY_BYTES, BULK_BYTES] = [96, 256];
 
 /** The result of `redis.call`. */
 export function toValue(general: RespReply, protocol: Protocol): Value {
@@ -49,6 +50,7 @@ export function toValue(general: RespReply, protocol: Protocol): Value {
     case "List":
     case "Map":
     case "Set": {
+      meter.received(reply.items.length);
       const items = reply.items.map((item) => toValue(item, protocol));
       if (reply.type === "List" || protocol === 2) return Table.of(items);
       const table = new Table();
@@ -65,6 +67,7 @@ export function toValue(general: RespReply, protocol: Protocol): Value {
 /** The reply for a script's return value. */
 export function toReply(value: Value, protocol: Protocol, depth = 0): RespReply {
   meter.execute(VALUE_COST);
+  meter.journal.keep(typeof value === "string" ? BULK_BYTES : REPLY_BYTES);
   if (typeof value === "string") return bulk(fromLatin1(charged(value)));
   if (typeof value === "number") {
     return integer(Number.isSafeInteger(toLong(value)) ? toLong(value) : BigInt(toLong(value)));
@@ -98,6 +101,7 @@ function typedReply(table: Table, convert: (item: Value) => RespReply): RespRepl
 }
 
 function charged(text: string): string {
-  meter.allocate(4 * text.length);
+  meter.allocate(4 * text.length, 0);
+  meter.journal.keep(2 * text.length); // The reply, and its encoding for the client.
   return text;
 }

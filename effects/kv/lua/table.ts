@@ -25,9 +25,10 @@ interface Slot {
   next: number;
 }
 
-const TABLE_BYTES = 200;
-const ITEM_BYTES = 16;
-const SLOT_BYTES = 80;
+const NOMINAL = { table: 200, item: 16, slot: 80 };
+/** An item or slot includes a boxed number or a short string. An array or a map starts with spare capacity. */
+const REAL = { table: 160, array: 160, item: 40, map: 240, slot: 160 };
+const ENTRY_BYTES = 64;
 const DOUBLE = new DataView(new ArrayBuffer(8));
 
 export class Table {
@@ -41,7 +42,7 @@ export class Table {
   #lastFree = 0;
 
   constructor(arraySize = 0, hashSize = 0) {
-    meter.allocate(TABLE_BYTES);
+    meter.allocate(NOMINAL.table, REAL.table);
     if (arraySize + hashSize > 0) this.#resize(arraySize, hashSize);
   }
 
@@ -107,6 +108,7 @@ export class Table {
 
   entries(): (readonly [Value, Value])[] {
     const entries = [];
+    meter.hold(ENTRY_BYTES * (this.#array.length + this.#slots.length));
     for (let entry = this.next(undefined); entry; entry = this.next(entry[0])) entries.push(entry);
     meter.execute(entries.length);
     return entries;
@@ -176,7 +178,10 @@ export class Table {
   #resize(arraySize: number, hashSize: number): void {
     const slots = this.#slots;
     this.#lastFree = hashSize === 0 ? 0 : 1 << ceilLog2(hashSize);
-    meter.allocate(ITEM_BYTES * arraySize + SLOT_BYTES * this.#lastFree);
+    meter.allocate(
+      NOMINAL.item * arraySize + NOMINAL.slot * this.#lastFree,
+      partBytes(arraySize, this.#lastFree) - partBytes(this.#array.length, slots.length),
+    );
     this.#slots = new Array<Slot>(this.#lastFree).fill(UNUSED);
     this.#positions = hashSize === 0 ? undefined : new Map();
     while (this.#array.length < arraySize) this.#array.push(undefined);
@@ -188,6 +193,11 @@ export class Table {
 }
 
 const UNUSED: Slot = { key: undefined, value: undefined, hash: 0, next: -1 };
+
+/** The memory of an array part and a hash part with these sizes. */
+function partBytes(items: number, slots: number): number {
+  return (items && REAL.array + REAL.item * items) + (slots && REAL.map + REAL.slot * slots);
+}
 
 function hashOf(key: Value): number {
   if (typeof key === "string") {

@@ -230,8 +230,8 @@ export interface Value extends Tagged<"Value"> {
 /** The command had no effect. */
 export interface Failed extends Tagged<"Failed"> {
   /**
-   * The cause. `TooLong`: the value would exceed 512 MiB, or a transaction read more than 64 MiB. `NoKey` and `Exists`:
-   * the source of a copy is missing, or its destination exists. `NoDeadlines` and `CannotClear`: the store lacks the
+   * The cause. `TooLong`: the value would exceed 512 MiB, a transaction read more than 64 MiB, or the command needs more
+   * memory than the cluster allows. `NoKey` and `Exists`: the source of a copy is missing, or its destination exists. `NoDeadlines` and `CannotClear`: the store lacks the
    * feature. `WrongType`: the key holds a collection.
    */
   readonly reason:

@@ -136,7 +136,7 @@ function overwrite(space: KeySpace, command: AppendValue | SetRange): Count | Fa
   if (command.type === "SetRange" && value.length === 0) return count(old.length);
   const offset = command.type === "SetRange" ? command.offset : old.length;
   if (offset + value.length > MAX_VALUE_LENGTH) return failed("TooLong");
-  const result = grown(old, offset + value.length);
+  const result = grown(space, old, offset + value.length);
   result.set(value, offset);
   space.update(cf, key, result);
   return count(result.length);
@@ -145,7 +145,7 @@ function overwrite(space: KeySpace, command: AppendValue | SetRange): Count | Fa
 function setBit(space: KeySpace, { cf, key, offset, on }: SetBit): Count | Failed {
   const [at, bit] = [Math.floor(offset / 8), 0x80 >> offset % 8];
   if (at >= MAX_VALUE_LENGTH) return failed("TooLong");
-  const value = grown(O.toUndefined(space.getString(cf, key)) ?? NO_BYTES, at + 1);
+  const value = grown(space, O.toUndefined(space.getString(cf, key)) ?? NO_BYTES, at + 1);
   const wasOn = (value[at] & bit) !== 0;
   value[at] = on ? value[at] | bit : value[at] & ~bit;
   space.update(cf, key, value);
@@ -203,7 +203,9 @@ function* copyTrees({ elements, journal }: KeySpace, from: number): Steps<number
   const roots = [elements.allocate(), elements.allocate()];
   for (const [i, root] of roots.entries()) {
     const tree = new Tree(elements, root);
-    for (const item of new Tree(elements, from + i, journal).items()) yield void tree.insert(tree.size, item);
+    // The page layout is replicated state, so it changes only with the stored limits.
+    if (journal.limits !== undefined) yield* elements.copy(from + i, root);
+    else for (const item of new Tree(elements, from + i, journal).items()) yield void tree.insert(tree.size, item);
   }
   return roots[0];
 }
@@ -232,7 +234,8 @@ function deadlineAfter(space: KeySpace, key: Bytes, lifetime: Lifetime): number 
 }
 
 /** A copy of `value`, padded with zeros to at least `length`. */
-function grown(value: Bytes, length: number): Bytes {
+function grown({ journal }: KeySpace, value: Bytes, length: number): Bytes {
+  journal.borrow(Math.max(value.length, length));
   const result = new Uint8Array(Math.max(value.length, length));
   result.set(value);
   return result;

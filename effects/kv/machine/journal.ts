@@ -1,48 +1,127 @@
 /**
  * Rollback and resource limits for one request.
  *
+ * Memory is estimated from sizes and counts, never measured, so every replica aborts a request at the same point.
+ * Changing a cost changes the meaning of log entries and needs a new cluster version.
+ *
  * @module
  */
 import { LimitExceeded } from "../engine/errors.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
+import type { ClusterLimits } from "./cluster_limits.ts";
 
-const MAX_MIB = 256;
-const MAX_ELEMENTS = 2_000_000;
+/** The limits on data that applied before memory was counted. They still bound the time that a request takes. */
+const BASE_MIB = 256;
+const BASE_ELEMENTS = 2_000_000;
+/** With this much memory or more per element, a higher memory limit also raises the limit on elements. */
+const MEMORY_PER_ELEMENT = 128;
+
+/** A written byte is held by the batch, by the memtable, and by the copy that is being flushed. */
+export const WRITE_COPIES = 3;
+
+/** A call gets at least this share of the limit, however much the calls before it in its log entry have used. */
+const MIN_CALL_SHARE = 1 / 256;
 
 export class Journal {
   /** The actions that revert the writes so far; null when no rollback is possible. */
   undo: (() => void)[] | null = null;
+  /** The limits in effect. Undefined before the cluster has stored any, when only the base limits apply. */
+  limits: ClusterLimits | undefined;
   /** The bytes that the request has read and written. */
   bytes = 0;
+  /** Memory that the request needs for now: its arguments, what it has read, and the values of a script. */
+  borrowed = 0;
+  /** Memory that stays in use until the log entry has been applied: writes, events and a script's reply. */
+  #kept = 0;
   #elements = 0;
-  #isLimited = false;
+  #isBeyondBase = false;
+  #maxBytes = Infinity;
+  #maxElements = Infinity;
+  #maxMemory = Infinity;
 
-  /** Typed transactions have no limits, because older logs must replay as they first did. */
-  begin(isLimited: boolean): void {
-    this.undo = [];
-    this.#isLimited = isLimited;
-    this.bytes = this.#elements = 0;
+  /** Starts a call. `used` is the memory that earlier calls of the same log entry still hold. */
+  beginCall(limits: ClusterLimits | undefined, used = 0): void {
+    const memory = limits?.memoryBytes ?? 0;
+    this.beginTyped(limits);
+    this.limits = limits;
+    this.#maxBytes = Math.max(BASE_MIB << 20, memory);
+    this.#maxElements = Math.max(BASE_ELEMENTS, Math.floor(memory / MEMORY_PER_ELEMENT));
+    if (limits === undefined) return;
+    this.#maxMemory = limits.isStrict ? Math.max(memory - used, memory * MIN_CALL_SHARE) : memory;
   }
 
-  /** Counts one value or element of this size. */
-  charge(bytes: number): void {
-    if (!this.#isLimited) return;
-    if ((this.bytes += bytes) > MAX_MIB << 20) {
-      throw new LimitExceeded(`the request reads and writes more than ${MAX_MIB} MiB`);
+  /** Starts a typed command, which only a strict memory limit applies to. */
+  beginTyped(limits: ClusterLimits | undefined): void {
+    this.undo = [];
+    this.limits = limits;
+    this.bytes =
+      this.borrowed =
+      this.#kept =
+      this.#elements =
+        0;
+    this.#isBeyondBase = false;
+    this.#maxMemory = limits?.isStrict ? limits.memoryBytes : Infinity;
+  }
+
+  /** The memory that the request holds. */
+  get memory(): number {
+    return this.#kept + this.borrowed;
+  }
+
+  /** Counts values or elements of this total size that were read or written. */
+  charge(bytes: number, elements = 1): void {
+    if (this.#maxBytes === Infinity) return;
+    this.bytes += bytes;
+    this.#elements += elements;
+    if (this.bytes <= BASE_MIB << 20 && this.#elements <= BASE_ELEMENTS) return;
+    if (this.bytes > this.#maxBytes) {
+      throw new LimitExceeded(`the request reads and writes more than ${inMib(this.#maxBytes)} MiB`);
     }
-    if (++this.#elements > MAX_ELEMENTS) {
-      throw new LimitExceeded(`the request reads and writes more than ${MAX_ELEMENTS} elements`);
+    if (this.#elements > this.#maxElements) {
+      throw new LimitExceeded(`the request reads and writes more than ${this.#maxElements} elements`);
     }
+    this.exceedBase();
+  }
+
+  /** Notes that a base limit was passed, after which even a memory limit that is not strict applies. */
+  exceedBase(): void {
+    this.#isBeyondBase = true;
+    this.#check();
+  }
+
+  keep(bytes: number): void {
+    this.#kept += bytes;
+    if (this.memory > this.#maxMemory) this.#check();
+  }
+
+  borrow(bytes: number): void {
+    this.borrowed += bytes;
+    if (this.memory > this.#maxMemory) this.#check();
   }
 
   commit(): void {
     this.undo = null;
-    this.#isLimited = false;
+    this.limits = undefined;
+    this.#maxBytes = this.#maxElements = this.#maxMemory = Infinity;
   }
 
   *rollBack(): Steps<void> {
     const undo = this.undo ?? [];
     this.commit();
+    this.borrowed = this.#kept = 0;
     yield* mapSteps(undo.reverse(), (revert) => revert());
   }
+
+  #check(): void {
+    const { limits } = this;
+    if (limits === undefined || this.memory <= this.#maxMemory || !limits.isStrict && !this.#isBeyondBase) return;
+    const subject = this.#maxMemory > 0.9 * limits.memoryBytes
+      ? "the request needs"
+      : "the request and those that arrived with it need";
+    throw new LimitExceeded(`${subject} more than ${inMib(limits.memoryBytes)} MiB of memory (request-max-memory)`);
+  }
+}
+
+function inMib(bytes: number): number {
+  return Math.floor(bytes / 2 ** 20);
 }

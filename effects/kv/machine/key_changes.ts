@@ -63,12 +63,12 @@ export function toWatchers(command: KvCommand, reply: KvReply): KvReply | null |
 
 /** The approximate memory that a result of {@linkcode toWatchers} holds, in bytes. */
 export function watchedBytes(reply: KvReply): number {
-  let bytes = 0;
-  for (const event of reply.type === "Ran" ? reply.changes ?? [] : []) {
-    bytes += EVENT_BYTES + ("key" in event ? event.key.length : 0);
-    bytes += event.type === "Set" ? event.value?.length ?? 0 : event.type === "Publish" ? event.message.length : 0;
-  }
-  return bytes;
+  return reply.type === "Ran" ? reply.changes?.reduce((sum, event) => sum + sizeOfEvent(event), 0) ?? 0 : 0;
+}
+
+export function sizeOfEvent(event: KvEvent): number {
+  if (event.type === "Publish") return 2 * EVENT_BYTES + event.channel.length + event.message.length;
+  return EVENT_BYTES + ("key" in event ? event.key.length : 0) + (event.type === "Set" ? event.value?.length ?? 0 : 0);
 }
 
 function executedSteps({ steps }: Transaction, { replies }: Executed): Executed | null {

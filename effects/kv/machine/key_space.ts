@@ -19,18 +19,25 @@ import {
   encodeAttributes,
   PLAIN_STRING,
 } from "./attributes.ts";
-import { Journal } from "./journal.ts";
+import { Journal, WRITE_COPIES } from "./journal.ts";
 import { Pages } from "./pages.ts";
 import { Registries } from "./registries.ts";
+import { StoredLimits } from "./cluster_limits.ts";
 
 /** The cleanup done at each timestamp in the log. Replicas must agree on these numbers to stay byte-identical. */
 const EXPIRED_PER_SWEEP = 1_000;
 const PAGES_PER_SWEEP = 500;
 
+/** The memory of a written row besides its bytes: the undo action and the memtable's entry. */
+const ROW_BYTES = 320;
+/** Clearing a family copies the memtable, which is kept for a rollback. */
+const CLEAR_BYTES = 1 << 20;
+
 export class KeySpace {
   readonly journal: Journal = new Journal();
   readonly elements: Pages;
   readonly registries: Registries;
+  readonly limits: StoredLimits;
   /** The log time of the current command or query, in Unix milliseconds. */
   time = 0;
   /** A lower bound of all stored deadlines. */
@@ -39,6 +46,7 @@ export class KeySpace {
   constructor(readonly store: PairStore) {
     this.elements = new Pages(store, "elements", this.journal);
     this.registries = new Registries(new Pages(store, "system", this.journal));
+    this.limits = new StoredLimits(this.registries.pages);
     this.reset();
   }
 
@@ -143,6 +151,7 @@ export class KeySpace {
       families.push("elements");
       this.elements.reset();
     }
+    this.journal.keep(CLEAR_BYTES);
     for (const family of families) {
       const undo = this.store.clear(family);
       this.journal.undo?.push(undo);
@@ -202,7 +211,9 @@ export class KeySpace {
 
   #getStored(cf: ColumnFamily, key: Bytes): Option<Bytes> {
     const value = this.isExpired(cf, key) ? O.none : this.store.get(cf, key);
-    if (O.isSome(value)) this.journal.charge(value.value.length);
+    if (O.isNone(value)) return value;
+    this.journal.charge(value.value.length);
+    this.journal.borrow(value.value.length);
     return value;
   }
 
@@ -236,6 +247,7 @@ export class KeySpace {
   #write(family: StoredFamily, key: Bytes, value: Bytes | null): void {
     if (this.journal.undo !== null) {
       const previous = O.toNullable(this.store.get(family, key));
+      this.journal.keep(ROW_BYTES + (previous?.length ?? 0) + WRITE_COPIES * (key.length + (value?.length ?? 0)));
       this.journal.undo.push(() => this.#write(family, key, previous));
     }
     if (value === null) this.store.remove(family, key);

@@ -22,10 +22,17 @@ import { kvMerging } from "./merging.ts";
 import type { KvAnswer, KvQuery } from "./query.ts";
 import { kvReplyCodec } from "./reply_codec.ts";
 import { ReadThrottle } from "./read_throttle.ts";
-import { transact } from "./transaction.ts";
+import { executeLimited, transact } from "./transaction.ts";
 
 /** How often an idle leader appends a timestamp while deleted collections are being reclaimed. */
 const GARBAGE_INTERVAL_MS = 50;
+
+const AMPLIFYING: ReadonlySet<string> = new Set(["Run", "Transaction", "Copy", "AppendValue", "SetRange", "SetBit"]);
+
+/** Whether a command's writes or reply can be much larger than the command itself. */
+function mayAmplify(command: KvCommand): boolean {
+  return "returnOld" in command ? command.returnOld : command.type === "Take" || AMPLIFYING.has(command.type);
+}
 
 /** Creates the RaftKV state machine. It needs exclusive use of `store`. */
 export function kvStateMachine(
@@ -54,6 +61,8 @@ export function kvStateMachine(
         ? engine.apply(command)
         : command.type === "Transaction"
         ? transact(space, command)
+        : mayAmplify(command)
+        ? executeLimited(space, command)
         : execute(space, command);
       if (replies.push(isSteps(work) ? yield* work : work) < commands.length) yield;
     }
@@ -84,6 +93,7 @@ export function kvStateMachine(
     codec: { command: kvCommandCodec, reply: kvReplyCodec },
     merging: kvMerging,
     mayGrow,
+    endsBatch: mayAmplify,
     apply(batch) {
       const replies = scheduler.run(applyBatch(batch));
       return replies instanceof Promise ? replies.then((ready) => ready) : replies;

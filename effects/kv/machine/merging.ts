@@ -6,17 +6,21 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { CommandMerging } from "../../runtime/node/state_machine.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";
-import { fromLatin1 } from "../engine/words.ts";
+import { fromLatin1, isWord } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
 import type { KvCommand, KvReply } from "./command.ts";
 
 const WRITTEN: KvReply = { type: "Written", written: true, old: O.none };
+const BULK_COMMANDS = ["copy", "sort", "bitop", "zrangestore"]
+  .concat(["s", "z"].flatMap((type) => ["union", "inter", "diff"].map((operation) => `${type}${operation}store`)));
 const SET = fromLatin1("set");
 
 /** Plain writes merge into a `SetMany`, which every version can apply. With a `Run` among them, they join the `Run`. */
 export const kvMerging: CommandMerging<KvCommand, KvReply> = {
   sizeOf(command) {
-    if (command.type === "Run") return command.calls.reduce((sum, call) => sum + sizeOfCall(call), 0);
+    if (command.type === "Run") {
+      return command.calls.some(isBulk) ? null : command.calls.reduce((sum, call) => sum + sizeOfCall(call), 0);
+    }
     let size = 0;
     for (const { key, value } of pairsOf(command)) {
       // An invalid command must fail alone, when it is encoded.
@@ -60,6 +64,12 @@ function pairsOf(command: KvCommand): readonly Pair[] {
   if (command.cf !== "default") return [];
   if (command.type === "SetMany") return command.pairs;
   return command.type === "Set" && command.condition === "always" && !command.returnOld ? [command] : [];
+}
+
+/** The calls of one entry share a memory limit, so a command that copies whole collections gets its own entry. */
+function isBulk({ requests: [request] }: Call): boolean {
+  const name = request?.[0];
+  return name instanceof Uint8Array && BULK_COMMANDS.some((bulk) => isWord(name, bulk));
 }
 
 function callsOf(command: KvCommand): readonly Call[] {

@@ -20,7 +20,7 @@ import type { Steps } from "../engine/steps.ts";
 import { withUint48 } from "../engine/words.ts";
 import type { Pair, StoredFamily } from "../store/pair.ts";
 import { type PairStore, StoreFailure } from "../store/store.ts";
-import type { Journal } from "./journal.ts";
+import { type Journal, WRITE_COPIES } from "./journal.ts";
 
 export interface Child {
   /** A lower bound of the keys below this child. It is ignored for the first child. */
@@ -37,23 +37,30 @@ export type Page =
 /** Stands for a page that is not stored. */
 export const EMPTY_PAGE: Page = { isLeaf: true, items: [] };
 
+const LEAF = 0;
 const HEADER = 0;
 /** Lower ids are for trees with a fixed root. */
 const LAST_RESERVED_ID = 31;
 const MAX_CACHE_BYTES = 8 << 20;
 const BYTES_PER_ITEM = 200;
+/** Beyond this many, changed pages are encoded early. A decoded page of small items takes 20 times its size. */
+const MAX_DECODED_DIRTY = 512;
+/** The memory of a changed page besides its bytes: the undo action, and its entries in maps and the memtable. */
+const PAGE_BYTES = 400;
 
 export class Pages {
   readonly #store: PairStore;
   readonly #family: StoredFamily;
   readonly #journal: Journal;
-  #dirty = new Map<number, Page>();
+  #dirty = new Map<number, Page | Bytes>();
+  /** The changed pages that may be held in decoded form. */
+  readonly #decoded = new Set<number>();
   /** Two generations approximate a least-recently-used cache. */
   #recent = new Map<number, Page>();
   #older = new Map<number, Page>();
   #recentBytes = 0;
-  /** The pages whose previous version the journal holds, and the undo log that holds them. */
-  readonly #journaled = new Set<number>();
+  /** The pages whose previous version the journal holds, with their charged sizes, and the undo log that holds them. */
+  readonly #journaled = new Map<number, number>();
   #journaledIn: unknown = null;
   #writer = new Writer(4_096);
 
@@ -73,20 +80,30 @@ export class Pages {
   }
 
   get(id: number): Page {
-    return this.#dirty.get(id) ?? this.#recent.get(id) ?? this.#cache(id, this.#older.get(id) ?? this.#load(id));
+    const dirty = this.#dirty.get(id);
+    if (dirty === undefined) return this.#recent.get(id) ?? this.#cache(id, this.#older.get(id) ?? this.#load(id));
+    if (!(dirty instanceof Uint8Array)) return dirty;
+    const page = decode(dirty);
+    this.#setDirty(id, page);
+    return page;
   }
 
   /** An empty page is deleted. */
   put(id: number, page: Page): void {
-    const { undo } = this.#journal;
-    if (undo !== this.#journaledIn) this.#journaled.clear();
-    this.#journaledIn = undo;
-    if (undo !== null && !this.#journaled.has(id)) {
-      const previous = this.#dirty.get(id);
-      this.#journaled.add(id);
-      undo.push(() => previous === undefined ? this.#dirty.delete(id) : this.#dirty.set(id, previous));
-    }
-    this.#dirty.set(id, page.items.length === 0 ? EMPTY_PAGE : page);
+    this.#change(id, page.items.length === 0 ? EMPTY_PAGE : page);
+  }
+
+  /** Copies the subtree at `from` to the unused id `to`, without decoding its leaves. */
+  *copy(from: number, to: number): Steps<void> {
+    const held = this.#dirty.get(from) ?? this.#row(from) ?? EMPTY_PAGE;
+    if (held === EMPTY_PAGE) return;
+    const row = held instanceof Uint8Array ? held : this.#encode(held).slice();
+    this.#journal.charge(row.length, 0);
+    const page = row[0] === LEAF ? undefined : decode(row);
+    if (page === undefined || page.isLeaf) return void (yield void this.#change(to, row));
+    const items = page.items.map((child) => ({ ...child, id: this.nextNumber() }));
+    this.put(to, { isLeaf: false, items });
+    for (const [i, { id }] of items.entries()) yield* this.copy(page.items[i].id, id);
   }
 
   allocate(): number {
@@ -147,11 +164,44 @@ export class Pages {
   *flush(): Steps<void> {
     for (const [id, page] of this.#dirty) {
       if (page === EMPTY_PAGE) this.#store.remove(this.#family, withUint48(id));
-      else this.#store.put(this.#family, withUint48(id), this.#encode(page));
-      this.#cache(id, page);
+      else this.#store.put(this.#family, withUint48(id), page instanceof Uint8Array ? page : this.#encode(page));
+      if (page instanceof Uint8Array) { for (const cache of [this.#recent, this.#older]) cache.delete(id); }
+      else this.#cache(id, page);
+      this.#dirty.delete(id);
       yield;
     }
-    this.#dirty.clear();
+    this.#decoded.clear();
+  }
+
+  #change(id: number, page: Page | Bytes): void {
+    const { limits, undo } = this.#journal;
+    if (undo !== this.#journaledIn) this.#journaled.clear();
+    this.#journaledIn = undo;
+    if (undo !== null) {
+      const [charged, size] = [
+        this.#journaled.get(id),
+        limits === undefined ? 0 : PAGE_BYTES + WRITE_COPIES * sizeOf(page),
+      ];
+      if (charged === undefined) {
+        const previous = this.#dirty.get(id);
+        undo.push(() => previous === undefined ? this.#dirty.delete(id) : this.#setDirty(id, previous));
+      }
+      this.#journaled.set(id, size);
+      this.#journal.keep(size - (charged ?? 0));
+    }
+    this.#setDirty(id, page);
+  }
+
+  #setDirty(id: number, page: Page | Bytes): void {
+    if (this.#decoded.size >= MAX_DECODED_DIRTY) {
+      for (const other of this.#decoded) {
+        const held = this.#dirty.get(other) ?? EMPTY_PAGE;
+        if (held !== EMPTY_PAGE && !(held instanceof Uint8Array)) this.#dirty.set(other, this.#encode(held).slice());
+      }
+      this.#decoded.clear();
+    }
+    this.#dirty.set(id, page);
+    if (page !== EMPTY_PAGE && !(page instanceof Uint8Array)) this.#decoded.add(id);
   }
 
   #header(): Child {
@@ -173,15 +223,13 @@ export class Pages {
   }
 
   #load(id: number): Page {
-    const row = this.#store.keepsCollections === true ? this.#store.get(this.#family, withUint48(id)) : O.none;
-    if (O.isNone(row)) return EMPTY_PAGE;
-    const reader = new Reader(row.value);
-    return reader.boolean()
-      ? {
-        isLeaf: false,
-        items: readList(reader, () => ({ key: reader.bytes(), id: reader.varint(), count: reader.varint() })),
-      }
-      : { isLeaf: true, items: readList(reader, () => ({ key: reader.bytes(), value: reader.bytes() })) };
+    const row = this.#row(id);
+    return row === undefined ? EMPTY_PAGE : decode(row);
+  }
+
+  #row(id: number): Bytes | undefined {
+    if (this.#store.keepsCollections !== true) return undefined;
+    return O.toUndefined(this.#store.get(this.#family, withUint48(id)));
   }
 
   /** The result is valid until the next call; stores copy what they keep. */
@@ -198,6 +246,21 @@ export class Pages {
     if (writer.length > 1 << 20) this.#writer = new Writer(4_096);
     return writer.view();
   }
+}
+
+function decode(row: Bytes): Page {
+  const reader = new Reader(row);
+  return reader.boolean()
+    ? {
+      isLeaf: false,
+      items: readList(reader, () => ({ key: reader.bytes(), id: reader.varint(), count: reader.varint() })),
+    }
+    : { isLeaf: true, items: readList(reader, () => ({ key: reader.bytes(), value: reader.bytes() })) };
+}
+
+/** The approximate size of a page's row. */
+function sizeOf(page: Page | Bytes): number {
+  return page instanceof Uint8Array ? page.length : payloadOf(page) + 4 * page.items.length;
 }
 
 /** The bytes of a page's keys and values. */

@@ -10,6 +10,7 @@ import type { Call } from "../engine/call.ts";
 import type { RespReply } from "../engine/reply.ts";
 import type { ColumnFamily, Pairs } from "../store/pair.ts";
 import type { ScriptLog } from "./events.ts";
+import type { ClusterLimits } from "./cluster_limits.ts";
 
 /** Reads values atomically. Answer: `Values`. */
 export interface Get extends Tagged<"Get"> {
@@ -148,6 +149,8 @@ export interface Replies extends Tagged<"Replies"> {
   readonly keepsCollections: boolean;
   /** The number of loaded scripts, if the query had no calls. */
   readonly scripts?: number;
+  /** The cluster's limits on a request, once it has stored any. */
+  readonly limits?: ClusterLimits;
 }
 
 /** An answer. */

@@ -7,6 +7,7 @@
  */
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { compareBytes, equalBytes } from "../../runtime/bytes.ts";
+import type { Steps } from "../engine/steps.ts";
 import { commonPrefix } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
 import { StoreFailure } from "../store/store.ts";
@@ -15,6 +16,8 @@ import { type Child, EMPTY_PAGE, type Page, type Pages, payloadOf } from "./page
 
 const MAX_ITEMS = 32;
 const MAX_PAYLOAD_BYTES = 2_048;
+/** The memory of an item that was read, with its reply. Its bytes count twice, for the reply's encoding. */
+export const ITEM_BYTES = 250;
 
 /** A branch on the path to a leaf, and the position of the child that was followed. */
 interface Ancestor {
@@ -51,6 +54,7 @@ export class Tree {
   get(key: Bytes): Bytes | undefined {
     const value = valueAt(this.#seekKey(key), key);
     this.#journal?.charge(value?.length ?? 0);
+    this.#journal?.borrow(2 * (value?.length ?? 0));
     return value;
   }
 
@@ -64,16 +68,25 @@ export class Tree {
   /** The item at `rank`, which must exist. */
   at(rank: number): Pair {
     const { items, at } = this.#seekRank(rank);
-    return this.#charged(items[at]);
+    return this.#read(items[at]);
   }
 
   /** The items with ranks in [from, to). The tree must not change during the iteration. */
-  *items(from = 0, to: number = this.size, isReversed = false): Generator<Pair> {
+  items(from = 0, to: number = this.size, isReversed = false): Generator<Pair> {
+    return this.#range(from, to, isReversed, (item) => this.#read(item));
+  }
+
+  /** All items, for a caller that keeps none of them and therefore needs no memory. */
+  scan(isReversed = false): Generator<Pair> {
+    return this.#range(0, this.size, isReversed, (item) => this.#charged(item));
+  }
+
+  *#range(from: number, to: number, isReversed: boolean, charge: (item: Pair) => Pair): Generator<Pair> {
     while (from < to) {
       const { items, at } = this.#seekRank(isReversed ? to - 1 : from);
       if (at >= items.length) throw new StoreFailure(`The store is corrupt: tree ${this.#root} lacks a page.`);
-      if (isReversed) { for (let i = at; i >= 0 && from < to; to--) yield this.#charged(items[i--]); }
-      else for (let i = at; i < items.length && from < to; from++) yield this.#charged(items[i++]);
+      if (isReversed) { for (let i = at; i >= 0 && from < to; to--) yield charge(items[i--]); }
+      else for (let i = at; i < items.length && from < to; from++) yield charge(items[i++]);
     }
   }
 
@@ -99,6 +112,32 @@ export class Tree {
     this.#update(position, position.items.toSpliced(position.at, 0, this.#charged(item)));
   }
 
+  /** Fills an empty tree with items in their final order. It writes each page once, and fills it completely. */
+  *fill(items: Iterable<Pair>): Steps<void> {
+    /** The page under construction on each level, leaf first. */
+    const levels: { items: (Pair | Child)[]; bytes: number }[] = [];
+    const pageAt = (level: number): Page => ({ isLeaf: level === 0, items: levels[level].items }) as Page;
+    const close = (level: number): void => {
+      const [id, page] = [this.#pages.allocate(), pageAt(level)];
+      this.#pages.put(id, page);
+      levels[level] = { items: [], bytes: 0 };
+      add(level + 1, { key: page.items[0].key, id, count: countOf(page) });
+    };
+    const add = (level: number, item: Pair | Child): void => {
+      const size = item.key.length + ("value" in item ? item.value.length : 0);
+      const { items: { length }, bytes } = levels[level] ??= { items: [], bytes: 0 };
+      if (length === MAX_ITEMS || length >= (level === 0 ? 1 : 3) && bytes + size > MAX_PAYLOAD_BYTES) close(level);
+      levels[level].items.push(item);
+      levels[level].bytes += size;
+    };
+    for (const item of items) {
+      add(0, this.#charged(item));
+      if (levels[0].items.length === 1) yield;
+    }
+    for (let level = 0; level < levels.length - 1; level++) close(level);
+    if (levels.length > 0) this.#pages.put(this.#root, pageAt(levels.length - 1));
+  }
+
   /** Removes the items with ranks in [from, to). */
   remove(from: number, to: number): void {
     if (from >= to) return;
@@ -113,6 +152,11 @@ export class Tree {
   #charged(item: Pair): Pair {
     this.#journal?.charge(item.key.length + item.value.length);
     return item;
+  }
+
+  #read(item: Pair): Pair {
+    this.#journal?.borrow(ITEM_BYTES + 2 * (item.key.length + item.value.length));
+    return this.#charged(item);
   }
 
   #seekKey(key: Bytes): Position {

@@ -21,6 +21,7 @@ import { allCommands } from "./all_commands.ts";
 import { Backend } from "./backend.ts";
 import { BlockedClients } from "./blocked_clients.ts";
 import { Connection } from "./client_connection.ts";
+import { PendingRequests, UnreadReplies } from "./client_memory.ts";
 import { type Client, newClient } from "./client_state.ts";
 import { type CommandSpec, newCounters, type RespCounters, type ServerContext } from "./context.ts";
 import { Flusher } from "./flusher.ts";
@@ -28,7 +29,6 @@ import { DEFAULT_RESP_LIMITS } from "./limits.ts";
 import type { RespServer, RespServerOptions } from "./options.ts";
 import { closeGracefully, type Socket, writeAll } from "./socket.ts";
 import { Subscriptions } from "./subscriptions.ts";
-import { UnreadReplies } from "./unread_replies.ts";
 
 /** The subset of `Deno.TcpConn` that an accepted connection needs. */
 export interface AcceptedSocket extends Socket {
@@ -81,7 +81,7 @@ export class Acceptor implements RespServer {
     this.#hasRoom = options.hasRoom ?? (() => true);
     const { node, logger = errorLogger, clientAddress = advertisedBy(node) } = options;
     const access = { node, clock, logger, clientAddress };
-    const backend = new Backend(access, limits);
+    const backend = new Backend(access, limits, options.memoryBytes ?? Infinity);
     this.#failures = limitRepeats(logger, { clock, everyMs: 60_000 });
     this.#context = {
       ...access,
@@ -94,6 +94,7 @@ export class Acceptor implements RespServer {
       readOnlyDefault: options.readOnlyDefault ?? false,
       info: options.info ?? (() => ({})),
       backend,
+      requests: new PendingRequests(limits.maxPendingBytes, clock),
       blocked: new BlockedClients(access, backend),
       subscriptions: new Subscriptions(node, logger),
       clients: this.#clients,

@@ -16,6 +16,8 @@ import { FAILURES } from "../engine/errors.ts";
 import { error, type ErrorReply, type RespReply } from "../engine/reply.ts";
 import type { AppendValue, Expectation, KvReply } from "../machine/command.ts";
 import type { Read } from "../machine/query.ts";
+import { type ClusterLimits, requestMemoryOf, WORD_BYTES } from "../machine/cluster_limits.ts";
+import { shareBudget } from "../share_budget.ts";
 import { type Action, alone, type Write } from "./action.ts";
 import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR } from "./error_replies.ts";
 import { Fallback } from "./fallback.ts";
@@ -36,25 +38,36 @@ const BASE_COMMANDS: ReadonlySet<string> = new Set([
   "CompareAndSet",
 ]);
 
-const NOT_UPGRADED = error("ERR a member may run a release that lacks this command: upgrade every node first");
+export const NOT_UPGRADED: ErrorReply = error(
+  "ERR a member may run a release that lacks this command: upgrade every node first",
+);
 
 /** How long a stale read waits to replicate its cursor. It must also work without a quorum. */
 const STALE_FOLLOW_UP_MS = 250;
 
+/** How often a server with writes looks for changed limits. */
+const LIMITS_CHECK_MS = 1_000;
+
 export class Backend {
   /** Whether `Run` entries are known to be supported. It never becomes false again. */
   hasEngine = false;
+  /** The most words in a request, because every replica has to decode them. */
+  maxWords: number;
+  readonly memoryBytes: number;
   #hasLogTime = false;
+  #limitsCheckedAt = -Infinity;
   readonly #access: NodeAccess;
   readonly #limits: RespLimits;
   readonly #callLimits: CallLimits | undefined;
   readonly #fallback: Fallback;
   readonly #time: Pick<Clock, "now">;
 
-  constructor(access: NodeAccess, limits: RespLimits) {
+  constructor(access: NodeAccess, limits: RespLimits, memoryBytes: number) {
     const names = Object.keys(DEFAULT_CALL_LIMITS) as (keyof CallLimits)[];
     this.#access = access;
     this.#limits = limits;
+    this.memoryBytes = memoryBytes;
+    this.maxWords = memoryBytes === Infinity ? Infinity : Math.floor(requestMemoryOf(memoryBytes) / WORD_BYTES);
     this.#callLimits = names.every((name) => limits[name] === DEFAULT_CALL_LIMITS[name]) ? undefined : limits;
     this.#fallback = new Fallback(access);
     this.#time = turnTime({ now: () => clusterTime(access) });
@@ -81,8 +94,17 @@ export class Backend {
     if (this.hasEngine || found.right.type !== "Replies" || !found.right.keepsCollections) return undefined;
     const { loadedScripts, evaluatedScripts } = this.#fallback.registries;
     await this.#replicate([...loadedScripts.values(), ...evaluatedScripts.values()].map(loadRequest));
+    await this.checkLimits(true);
     this.hasEngine = true;
     return undefined;
+  }
+
+  /** Shares this node's budget if needed, and returns the cluster's limits. */
+  async checkLimits(required: boolean = this.hasEngine): Promise<ClusterLimits | undefined> {
+    this.#limitsCheckedAt = this.#time.now();
+    const limits = await shareBudget(this.#access.node, this.memoryBytes, required);
+    if (limits !== undefined) this.maxWords = limits.isStrict ? Math.floor(limits.memoryBytes / WORD_BYTES) : Infinity;
+    return limits;
   }
 
   /** The action for a request that translates to a typed command. */
@@ -112,6 +134,7 @@ export class Backend {
   }
 
   async write({ command, reply }: Omit<Write, "type">): Promise<RespReply> {
+    if (Math.abs(this.#time.now() - this.#limitsCheckedAt) > LIMITS_CHECK_MS) this.checkLimits().catch(() => {});
     const result = await this.#access.node.propose(command);
     return E.isRight(result) ? reply(result.right) : errorOf(result.left, this.#access, true);
   }

@@ -6,12 +6,12 @@
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { CommandTable } from "../engine/command_table.ts";
 import { NOTHING, type RespReply } from "../engine/reply.ts";
+import type { UnreadReplies } from "./client_memory.ts";
 import { isSubscribed } from "./client_state.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
 import type { Flusher } from "./flusher.ts";
 import { RequestHandler } from "./request_handler.ts";
 import { closeGracefully, ReadAhead, type Socket, writeAll } from "./socket.ts";
-import type { UnreadReplies } from "./unread_replies.ts";
 
 /** Reads requests and writes replies until either side closes the connection. */
 export class Connection {
@@ -85,6 +85,7 @@ export class Connection {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#context.server.requests.update(this);
     this.#socket.close();
     this.#context.client.unblock?.(NOTHING);
     this.#wake();
@@ -96,13 +97,16 @@ export class Connection {
   }
 
   async #serveRequests(): Promise<"closed by the server" | "closed by the client"> {
-    const { client, server: { counters } } = this.#context;
+    const { client, server: { counters, requests } } = this.#context;
     for (;;) {
       const wants = this.#handler.advance();
+      this.#reportMemory();
       this.#requestFlush();
       if (wants === "nothing") return "closed by the server";
       if (this.#stopping || this.#closed) return "closed by the client";
       if (wants === "bytes") {
+        const turn = requests.turnOf(this);
+        if (turn !== undefined) await turn;
         const count = await this.#input.read(this.#handler.room());
         if (count === null) return "closed by the client"; // A half-closed client still gets its replies.
         counters.bytesReceived += count;
@@ -141,9 +145,14 @@ export class Connection {
 
   /** Wakes the read loop, or completes `stop`, after a reply was produced or written. */
   #progress(): void {
+    this.#reportMemory();
     this.#requestFlush();
     if (this.#stopping && this.#isDone()) this.close();
     else this.#wake();
+  }
+
+  #reportMemory(): void {
+    if (!this.#closed) this.#context.server.requests.update(this, this.#handler.memory);
   }
 
   #push(message: RespReply): void {

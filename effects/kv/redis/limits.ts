@@ -23,6 +23,8 @@ export interface RespLimits extends CallLimits {
   readonly maxUnanswered: number;
   /** The same limit in bytes. A larger request runs alone. Default: 1 MiB. */
   readonly maxUnansweredBytes: number;
+  /** The total memory of requests above which clients are slowed down, in bytes. Default: 256 MiB. */
+  readonly maxPendingBytes?: number;
   /** The bytes of unsent replies at which a connection's requests are paused. Default: 1 MiB. */
   readonly maxUnwrittenBytes: number;
   /** The total bytes of large unsent replies above which the slowest clients are disconnected. Default: 512 MiB. */
@@ -37,7 +39,7 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** The default limits. */
-export const DEFAULT_RESP_LIMITS: RespLimits = {
+export const DEFAULT_RESP_LIMITS: Required<RespLimits> = {
   ...DEFAULT_CALL_LIMITS,
   maxConnections: 4_000, // Leaves file descriptors for the log.
   idleMs: 300_000, // Without this, dead peers would hold their slots for hours.
@@ -47,6 +49,7 @@ export const DEFAULT_RESP_LIMITS: RespLimits = {
   maxRequestBytes: 16 * MIB,
   maxUnanswered: 4_096,
   maxUnansweredBytes: MIB,
+  maxPendingBytes: 256 * MIB,
   maxUnwrittenBytes: MIB,
   maxUnreadBytes: 512 * MIB,
   maxSubscriptionBytes: MIB,

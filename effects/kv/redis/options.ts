@@ -35,6 +35,11 @@ export interface RespServerOptions {
   readonly clientAddress?: (id: NodeId) => Option<Address>;
   /** Returns additional `INFO` sections. Default: none. */
   readonly info?: () => InfoSections;
+  /**
+   * The node's memory budget in bytes. The cluster limits each request to what its smallest budget allows. Default: the
+   * container's memory limit, if there is one.
+   */
+  readonly memoryBytes?: number;
   /** Overrides individual default limits. */
   readonly limits?: Partial<RespLimits>;
   /** Returns whether the process can take another client, in addition to `limits`. Default: always true. */

@@ -12,17 +12,23 @@ import { type CommandTable, findSubcommand, fitsArity, type FoundCommand } from 
 import { unknownCommand, unknownSubcommand, wrongArity } from "../engine/errors.ts";
 import { error } from "../engine/reply.ts";
 import { isWord } from "../engine/words.ts";
+import { WORD_BYTES } from "../machine/cluster_limits.ts";
 import { type Action, answer } from "./action.ts";
+import type { RequestMemory } from "./client_memory.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
 import { NO_AUTH } from "./error_replies.ts";
 import { Pipeline } from "./pipeline.ts";
-import { isQueued } from "./queued_transaction.ts";
+import { isQueued, tooManyWords } from "./queued_transaction.ts";
 import { refusalOf } from "./refusal.ts";
 import { ReplyWriter } from "./reply_writer.ts";
 import { RequestParser, type RespRequest } from "./request_parser.ts";
 
 /** What the handler needs next: more input, a completed request, or nothing because the connection is closing. */
 export type Waiting = "bytes" | "progress" | "nothing";
+
+/** The memory of a request in flight besides its bytes, if it has few words. */
+const REQUEST_BYTES = 1_024;
+const FEW_WORDS = 16;
 
 /** A request that the pipeline does not accept yet. */
 interface DeferredRequest {
@@ -62,6 +68,16 @@ export class RequestHandler {
     return this.#pipeline.unanswered;
   }
 
+  get memory(): RequestMemory {
+    const { alone, unanswered, unansweredBytes } = this.#pipeline;
+    const { transaction } = this.#context.client;
+    const started = unansweredBytes + REQUEST_BYTES * unanswered;
+    const incomplete = this.#parser.memory + (O.isSome(transaction) ? transaction.value.memory : 0);
+    const deferred = O.isSome(this.#held) ? this.#held.value.size : 0;
+    // A blocking command may never finish.
+    return alone ? { incomplete: incomplete + started, inFlight: 0 } : { incomplete, inFlight: started + deferred };
+  }
+
   /** Call after replies were sent, to resume paused reads. */
   resume(): void {
     this.#pipeline.resume();
@@ -92,8 +108,9 @@ export class RequestHandler {
   }
 
   #mayStart(): boolean {
-    const { maxUnanswered, maxUnansweredBytes, maxUnwrittenBytes } = this.#context.server.limits;
+    const { limits: { maxUnanswered, maxUnansweredBytes, maxUnwrittenBytes }, requests } = this.#context.server;
     return !this.#pipeline.alone &&
+      (this.#pipeline.unanswered === 0 || !requests.isFull) &&
       this.#pipeline.unanswered < maxUnanswered &&
       this.#pipeline.unansweredBytes < maxUnansweredBytes &&
       this.writer.unsent < maxUnwrittenBytes;
@@ -101,10 +118,13 @@ export class RequestHandler {
 
   #next(): Option<DeferredRequest> {
     const { server, client } = this.#context;
-    const request = this.#parser.next(client.authenticated);
+    const request = this.#parser.next(client.authenticated, server.backend.maxWords);
     if (O.isSome(request)) {
       server.counters.requests++;
-      return O.some({ action: this.#interpret(request.value), size: sizeOf(request.value) });
+      const queued = client.transaction;
+      const action = this.#interpret(request.value);
+      const executed = O.isSome(queued) && O.isNone(client.transaction) ? queued.value.memory : 0;
+      return O.some({ action, size: sizeOf(request.value) + executed });
     }
     const { failure } = this.#parser;
     if (O.isNone(failure)) return O.none;
@@ -125,12 +145,13 @@ export class RequestHandler {
     const { spec, fullName } = found.right;
     client.lastCommand = fullName;
     if (O.isNone(transaction) || !isQueued(spec)) return spec.interpret(request, this.#context);
-    return answer(transaction.value.add(request, server.limits.maxRequestBytes));
+    return answer(transaction.value.add(request, server.limits.maxRequestBytes, server.backend.maxWords));
   }
 
   /** Validates in the same order as Redis: command name, arity, authentication. */
   #find(request: RespRequest): Either<Action, FoundCommand<CommandSpec>> {
     const { client, server } = this.#context;
+    if (request.length === 0) return E.left(answer(tooManyWords(server.backend.maxWords)));
     let found = this.#commands.find(request[0]);
     if (O.isNone(found)) return E.left(isFromBrowser(request[0]) ? HANG_UP : answer(unknownCommand(request)));
     if (found.value.spec.subcommands !== undefined && request.length > 1) {
@@ -154,7 +175,7 @@ function isFromBrowser(name: Bytes): boolean {
 }
 
 function sizeOf(request: RespRequest): number {
-  let size = 0;
+  let size = Math.max(0, request.length - FEW_WORDS) * WORD_BYTES;
   for (let i = 0; i < request.length; i++) size += request[i].length;
   return size;
 }

@@ -7,6 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { parseSafe } from "../engine/integer.ts";
+import { WORD_BYTES } from "../machine/cluster_limits.ts";
 import { splitInline } from "./inline.ts";
 import type { RespLimits } from "./limits.ts";
 
@@ -48,6 +49,7 @@ export class RequestParser {
   #words: Bytes[] = [];
   #missing = 0;
   #size = 0;
+  #isSkipping = false;
   /** The length of the next word, once its header has been read. */
   #announced = NONE;
   /** A partially received large word. */
@@ -61,6 +63,13 @@ export class RequestParser {
   /** The protocol error that stopped the parser, without the `ERR` prefix. */
   get failure(): Option<string> {
     return this.#failure;
+  }
+
+  /** The memory of the request that is being received. */
+  get memory(): number {
+    if (this.#missing === 0) return 0;
+    const complete = this.#isSkipping ? 0 : this.#size - Math.max(this.#announced, 0);
+    return complete + WORD_BYTES * this.#words.length + (this.#large?.length ?? 0);
   }
 
   /** The buffer to read input into. It is never empty. */
@@ -80,8 +89,11 @@ export class RequestParser {
     if (count > this.#largestRead) this.#largestRead = count;
   }
 
-  /** The next complete request, if there is one. Clients that are not `authenticated` have lower limits. */
-  next(authenticated = true): Option<RespRequest> {
+  /**
+   * The next complete request, if there is one. Clients that are not `authenticated` have lower limits. A request of more
+   * than `maxWords` is skipped and returned as empty.
+   */
+  next(authenticated = true, maxWords = Infinity): Option<RespRequest> {
     while (O.isNone(this.#failure)) {
       if (this.#missing > 0) return this.#readWords(authenticated) ? O.some(this.#complete()) : O.none;
       if (this.#from === this.#to) return O.none;
@@ -91,7 +103,7 @@ export class RequestParser {
         const words = splitInline(line);
         if (O.isNone(words)) return this.#fail("unbalanced quotes in request");
         if (words.value.length > 0) return words;
-      } else if (!this.#readArrayHeader(authenticated)) return O.none;
+      } else if (!this.#readArrayHeader(authenticated, maxWords)) return O.none;
     }
     return O.none;
   }
@@ -104,12 +116,13 @@ export class RequestParser {
   }
 
   /** Returns false if the header is incomplete or invalid. Empty arrays are skipped. */
-  #readArrayHeader(authenticated: boolean): boolean {
+  #readArrayHeader(authenticated: boolean, maxWords: number): boolean {
     const count = this.#readNumber("too big mbulk count string");
     if (count === null) return false;
     if (Number.isNaN(count) || count > this.#limits.maxArguments) return this.#failed("invalid multibulk length");
     if (!authenticated && count > UNAUTHENTICATED_ARGUMENTS) return this.#failed("unauthenticated multibulk length");
     this.#missing = Math.max(count, 0);
+    this.#isSkipping = count > maxWords;
     return true;
   }
 
@@ -119,7 +132,7 @@ export class RequestParser {
       if (this.#announced === NONE && !this.#readWordHeader(authenticated)) return false;
       const word = this.#large === null ? this.#readWord() : this.#readLarge(this.#large);
       if (word === null) return false;
-      this.#words.push(word);
+      if (!this.#isSkipping) this.#words.push(word);
       this.#announced = NONE;
     }
     return true;

@@ -5,6 +5,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { containerMemory } from "../../runtime/node/memory_budget.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../cannot_listen.ts";
@@ -21,7 +22,8 @@ export function respServer(options: RespServerOptions): Either<Problem, RespServ
   const at = parseAddress(listen);
   if (E.isLeft(at)) return cannotListen(listen, at.left);
   try {
-    return E.right(new Acceptor("Deno" in globalThis ? Deno.listen(at.right) : new NodeListener(at.right), options));
+    const listener = "Deno" in globalThis ? Deno.listen(at.right) : new NodeListener(at.right);
+    return E.right(new Acceptor(listener, { ...options, memoryBytes: options.memoryBytes ?? containerMemory() }));
   } catch (cause) {
     return cannotListen(listen, cause);
   }

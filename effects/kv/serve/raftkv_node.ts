@@ -28,8 +28,9 @@ import { httpServer } from "../http/server.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import { kvStateMachine } from "../machine/kv_state_machine.ts";
-import { DEFAULT_RESP_LIMITS } from "../redis/limits.ts";
+import { DEFAULT_RESP_LIMITS, type RespLimits } from "../redis/limits.ts";
 import { respServer } from "../redis/mod.ts";
+import { keepSharingBudget } from "../share_budget.ts";
 import { memoryStore } from "../store/memory_store.ts";
 import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
@@ -42,7 +43,7 @@ import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
 import { tokenFile } from "../../runtime/http/token_file.ts";
 import { discoverCluster } from "../../runtime/node/discovery.ts";
 import { memoryShares } from "../../runtime/node/memory_budget.ts";
-import { DEFAULT_LIMITS } from "../http/limits.ts";
+import { DEFAULT_LIMITS, type HttpLimits } from "../http/limits.ts";
 import { limitGarbage } from "./garbage_limit.ts";
 
 /** A running RaftKV node. */
@@ -191,10 +192,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         clock,
         hosts: allowedHosts(settings),
         dataDir: settings.data,
-        limits: {
-          maxBufferedSize: Math.min(shares.queued, DEFAULT_LIMITS.maxBufferedSize),
-          maxUnreadSize: Math.min(shares.unreadReplies, DEFAULT_LIMITS.maxUnreadSize),
-        },
+        limits: clientLimits(settings.memoryBytes).http,
         logger,
         metrics,
         node,
@@ -210,22 +208,25 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
     TE.bindW("clients", ({ http }) => TE.right(clientLimitOf(logger, () => http.closeIdle?.()))),
     TE.tapIO(({ clients }) => () => opened.push({ close: () => clients?.close() })),
     TE.bindW("resp", ({ bound, clients, node, token: password }) => {
+      const { memoryBytes } = settings;
       const limits = {
+        ...clientLimits(memoryBytes).resp,
         maxConnections: Math.min(clients?.max ?? Infinity, DEFAULT_RESP_LIMITS.maxConnections),
-        maxUnreadBytes: Math.min(shares.unreadReplies, DEFAULT_RESP_LIMITS.maxUnreadBytes),
       };
-      const options = { limits, logger, node, password, hasRoom: () => clients?.hasRoom() ?? true };
+      const options = { limits, logger, memoryBytes, node, password, hasRoom: () => clients?.hasRoom() ?? true };
       return pipe(
         keep(serverAt(settings.resp, (listen) => respServer({ ...options, listen }))),
         TE.tapIO(({ address }) => () => bound.resp = withConfiguredHost(settings.resp, address)),
       );
     }),
-    TE.map(({ clients, http, node, resp, store }) => ({
+    TE.bindW("budget", ({ node }) => TE.right(keepSharingBudget(node, settings.memoryBytes, clock))),
+    TE.map(({ budget, clients, http, node, resp, store }) => ({
       node,
       resp: resp.address,
       http: http.address,
       async close(): Promise<void> {
         garbageLimit.close();
+        budget.close();
         clients?.close();
         await Promise.all([resp.close(), http.close()]);
         await node.close();
@@ -233,6 +234,21 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       },
     })),
   );
+}
+
+/** The client servers' shares of a memory budget. */
+function clientLimits(memoryBytes: number): { http: Partial<HttpLimits>; resp: Partial<RespLimits> } {
+  const { queued, unreadReplies } = memoryShares(memoryBytes);
+  return {
+    http: {
+      maxBufferedSize: Math.min(queued, DEFAULT_LIMITS.maxBufferedSize),
+      maxUnreadSize: Math.min(unreadReplies, DEFAULT_LIMITS.maxUnreadSize),
+    },
+    resp: {
+      maxPendingBytes: Math.min(queued / 4, DEFAULT_RESP_LIMITS.maxPendingBytes),
+      maxUnreadBytes: Math.min(unreadReplies, DEFAULT_RESP_LIMITS.maxUnreadBytes),
+    },
+  };
 }
 
 /** A loopback server checks the Host header, so its advertised name must be allowed too. */

@@ -244,6 +244,8 @@ export class Applier<Command, Reply, Query, Answer> {
       if (isConfChange(entry) || !batch.takes(entry)) break;
       batch.add(entry);
       this.#head++;
+      const command = batch.commands.at(-1);
+      if (command !== undefined && machine.endsBatch?.(command)) break;
     }
     // Under sustained load the queue never empties, and it must not keep applied entries alive.
     if (2 * this.#head >= this.#queue.length) {

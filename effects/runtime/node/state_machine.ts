@@ -119,6 +119,11 @@ export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown>
    * `DiskFull`, and the others can free space. Default: every command can.
    */
   mayGrow?(command: Command): boolean;
+  /**
+   * Whether a batch must end with this command. Batches are limited by the size of their commands, so return true for
+   * one whose writes or reply can be much larger. Default: false.
+   */
+  endsBatch?(command: Command): boolean;
   /** Merges commands that are proposed together into one log entry. Default: one entry per command. */
   readonly merging?: CommandMerging<Command, Reply>;
   /**

@@ -1,5 +1,5 @@
 /** The effects of `serve` options on a running node. */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
@@ -94,3 +94,27 @@ Deno.test(
 async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await wait(5, systemClock, new AbortController().signal);
 }
+
+Deno.test(withNodes("--memory-mib limits requests, and the replies that clients have not read", async (world) => {
+  const server = await world.start({ id: "1", cluster: world.cluster(1), store: "memory", memoryMib: "256" });
+  await leaderOf([server]);
+  await ask(server, [`SET big ${"x".repeat(7 << 20)}`]);
+  const [, limit] = await ask(server, ["LPUSH list a", "CONFIG GET request-max-memory"]);
+  assertStringIncludes(limit, `${32 << 20}`);
+
+  // Six replies of 14 MiB, which socket buffers cannot hold, exceed the share of 16 MiB but not the default.
+  const port = Number(O.toUndefined(server.resp)?.split(":")[1]);
+  const idle = await Promise.all(Array.from({ length: 6 }, () => Deno.connect({ hostname: "127.0.0.1", port })));
+  for (const socket of idle) {
+    await socket.write(new TextEncoder().encode("MGET big big\r\n"));
+    await socket.read(new Uint8Array(1));
+  }
+  const [info] = await ask(server, ["INFO clients"]);
+  for (const socket of idle) socket.close();
+  assertMatch(info, /connected_clients:[123]\\r/);
+
+  const url = `http://${httpOf(server)}/raw/default/big`;
+  const unread = await Promise.all(Array.from({ length: 8 }, () => fetch(url)));
+  await Promise.all(unread.map(({ body }) => body?.cancel()));
+  assertStringIncludes(unread.map(({ status }) => status).join(), "429");
+}));

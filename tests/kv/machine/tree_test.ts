@@ -24,7 +24,7 @@ describe("Tree", () => {
       let model: string[] = [];
       for (let round = 0; round < times(300, 30); round++) {
         const before = [...model];
-        journal.begin(false);
+        journal.beginTyped(undefined);
         for (let i = 0; i < 150; i++) {
           const word = `${below(5_000)}`.padEnd(below(50) === 0 ? 3_000 : 0, "x");
           const bytes = fromLatin1(word);

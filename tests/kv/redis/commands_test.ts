@@ -439,7 +439,7 @@ Deno.test("CONFIG GET returns settings under their Redis names", async () => {
     texts("replica-read-only", "no", "slave-read-only", "no"),
   );
   assertNotMatch(await redis.ask("CONFIG GET *"), /pass/);
-  assertEquals(await redis.ask("CONFIG SET save x"), "-ERR unknown subcommand 'SET'. Try CONFIG HELP.\r\n");
+  assertEquals(await redis.ask("CONFIG REWRITE"), "-ERR unknown subcommand 'REWRITE'. Try CONFIG HELP.\r\n");
 });
 
 Deno.test("COMMAND describes every command", async () => {

@@ -6,8 +6,10 @@
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { Collection, Context } from "../../engine/context.ts";
 import { bulk, double, integer, list, pairList, type RespReply } from "../../engine/reply.ts";
-import { mapSteps, type Steps } from "../../engine/steps.ts";
-import { flatReplies, memberKey } from "../members.ts";
+import { mapSteps, sortSteps, type Steps } from "../../engine/steps.ts";
+import type { Tree } from "../../machine/tree.ts";
+import type { Pair } from "../../store/pair.ts";
+import { byKey, flatReplies, memberKey } from "../members.ts";
 import type { Ranks } from "../parse.ts";
 
 export interface Scored {
@@ -51,9 +53,10 @@ export function setScore({ tree, secondary }: Collection, { member, score }: Sco
   secondary.put(orderKey(score, member), NO_BYTES);
 }
 
-export function readRanks({ secondary }: Collection, [from, to]: Ranks, isReversed = false): Steps<Scored[]> {
+export function readRanks(zset: Collection, [from, to]: Ranks, isReversed = false): Steps<Scored[]> {
+  zset.derive(to - from);
   return mapSteps(
-    secondary.items(from, to, isReversed),
+    zset.secondary.items(from, to, isReversed),
     ({ key }) => ({ member: key.subarray(SCORE_BYTES), score: decodeScore(key) }),
   );
 }
@@ -75,7 +78,14 @@ export function* storeScored(
   event: string,
 ): Steps<RespReply> {
   const target = context.create(key, "zset");
-  yield* mapSteps(members, (one) => setScore(target, one));
+  if (target.fillsPages) {
+    target.derive(2 * members.length);
+    const fill = function* (tree: Tree, toItem: (one: Scored) => Pair): Steps<void> {
+      yield* tree.fill(yield* sortSteps(yield* mapSteps(members, toItem), byKey));
+    };
+    yield* fill(target.tree, ({ member, score }) => ({ key: memberKey(member), value: orderKey(score) }));
+    yield* fill(target.secondary, ({ member, score }) => ({ key: orderKey(score, member), value: NO_BYTES }));
+  } else yield* mapSteps(members, (one) => setScore(target, one));
   target.changed(event);
   return integer(members.length);
 }

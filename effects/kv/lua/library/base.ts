@@ -20,7 +20,7 @@ import {
 } from "../arguments.ts";
 import { JSON_NULL } from "../fengari.ts";
 import type { Interpreter } from "../interpreter.ts";
-import { meter } from "../meter.ts";
+import { COMPILED_BYTES, meter } from "../meter.ts";
 import { Table, type Value } from "../table.ts";
 
 export interface BaseState {
@@ -48,6 +48,7 @@ export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): L
   });
   const compile = (source: string, name: string): Results => {
     meter.execute(100 + 10 * source.length);
+    meter.hold(2_048 + COMPILED_BYTES * source.length);
     const compiled = lua.compile(source, name);
     return typeof compiled === "string" ? [undefined, compiled] : compiled;
   };
@@ -85,6 +86,7 @@ export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): L
       const method = value instanceof Table ? value.metatable?.get("__tostring") : undefined;
       if (method !== undefined) return yield [method, value];
       const addresses = state.addresses ??= new Map();
+      meter.hold(128);
       if (!addresses.has(value)) addresses.set(value, 0x5500_0000_0000 + 16 * addresses.size);
       return `${typeOf(value)}: 0x${addresses.get(value).toString(16)}`;
     },

@@ -16,7 +16,7 @@ import {
   typeOf,
 } from "../arguments.ts";
 import { JSON_NULL } from "../fengari.ts";
-import { meter } from "../meter.ts";
+import { meter, STRING_BYTES } from "../meter.ts";
 import { Table, type Value } from "../table.ts";
 import { unsupported } from "./base.ts";
 
@@ -129,6 +129,7 @@ function fieldName(key: Value): string {
 }
 
 function quote(text: string): string {
+  if (text.length > 1_024) meter.reserve(6 * text.length); // An escape has up to six characters.
   return JSON.stringify(text).replaceAll("/", "\\/").replaceAll("\x7f", "\\u007f");
 }
 
@@ -214,9 +215,11 @@ class Parser {
         return this.text[this.#at + 1] === "u" ? "invalid unicode escape code" : "invalid escape code";
       }
       meter.execute(5);
+      meter.hold(2 * STRING_BYTES);
       const character = JSON.parse(`"${escape}"`);
       text += (character < "\x80" ? character : asLatin1(UTF_8.encode(character))) + this.#take(PLAIN_TEXT);
     }
+    meter.hold(STRING_BYTES + text.length);
     this.#at++;
     this.#scalar = text;
     return "T_STRING";

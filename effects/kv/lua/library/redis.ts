@@ -11,6 +11,7 @@ import { error, type Protocol, type RespReply } from "../../engine/reply.ts";
 import type { Steps } from "../../engine/steps.ts";
 import { REDIS_VERSION } from "../../engine/version.ts";
 import { asText, fromLatin1 } from "../../engine/words.ts";
+import { WORD_BYTES } from "../../machine/cluster_limits.ts";
 import { type Arguments, type Library, LuaError, type Task, toNumber, toText } from "../arguments.ts";
 import { meter } from "../meter.ts";
 import { toValue } from "../replies.ts";
@@ -81,8 +82,12 @@ export function sha1(bytes: Bytes): string {
 }
 
 function* call({ values }: Arguments, state: RedisState, raises: boolean): Task {
+  const { journal } = meter;
+  const before = journal.borrowed;
   const reply = yield* execute(values, state);
+  const borrowedByCommand = journal.borrowed - before;
   const value = toValue(reply, state.protocol);
+  journal.borrow(-borrowedByCommand);
   if (raises && reply.type === "Error") throw new LuaError(value);
   return value;
 }
@@ -93,7 +98,7 @@ function* execute(values: readonly Value[], state: RedisState): Task<RespReply> 
   for (const value of values) {
     const word = typeof value === "number" ? formatDouble(value) : value;
     if (typeof word !== "string") return error("ERR Lua redis lib command arguments must be strings or integers");
-    meter.allocate(word.length);
+    meter.allocate(word.length, word.length + WORD_BYTES);
     request.push(fromLatin1(word));
   }
   meter.execute(COMMAND_COST);

@@ -21,7 +21,7 @@ import {
   typeOf,
 } from "../arguments.ts";
 import type { Interpreter } from "../interpreter.ts";
-import { meter } from "../meter.ts";
+import { meter, STRING_BYTES } from "../meter.ts";
 import { Table, type Value } from "../table.ts";
 import { Matcher } from "./pattern.ts";
 
@@ -44,10 +44,9 @@ export function stringLibrary<State>(lua: Interpreter<State>): Library {
   return {
     len: (args) => args.string(1).length,
     sub: (args) => substring(args.string(1), args.long(2), args.long(3, -1)),
-    lower: (args) => asLatin1(fromLatin1(args.scanned(1)).map(toLower)),
-    upper: (args) =>
-      asLatin1(fromLatin1(args.scanned(1)).map((byte) => byte >= 0x61 && byte <= 0x7a ? byte - 0x20 : byte)),
-    reverse: (args) => asLatin1(fromLatin1(args.scanned(1)).reverse()),
+    lower: (args) => asLatin1(bytesOf(args).map(toLower)),
+    upper: (args) => asLatin1(bytesOf(args).map((byte) => byte >= 0x61 && byte <= 0x7a ? byte - 0x20 : byte)),
+    reverse: (args) => asLatin1(bytesOf(args).reverse()),
     rep(args) {
       const [text, count] = [args.string(1), Math.max(0, args.int(2))];
       meter.checkLength(text.length * count);
@@ -59,11 +58,13 @@ export function stringLibrary<State>(lua: Interpreter<State>): Library {
       if (part.length + args.count > MAX_RESULTS) throw new LuaError("stack overflow (string slice too long)");
       return Array.from(part, (character) => character.charCodeAt(0));
     },
-    char: (args) =>
-      args.values.map((_, i) => {
+    char(args) {
+      meter.hold(args.count);
+      return args.values.map((_, i) => {
         if (args.int(i + 1) >>> 8 !== 0) throw new BadArgument(i + 1, "invalid value");
         return String.fromCharCode(args.int(i + 1));
-      }).join(""),
+      }).join("");
+    },
     find: (args) => find(args, true),
     match: (args) => find(args, false),
     gmatch,
@@ -73,6 +74,14 @@ export function stringLibrary<State>(lua: Interpreter<State>): Library {
     // Only the signature of a binary chunk. As in Redis, it cannot be loaded.
     dump: (args) => args.function(1) && "\x1bLuaQ",
   };
+}
+
+/** The first argument as bytes, charged for a result of the same length. */
+function bytesOf(args: Arguments): Uint8Array {
+  const text = args.scanned(1);
+  meter.hold(text.length);
+  meter.reserve(2 * text.length);
+  return fromLatin1(text);
 }
 
 function absolute(position: number, text: string): number {
@@ -183,6 +192,7 @@ function convert(args: Arguments, position: number, { flags, width, precision, t
   const signOf = (text: string): string =>
     text[0] === "-" ? "-" : flags.includes("+") ? "+" : flags.includes(" ") ? " " : "";
   if (type === "c") return pad(String.fromCharCode(args.int(position) & 0xff)).split("\0")[0];
+  if (type === "q") meter.reserve(STRING_BYTES * args.string(position).length);
   if (type === "q") return `"${args.scanned(position).replace(/["\\\n\r\0]/g, (one) => `\\${QUOTED[one] ?? one}`)}"`;
   if (type === "s") {
     const text = args.string(position);

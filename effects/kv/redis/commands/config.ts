@@ -1,19 +1,23 @@
 /**
- * CONFIG GET. Settings cannot be changed at runtime.
+ * CONFIG GET, and CONFIG SET for the cluster's request limits.
  *
  * @module
  */
+import type { Bytes } from "../../../../core/entry.ts";
 import { matchesGlob } from "../../engine/glob.ts";
 import { map, text } from "../../engine/reply.ts";
-import { toLower } from "../../engine/words.ts";
-import { answer } from "../action.ts";
+import { asLatin1, toLower } from "../../engine/words.ts";
+import { type ClusterLimits, DEFAULT_INSTRUCTIONS } from "../../machine/cluster_limits.ts";
+import { LIMITS_VERSION, storedLimits } from "../../share_budget.ts";
+import { alone } from "../action.ts";
+import { NOT_UPGRADED } from "../backend.ts";
 import type { CommandSpec, ServerContext } from "../context.ts";
 import { container } from "./container.ts";
 
 const ASCII = new TextEncoder();
 
 export const CONFIG: CommandSpec = container(
-  { name: "config", summary: "Shows settings", since: "2.0.0", group: "server" },
+  { name: "config", summary: "Shows and changes settings", since: "2.0.0", group: "server" },
   [{
     name: "get",
     arity: -3,
@@ -23,18 +27,44 @@ export const CONFIG: CommandSpec = container(
     group: "server",
     complexity: "O(N)",
     arguments: [{ name: "parameter", type: "pattern", multiple: true }],
-    interpret(request, { server }) {
-      const patterns = request.slice(2).map((pattern) => pattern.map(toLower));
-      const found = Object.entries(settings(server)).filter(([name]) =>
-        patterns.some((pattern) => matchesGlob(pattern, ASCII.encode(name)))
-      );
-      return answer(map(found.flat().map(text)));
-    },
+    interpret: (request, { server }) =>
+      alone(async () => {
+        const patterns = request.slice(2).map((pattern) => pattern.map(toLower));
+        const found = Object.entries(settings(server, await storedLimits(server.node))).filter(([name]) =>
+          patterns.some((pattern) => matchesGlob(pattern, ASCII.encode(name)))
+        );
+        return map(found.flat().map(text));
+      }),
+  }, {
+    name: "set",
+    arity: 4,
+    flags: ["admin", "noscript", "loading", "stale"],
+    summary: "Sets request-max-memory or script-max-instructions for the whole cluster; 0 restores the default",
+    since: "2.0.0",
+    group: "server",
+    complexity: "O(1)",
+    arguments: [{ name: "parameter", type: "string" }, { name: "value", type: "string" }],
+    interpret: ([name, action, parameter, value], { server: { backend, node } }) =>
+      alone(async () => {
+        const refusal = await backend.probe();
+        if (refusal !== undefined) return refusal;
+        if (!backend.hasEngine || (node.status().clusterVersion ?? 0) < LIMITS_VERSION) return NOT_UPGRADED;
+        const reply = await backend.run({ requests: [[name, action, parameter, withoutUnit(value)]] });
+        await backend.checkLimits();
+        return reply;
+      }),
   }],
 );
 
+/** Converts a size such as `512mb`, in the units of `redis.conf`, to a number. */
+function withoutUnit(value: Bytes): Bytes {
+  const [, digits, prefix, isBinary] = /^(\d{1,9})([kmg])(b?)$/i.exec(asLatin1(value, 32)) ?? [];
+  if (digits === undefined) return value;
+  return ASCII.encode(`${Number(digits) * (isBinary ? 1_024 : 1_000) ** ("kmg".indexOf(prefix.toLowerCase()) + 1)}`);
+}
+
 /** RaftKV's behavior, expressed as Redis settings: every write is fsynced and nothing is evicted. */
-function settings({ limits, port }: ServerContext): Record<string, string> {
+function settings({ limits, port }: ServerContext, stored: ClusterLimits | undefined): Record<string, string> {
   return {
     appendonly: "yes",
     appendfsync: "always",
@@ -47,7 +77,9 @@ function settings({ limits, port }: ServerContext): Record<string, string> {
     port: String(port),
     "proto-max-bulk-len": String(limits.maxBulkBytes),
     "replica-read-only": "no", // Otherwise some clients refuse to send writes to a follower.
+    "request-max-memory": String(stored?.isStrict ? stored.memoryBytes : 0),
     save: "",
+    "script-max-instructions": String(stored?.instructions ?? DEFAULT_INSTRUCTIONS),
     "slave-read-only": "no",
     timeout: "0",
   };

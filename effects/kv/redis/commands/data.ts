@@ -3,13 +3,18 @@
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
+import { NOT_BUSY } from "../../commands/scripts.ts";
 import type { DataCommand } from "../../engine/context.ts";
 import { replyOfError } from "../../engine/errors.ts";
-import { integer, type RespReply } from "../../engine/reply.ts";
+import { error, integer, type RespReply } from "../../engine/reply.ts";
 import { alone, answer } from "../action.ts";
 import type { CommandSpec, ServerContext } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { container } from "./container.ts";
+
+const BUSY_MS = 200;
+const UNKILLABLE = error("UNKILLABLE a request is running on every replica; a script ends at script-max-instructions");
 
 export function dataCommand(command: DataCommand): CommandSpec {
   if (command.subcommands !== undefined) {
@@ -25,6 +30,7 @@ export function dataCommand(command: DataCommand): CommandSpec {
     interpret(request, { client, server }) {
       const { backend } = server;
       if (isBlocking) return alone(() => server.blocked.serve(client, command, request));
+      if (group === "scripting" && name === "kill") return alone(() => killScript(server));
       // Only a `Run` entry carries the limit of APPEND.
       if (translate !== undefined && !(name === "append" && backend.hasEngine)) {
         try {
@@ -45,6 +51,15 @@ export function dataCommand(command: DataCommand): CommandSpec {
         : { type: "Read", call, stale: client.readOnly };
     },
   };
+}
+
+/** A script runs on every replica, so it cannot be stopped on one. The reply must not wait for it to end. */
+async function killScript({ node }: ServerContext): Promise<RespReply> {
+  const idle = await node.read({ type: "Read", cf: "default", calls: [] }, {
+    consistency: "stale",
+    timeoutMs: BUSY_MS,
+  });
+  return E.isRight(idle) ? NOT_BUSY : UNKILLABLE;
 }
 
 /** The reply to `PUBLISH`, which counts the subscribers on this node. */

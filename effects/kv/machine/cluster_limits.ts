@@ -1,0 +1,91 @@
+/**
+ * The replicated settings that limit a request. Every request runs on every replica, so the limits follow the smallest
+ * memory budget among the members.
+ *
+ * The settings are part of the state, and the entry that first stores them switches a cluster to counting memory.
+ * Earlier entries therefore replay with the fixed limits under which they first ran.
+ *
+ * @module
+ */
+import { NO_BYTES } from "../../../core/entry.ts";
+import { asLatin1, fromLatin1 } from "../engine/words.ts";
+import type { Page, Pages } from "./pages.ts";
+
+/** The limits on one command, transaction or script. */
+export interface ClusterLimits {
+  /** The maximum estimated memory, in bytes. */
+  readonly memoryBytes: number;
+  /** False if no budget or setting demands the memory limit. It then rejects only what the fixed limits would reject. */
+  readonly isStrict: boolean;
+  /** The number of instructions that any script may execute. */
+  readonly instructions: number;
+  /** The memory budget in bytes of each member that has one, by node id. */
+  readonly budgets: Readonly<Record<string, number>>;
+}
+
+/** The stored form. A missing or zero setting selects its default. */
+export interface LimitSettings {
+  readonly budgets: ClusterLimits["budgets"];
+  readonly "request-max-memory"?: number;
+  readonly "script-max-instructions"?: number;
+}
+
+const MIB = 2 ** 20;
+export const DEFAULT_INSTRUCTIONS = 10_000_000;
+/** V8 limits its heap to a few GiB, whatever the budget. */
+const MAX_DEFAULT_MEMORY = 1_024 * MIB;
+/** The memory of the runtime. A request may use a third of the rest, beside the log, the store and client buffers. */
+const RUNTIME_BYTES = 160 * MIB;
+/** Enough for a write of the largest size. */
+const MIN_REQUEST_MEMORY = 32 * MIB;
+
+/** The memory of one word of a request: its views in the server and in each replica, and what a command derives. */
+export const WORD_BYTES = 384;
+
+/** The reserved page of the `system` family that holds the settings, as JSON. */
+const SETTINGS_PAGE = 9;
+
+export class StoredLimits {
+  readonly #pages: Pages;
+  #page: Page | undefined;
+  #limits: ClusterLimits | undefined;
+
+  constructor(pages: Pages) {
+    this.#pages = pages;
+  }
+
+  /** Undefined until settings have been stored. */
+  get current(): ClusterLimits | undefined {
+    const page = this.#pages.get(SETTINGS_PAGE);
+    if (page !== this.#page) {
+      this.#page = page;
+      this.#limits = page.items.length === 0 ? undefined : limitsOf(this.#settings);
+    }
+    return this.#limits;
+  }
+
+  update(change: Partial<LimitSettings>): void {
+    const value = fromLatin1(JSON.stringify({ ...this.#settings, ...change }));
+    this.#pages.put(SETTINGS_PAGE, { isLeaf: true, items: [{ key: NO_BYTES, value }] });
+  }
+
+  get #settings(): LimitSettings {
+    const page = this.#pages.get(SETTINGS_PAGE);
+    return page.isLeaf && page.items.length > 0 ? JSON.parse(asLatin1(page.items[0].value)) : { budgets: {} };
+  }
+}
+
+/** The default memory limit of a request on a node with this budget. */
+export function requestMemoryOf(budget: number): number {
+  return Math.min(Math.max(Math.floor((budget - RUNTIME_BYTES) / 3), MIN_REQUEST_MEMORY), MAX_DEFAULT_MEMORY);
+}
+
+function limitsOf({ budgets, ...settings }: LimitSettings): ClusterLimits {
+  const [smallest, memory] = [Math.min(...Object.values(budgets)), settings["request-max-memory"]];
+  return {
+    memoryBytes: memory || requestMemoryOf(smallest),
+    isStrict: Boolean(memory) || smallest < Infinity,
+    instructions: settings["script-max-instructions"] || DEFAULT_INSTRUCTIONS,
+    budgets,
+  };
+}

@@ -1,0 +1,72 @@
+/**
+ * Records a node's memory budget in the replicated state, from which every replica derives the same request limits.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Cancel, Clock } from "../runtime/clock/clock.ts";
+import { CHANGES_VERSION } from "../runtime/node/cluster_record.ts";
+import type { RaftNode } from "../runtime/node/raft_node.ts";
+import type { Call } from "./engine/call.ts";
+import { fromLatin1 } from "./engine/words.ts";
+import type { KvCommand, KvReply } from "./machine/command.ts";
+import type { KvAnswer, KvQuery } from "./machine/query.ts";
+import type { ClusterLimits } from "./machine/cluster_limits.ts";
+
+/** The cluster version from which `Run` entries may store limits and carry tickets. */
+export const LIMITS_VERSION: number = CHANGES_VERSION;
+
+const [CHECK_MS, RETRY_MS] = [1_000, 100];
+
+type KvNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "id" | "propose" | "read" | "status">;
+
+/**
+ * Brings this node's stored budget up to date, forgets the budgets of former members, and returns the limits. A cluster
+ * without any budget stores limits only if they are `required`. After a failure, the next call tries again.
+ */
+export async function shareBudget(node: KvNode, budget: number, required: boolean): Promise<ClusterLimits | undefined> {
+  if ((node.status().clusterVersion ?? 0) < LIMITS_VERSION) return undefined;
+  const memberIds = (): readonly number[] => node.status().members.map(({ id }) => id);
+  const bytes = budget === Infinity ? 0 : Math.floor(budget);
+  const isCurrent = (limits: ClusterLimits | undefined): boolean => {
+    if (limits === undefined) return !required && bytes === 0;
+    const members = memberIds();
+    return !members.includes(node.id) ||
+      (limits.budgets[node.id] ?? 0) === bytes && Object.keys(limits.budgets).every((id) => members.includes(+id));
+  };
+  // The second read also keeps a node that is behind from proposing an outdated list of members.
+  for (const consistency of ["stale", "linearizable"] as const) {
+    const found = await node.read({ type: "Read", cf: "default", calls: [] }, { consistency });
+    if (E.isLeft(found) || found.right.type !== "Replies" || !found.right.keepsCollections) return undefined;
+    if (isCurrent(found.right.limits)) return found.right.limits;
+  }
+  await node.propose({ type: "Run", cf: "default", calls: [configCall("budget", node.id, bytes, ...memberIds())] });
+  return await storedLimits(node);
+}
+
+/** Shares a budget until it is closed. A node without clients needs this too, because it applies every request. */
+export function keepSharingBudget(node: KvNode, budget: number, clock: Clock): { close(): void } {
+  let [isClosed, isShared] = [false, false];
+  let cancel: Cancel = () => {};
+  const share = async (): Promise<void> => {
+    isShared = await shareBudget(node, budget, false) !== undefined || budget === Infinity;
+    if (!isClosed) cancel = clock.after(isShared ? CHECK_MS : RETRY_MS, share);
+  };
+  void share();
+  return {
+    close() {
+      isClosed = true;
+      cancel();
+    },
+  };
+}
+
+/** The limits that this node has applied. */
+export async function storedLimits(node: KvNode): Promise<ClusterLimits | undefined> {
+  const found = await node.read({ type: "Read", cf: "default", calls: [] }, { consistency: "stale" });
+  return E.isRight(found) && found.right.type === "Replies" ? found.right.limits : undefined;
+}
+
+function configCall(...words: readonly (string | number)[]): Call {
+  return { requests: [["config", ...words].map((word) => fromLatin1(`${word}`))] };
+}

@@ -1,0 +1,87 @@
+/**
+ * The server's side of the memory limits.
+ *
+ * @module
+ */
+import { assertEquals, assertMatch } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { shareBudget } from "../../../effects/kv/share_budget.ts";
+import { ask, settle, Setup, take } from "./setup.ts";
+
+const MIB = 1 << 20;
+const partialSet = (bytes: number): string => `*3\n$3\nSET\n$1\nk\n$${bytes}\n${"v".repeat(bytes - 1)}`;
+
+describe("the cluster's limits", () => {
+  it("are stored only once every member can apply them", async () => {
+    const setup = new Setup({ memoryBytes: 256 * MIB });
+    const client = await setup.connect();
+    assertEquals(await ask(client, "RPUSH l a\nCONFIG GET request-max-memory\n"), ":1 *2 $18 request-max-memory $1 0");
+    assertMatch(await ask(client, "CONFIG SET request-max-memory 1gb\n"), /upgrade every node/);
+    setup.node.about = { clusterVersion: 4 };
+    setup.clock.time += 2_000;
+    await ask(client, "RPUSH l b\n");
+    assertMatch(await ask(client, "CONFIG GET request-max-memory\n"), / 33554432$/);
+    assertMatch(
+      await ask(client, "CONFIG SET request-max-memory 1gb\nCONFIG GET request-max-memory\n"),
+      / 1073741824$/,
+    );
+    assertMatch(await ask(client, "CONFIG SET maxmemory 1\n"), /Unknown option/);
+    await setup.server.close();
+  });
+
+  it("forget the budget of a removed member, and of a node that no longer has one", async () => {
+    const { node, server } = new Setup();
+    node.about = { clusterVersion: 4 };
+    const other = { id: 2, propose: node.propose.bind(node), read: node.read.bind(node), status: () => node.status() };
+    assertEquals([await shareBudget(node, Infinity, false), node.asked], [undefined, []]);
+    await shareBudget(other, 256 * MIB, false);
+    assertEquals((await shareBudget(node, 512 * MIB, false))?.budgets, { 1: 512 * MIB, 2: 256 * MIB });
+    node.about = { clusterVersion: 4, members: node.status().members.filter(({ id }) => id !== 2) };
+    assertEquals((await shareBudget(node, 512 * MIB, false))?.budgets, { 1: 512 * MIB });
+    assertEquals((await shareBudget(node, Infinity, false))?.isStrict, false);
+    await server.close();
+  });
+
+  it("reject a request or transaction of too many words before it is proposed", async () => {
+    const setup = new Setup();
+    setup.node.about = { clusterVersion: 4 };
+    const client = await setup.connect();
+    await ask(client, "CONFIG SET request-max-memory 1mb\n");
+    const del = (count: number): string => `*${count + 1}\n$3\nDEL\n${"$1\nk\n".repeat(count)}`;
+    setup.node.asked.length = 0;
+    assertMatch(await ask(client, `${del(3_000)}PING\n`), /^-ERR .* at most 2730 words .* \+PONG$/);
+    assertMatch(await ask(client, `MULTI\n${del(2_000)}${del(2_000)}EXEC\n`), /QUEUED -ERR .* words .* -EXECABORT/);
+    assertEquals(setup.node.asked, []);
+    await setup.server.close();
+  });
+});
+
+describe("while requests take too much memory", () => {
+  it("each connection has one request in flight", async () => {
+    const setup = new Setup({ limits: { maxPendingBytes: 5_000 } });
+    const [first, second] = [await setup.connect(), await setup.connect()];
+    setup.node.held = true;
+    await ask(first, "INCR a\n".repeat(5));
+    await ask(second, "INCR b\n".repeat(3));
+    assertEquals(setup.node.waiting, 6);
+    setup.node.held = false;
+    setup.node.release();
+    await settle();
+    assertEquals([take(first), take(second)], [":1 :2 :3 :4 :5", ":1 :2 :3"]);
+    await setup.server.close();
+  });
+
+  for (const stalls of [false, true]) {
+    it(`a large request waits until an older one ${stalls ? "has stalled" : "is complete"}`, async () => {
+      const setup = new Setup({ limits: { maxPendingBytes: 150_000 } });
+      const [first, second, small] = [await setup.connect(), await setup.connect(), await setup.connect()];
+      await ask(first, partialSet(100_000));
+      assertEquals([await ask(second, `${partialSet(100_000)}v\n`), await ask(small, "SET s 1\n")], ["", "+OK"]);
+      if (stalls) setup.clock.fire();
+      else assertEquals(await ask(first, "v\n"), "+OK");
+      await settle();
+      assertEquals([first.closed, take(second)], [stalls, "+OK"]);
+      await setup.server.close();
+    });
+  }
+});
