@@ -64,7 +64,7 @@ export class FrozenJson {
     const build = (patch: Patch, counterpart: unknown): unknown => {
       if (!isContainer(patch)) return patch;
       if (!Array.isArray(patch)) {
-        return finish(mapValues({ ...patch }, (item, key) => build(item as Patch, childOf(counterpart, key))));
+        return finish(mapObject(patch, (item, key) => build(item as Patch, childOf(counterpart, key))));
       }
       switch (patch[0]) {
         case SAME:
@@ -99,8 +99,8 @@ export class FrozenJson {
     }
     const resolve = (item: unknown): unknown => Array.isArray(item) ? table[item[0]] : item;
     for (const row of table) {
-      if (!Array.isArray(row)) mapValues(row, resolve);
-      else for (let i = 0; i < row.length; i++) row[i] = resolve(row[i]);
+      // The keys are own properties already, so `__proto__` is an ordinary key.
+      for (const key of Array.isArray(row) ? row.keys() : Object.keys(row)) row[key] = resolve(row[key]);
       this.#frozen.add(Object.freeze(row));
       if (slice.isOver) await slice.pause();
     }
@@ -130,7 +130,7 @@ export function* serialize(root: object): Generator<string> {
   let line = "";
   // The iterator also visits the rows that `reference` adds.
   for (const row of rows.keys()) {
-    const flat = Array.isArray(row) ? Array.from(row).map(reference) : mapValues({ ...row }, reference);
+    const flat = Array.isArray(row) ? Array.from(row).map(reference) : mapObject(row as Container, reference);
     line += (row === root ? "[" : ",") + JSON.stringify(flat);
     if (line.length < LINE_LENGTH) continue;
     yield `${line}\n`;
@@ -144,6 +144,9 @@ const MAX_DEPTH = 200;
 
 /** From this length, each pass over an array counts. */
 const LONG_ARRAY_LENGTH = 1_000;
+
+/** From this size, V8 stores an object as a hash table, where a loop over its keys beats spreading it. */
+const MIN_DICTIONARY_KEYS = 128;
 
 /** After this many linear searches of one array, an index is cheaper. */
 const MAX_LINEAR_SEARCHES = 16;
@@ -255,7 +258,7 @@ class Differ {
       for (const key of edit.set) patch.push(key, this.#child(next[key], key, place));
       return patch;
     }
-    return mapValues({ ...next }, (item, key) => this.#child(item, key, place)) as Patch;
+    return mapObject(next, (item, key) => this.#child(item, key, place)) as Patch;
   }
 
   #array(items: readonly unknown[], place: Place | null): Patch {
@@ -309,8 +312,8 @@ class Differ {
 
 /** The keys to remove from `old` and then set. Null if that keeps nothing, or cannot produce the key order of `next`. */
 function changedKeys(old: Container, next: Container): { removed: string[]; set: string[] } | null {
-  const [oldKeys, keys] = [Object.keys(old), Object.keys(next)];
-  const [oldValues, values] = [Object.values(old), Object.values(next)];
+  const [oldKeys, keys] = [keysOf(old), Object.keys(next)];
+  const [oldValues, values] = [valuesOf(old, oldKeys), valuesOf(next, keys)];
   const removed = new Set<string>();
   const set: string[] = [];
   let at = 0;
@@ -359,16 +362,40 @@ function commonLength(a: readonly unknown[], aStart: number, b: readonly unknown
 
 type Build = (patch: Patch, counterpart: unknown) => unknown;
 
+/** The keys of each large object that has been edited, which V8 would have to sort again for every listing. */
+const KEYS = new WeakMap<Container, readonly string[]>();
+
+function keysOf(frozen: Container): readonly string[] {
+  return KEYS.get(frozen) ?? Object.keys(frozen);
+}
+
+function valuesOf(object: Container, keys: readonly string[]): readonly unknown[] {
+  return keys.length < MIN_DICTIONARY_KEYS ? Object.values(object) : keys.map((key) => object[key]);
+}
+
 function editObject(old: Container, patch: readonly Patch[], build: Build): Container {
-  const result = { ...old };
-  for (const key of patch[1] as string[]) delete result[key];
+  const removed = new Set(patch[1] as string[]);
+  const keys = keysOf(old).filter((key) => !removed.has(key));
+  const isSmall = keys.length < MIN_DICTIONARY_KEYS && removed.size === 0;
+  const result = isSmall ? { ...old } : {};
+  if (!isSmall) { for (const key of keys) define(result, key, old[key]); }
+  let isOrdered = true;
   for (let i = 2; i < patch.length; i += 2) {
     const key = patch[i] as string;
-    const value = build(patch[i + 1], childOf(old, key));
-    if (key !== "__proto__") result[key] = value;
-    else Object.defineProperty(result, key, { value, enumerable: true, writable: true, configurable: true });
+    if (!Object.hasOwn(result, key)) {
+      keys.push(key);
+      isOrdered &&= !isArrayIndex(key);
+    }
+    define(result, key, build(patch[i + 1], childOf(old, key)));
   }
+  if (isOrdered && keys.length >= MIN_DICTIONARY_KEYS) KEYS.set(result, keys);
+  KEYS.delete(old);
   return result;
+}
+
+function define(object: Container, key: string, value: unknown): void {
+  if (key !== "__proto__") object[key] = value;
+  else Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true });
 }
 
 /**
@@ -413,8 +440,9 @@ function childOf(parent: unknown, key: string | number): unknown {
   return isContainer(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined;
 }
 
-/** Replaces each value in place. The keys are own properties already, so `__proto__` is an ordinary key. */
-function mapValues(container: Container, map: (item: unknown, key: string) => unknown): Container {
-  for (const key of Object.keys(container)) container[key] = map(container[key], key);
-  return container;
+function mapObject(object: Container, map: (item: unknown, key: string) => unknown): Container {
+  const keys = Object.keys(object);
+  const result = keys.length < MIN_DICTIONARY_KEYS ? { ...object } : {};
+  for (const key of keys) define(result, key, map(object[key], key));
+  return result;
 }

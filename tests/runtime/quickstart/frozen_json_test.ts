@@ -105,6 +105,18 @@ describe("FrozenJson", () => {
     }
   });
 
+  it("keeps the key order of a large object through repeated edits", () => {
+    const json = new FrozenJson();
+    let state = json.freeze(Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`k${i}`, i])), "state");
+    for (const [i, key] of ["new", "k7", "5", "k9", "__proto__", "3", "k0", "5", "new"].entries()) {
+      const { [key]: _, [`k${100 + i}`]: __, ...others } = state;
+      const next = { ...i % 2 === 0 ? state : others, [key]: -1 - i };
+      const patch = json.diff(state, next, "state");
+      state = json.apply(state, patch) as typeof state;
+      assertEquals([JSON.stringify(state), JSON.stringify(patch).length < 50], [JSON.stringify(next), true]);
+    }
+  });
+
   it("preserves shared objects and unusual keys in snapshots of several lines", async () => {
     const item = JSON.parse('{"__proto__":{"a":[0]},"text":"é\\ud800","zero":-0}');
     const long = [["\n,".repeat(50_000)], ["x".repeat(70_000)], []];
