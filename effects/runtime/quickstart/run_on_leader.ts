@@ -39,7 +39,7 @@ const SHUTDOWN_GRACE_MS = 5_000;
  *
  * The job starts each time this process becomes the leader. It may return early and leave timers running until its signal
  * aborts. If it throws, the error is logged and the job restarts a second later in the next process, and this one gives up
- * its `leaderPriority`. Rejects with a `StartFailure` if the node cannot start.
+ * its `leaderPriority` until it restarts. Rejects with a `StartFailure` if the node cannot start.
  *
  * @example
  * ```ts ignore
@@ -85,6 +85,7 @@ export async function runOnLeader(
       if (leading.aborted) return; // aborted fetches and timers throw
       run.abort();
       logger.log("error", "The leader job failed and will be restarted.", { error: reasonOf(error) });
+      node.setLeaderPriority(0); // or leadership, and with it the job, would come straight back
       await wait(RESTART_DELAY_MS, clock, leading);
       // The cause may be local to this process. If every transfer fails, the job restarts here.
       for (const successor of successorsOf(node.status())) {

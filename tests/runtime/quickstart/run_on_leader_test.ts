@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { StartFailure } from "../../../effects/mod.ts";
+import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { type LeaderJob, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";
 import { simulatedWorld } from "./world.ts";
@@ -39,6 +39,38 @@ describe("runOnLeader", () => {
       assertEquals(errors, ["The leader job failed and will be restarted."]);
     });
   }
+
+  for (const healthy of [1, 2, 3]) {
+    it(`settles on process ${healthy}, the only one where the job succeeds, although it has the lowest priority`, async () => {
+      const { clock, ids, options, run } = simulatedWorld(3);
+      const starts: number[] = [];
+      await run(
+        Promise.all(ids.map((id) =>
+          runOnLeader({ ...options(id), leaderPriority: id === healthy ? 0 : id }, () => {
+            starts.push(id);
+            if (id !== healthy) throw new Error("no credentials");
+          })
+        )),
+      );
+      await clock.advance(30_000);
+      assertEquals(starts.splice(0).at(-1), healthy);
+      await clock.advance(30_000);
+      assertEquals(starts, []);
+    });
+  }
+
+  it("has a higher fence after the cluster is recreated, and after a restart from a snapshot", async () => {
+    const { clock, options, run } = simulatedWorld(1);
+    const fences: number[] = [];
+    const recreated = memoryStorage();
+    for (const storage of [options(1).storage, options(1).storage, recreated, recreated]) {
+      const member = await run(runOnLeader({ ...options(1), storage }, (_, fence) => fences.push(fence)));
+      await clock.advance(3_000);
+      await run(member.node.compact().then(member.close));
+    }
+    const steps = fences.slice(1).map((fence, i) => fence - fences[i]);
+    assertEquals([steps[0], steps[1] > 0, steps[2]], [1, true, 1]);
+  });
 
   it("lets the job finish its cleanup before another process starts it", async () => {
     const world = simulatedWorld(3);
