@@ -81,6 +81,16 @@ export function rollbackMessage(id: NodeId): string {
     `lost synced writes. ${REPLACE_PEER_ADVICE}`;
 }
 
+function lostDataMessage(id: NodeId): string {
+  return `Node ${id} has lost its data, or a second node uses its id. ${REPLACE_PEER_ADVICE}`;
+}
+
+/** What node `id` must replace before a peer that refused it with `message` admits it. A refusal travels only as text. */
+export function refusedPart(id: NodeId, message: string): "data" | "program" | null {
+  if (message.includes(lostDataMessage(id)) || message.includes(rollbackMessage(id))) return "data";
+  return new RegExp(`Node ${id} supports (cluster|application) version`).test(message) ? "program" : null;
+}
+
 /** Decides whether this node may exchange messages with `peer`. */
 export function admit(local: LocalView, peer: Peer): Admission {
   const { metadata } = local;
@@ -92,8 +102,7 @@ export function admit(local: LocalView, peer: Peer): Admission {
   const recordedAt = profile?.isRecorded ? profile.applied : 0;
   // A member that was removed and added again while this node lagged proves it with a newer cluster record.
   if (stored && stored.incarnation !== incarnation && recordedAt <= Math.max(stored.asOf, local.applied)) {
-    const message = `Node ${id} has lost its data, or a second node uses its id. ${REPLACE_PEER_ADVICE}`;
-    return { refusal: { type: "LostData", message }, metadata };
+    return { refusal: { type: "LostData", message: lostDataMessage(id) }, metadata };
   }
   const known = stored?.incarnation === incarnation ? stored : knownPeer(incarnation, local.applied);
   const remember = (changes: Partial<KnownPeer>): NodeMetadata =>

@@ -86,6 +86,9 @@ export interface DiscoveredSettings {
 const PROBE_INTERVAL_MS = 250;
 const REPORT_INTERVAL_MS = 30_000;
 
+/** How long an unreachable peer may delay the first start of a node with a configured id. */
+const MAX_CLAIM_MS = 1_000;
+
 /** Two groups of three cannot miss each other among five nodes, whatever the name servers tell each node. */
 const DEFAULT_SHARED_EXPECT = 3;
 
@@ -105,11 +108,29 @@ const DEFAULT_SHARED_EXPECT = 3;
  * const node = await startNode({ ...discovered, stateMachine });
  * ```
  */
-export async function discoverCluster(options: DiscoveryOptions): Promise<DiscoveredSettings> {
+export function discoverCluster(options: DiscoveryOptions): Promise<DiscoveredSettings> {
+  return place(options, null);
+}
+
+/**
+ * Discovery for an initial member with a configured id. An empty node keeps that id, without waiting for its peers,
+ * unless one of them reports that another data directory has used it. Then the node replaces that member under a new id,
+ * or rejects with a `StartFailure` after 30 seconds. A node that has an id returns it.
+ */
+export function claimId(
+  claim: Pick<Identity, "id" | "members">,
+  options: Omit<DiscoveryOptions, "peers" | "expect">,
+): Promise<DiscoveredSettings> {
+  return place({ ...options, peers: [...claim.members.values()] }, claim);
+}
+
+type Claim = Parameters<typeof claimId>[0];
+
+async function place(options: DiscoveryOptions, claim: Claim | null): Promise<DiscoveredSettings> {
   const invalid = invalidOption(options);
   if (invalid !== null) throw new StartFailure({ type: "Settings", message: `Cannot start discovery: ${invalid}` });
   const { address, peers: seeds, storage, transport } = options;
-  const settingsOf = ({ id, members: cluster }: Identity): DiscoveredSettings => ({
+  const settingsOf = ({ id, members: cluster }: Claim): DiscoveredSettings => ({
     id,
     cluster,
     address,
@@ -128,7 +149,7 @@ export async function discoverCluster(options: DiscoveryOptions): Promise<Discov
     if (O.isSome(open.found.identity)) {
       return { ...settingsOf(open.found.identity.value), storage: reusing(open, storage) };
     }
-    const [identity, own] = await assignIdentity(open, options);
+    const [identity, own] = await assignIdentity(open, options, claim);
     await open.close();
     return { ...settingsOf(identity), address: own };
   } catch (error) {
@@ -166,7 +187,11 @@ function invalidOption({ expect, peers, storage, transport }: DiscoveryOptions):
 }
 
 /** Probes in rounds until the node has a place, and stores it. Resolves with the identity and the node's address. */
-async function assignIdentity(storage: OpenStorage, options: DiscoveryOptions): Promise<[Identity, Address?]> {
+async function assignIdentity(
+  storage: OpenStorage,
+  options: DiscoveryOptions,
+  claim: Claim | null,
+): Promise<[Claim, Address?]> {
   const { clock = systemClock, logger = errorLogger, random = systemRandom, signal } = options;
   // Peers reserve an id for the incarnation that they have seen, so it must survive a restart.
   const stored = loadMetadata(storage.found);
@@ -183,6 +208,10 @@ async function assignIdentity(storage: OpenStorage, options: DiscoveryOptions): 
   if (E.isLeft(opened)) throw new StartFailure({ type: "Transport", message: opened.left.message });
   const transport = opened.right;
   try {
+    if (claim !== null && !stored.sawCluster && !await isTaken(claim, incarnation, transport, clock)) {
+      return [claim, options.address];
+    }
+    const began = clock.now();
     const needed = transport.probe === undefined
       ? "probe"
       : transport.resolve === undefined && (options.expect ?? 0) > options.peers.length
@@ -222,6 +251,12 @@ async function assignIdentity(storage: OpenStorage, options: DiscoveryOptions): 
         saveMetadata(storage, { ...stored, incarnation, sawCluster: true });
         await storage.sync();
       }
+      if (claim !== null && clock.now() - began >= REPORT_INTERVAL_MS) {
+        const message =
+          `Node ${claim.id} has lost its data, and cannot rejoin: ${step}. Start a majority of the other ` +
+          "nodes. If their data is lost too, restore a backup, or empty all data directories to start afresh.";
+        throw new StartFailure({ type: "Identity", message });
+      }
       const isOverdue = clock.now() - reported.at >= REPORT_INTERVAL_MS;
       if (step !== reported.reason || isOverdue) {
         reported = { reason: step, at: clock.now() };
@@ -232,6 +267,26 @@ async function assignIdentity(storage: OpenStorage, options: DiscoveryOptions): 
   } finally {
     await transport.close();
   }
+}
+
+/** A mistaken "no" is safe, because the peers then refuse the node. */
+async function isTaken(
+  { id, members }: Claim,
+  incarnation: Incarnation,
+  transport: OpenTransport,
+  clock: Clock,
+): Promise<boolean> {
+  const done = new AbortController();
+  let isTaken = false;
+  const probes = [...members].filter(([peer]) => peer !== id).map(async ([, name]) => {
+    for (const { answer } of await probeAll(transport, name, { incarnation, address: null, claimedId: id })) {
+      if (!answer?.hasId || clusterOf(answer.founders) !== clusterOf(members)) continue;
+      isTaken ||= answer.isIdTaken ?? answer.incarnations.has(id);
+    }
+  });
+  void Promise.all(probes).then(() => done.abort());
+  await wait(MAX_CLAIM_MS, clock, done.signal);
+  return isTaken;
 }
 
 /** A slow lookup must not delay a shutdown. */

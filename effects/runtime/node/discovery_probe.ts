@@ -22,6 +22,8 @@ export interface ProbeRequest {
   readonly isConfigured?: boolean;
   /** The name of the cluster to join, in case the probed address has come to lead elsewhere. */
   readonly cluster?: string;
+  /** The id that the node is configured with, to ask whether it may still use it. */
+  readonly claimedId?: NodeId;
 }
 
 /** The answer to a probe. Older releases omit the optional fields. */
@@ -46,6 +48,8 @@ export interface ProbeAnswer {
   readonly names?: readonly Address[];
   /** Whether the answering node has found the prober through its own discovery list. */
   readonly hasFoundProber?: boolean;
+  /** Whether another data directory has used the prober's `claimedId`. */
+  readonly isIdTaken?: boolean;
   /** Why the leader does not add the prober. */
   readonly objection?: string;
   /** Present once the node knows its cluster's id. */
@@ -73,7 +77,7 @@ const INCARNATION = t.refinement(t.string, (value) => /^[0-9a-f]{16}$/.test(valu
 /** The JSON form of a probe. */
 export const PROBE_REQUEST: t.Type<ProbeRequest, unknown> = t.intersection([
   t.type({ incarnation: INCARNATION, address: NULLABLE_STRING }),
-  t.partial({ isConfigured: t.boolean, cluster: t.string }),
+  t.partial({ isConfigured: t.boolean, cluster: t.string, claimedId: NATURAL }),
 ]);
 
 const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.intersection([
@@ -90,6 +94,7 @@ const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.intersection([
     address: NULLABLE_STRING,
     names: STRINGS,
     hasFoundProber: t.boolean,
+    isIdTaken: t.boolean,
     objection: t.string,
     standing: t.intersection([
       t.type({

@@ -96,6 +96,7 @@ export class DiscoveryServer {
     }
     const founders = [...peers].filter(([id]) => identity.members.has(id));
     const leader = O.toUndefined(leaderOf(node));
+    const claimedId = request?.claimedId;
     return encodeAnswer({
       ...{ incarnation: identity.incarnation, founders: identity.members, hasId: true, sawCluster: true },
       assignedId: known?.[0] ?? null,
@@ -104,6 +105,7 @@ export class DiscoveryServer {
       address: this.#address ?? null,
       names: [...settings.seeds, ...system.addresses.values()],
       hasFoundProber: this.#hasFound(request?.incarnation),
+      isIdTaken: claimedId === undefined ? undefined : peers.has(claimedId) || system.cluster.removed.has(claimedId),
       objection: node.role === "leader" ? this.#objections.get(request?.incarnation ?? "") : undefined,
       standing: this.#standing(),
     });

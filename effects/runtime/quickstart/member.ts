@@ -10,7 +10,9 @@ import type { NodeId } from "../../../core/entry.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/error_logger.ts";
 import type { Logger } from "../logging/logger.ts";
-import { discoverCluster } from "../node/discovery.ts";
+import { limitRepeats } from "../logging/repeats.ts";
+import { refusedPart } from "../node/admission.ts";
+import { claimId, discoverCluster, type DiscoveredSettings } from "../node/discovery.ts";
 import { CHANGES_VERSION, RECORD_VERSION } from "../node/cluster_record.ts";
 import { describeStop, StartFailure } from "../node/failures.ts";
 import type { RaftNode, Status } from "../node/raft_node.ts";
@@ -27,7 +29,10 @@ export interface MemberOptions
   extends
     Partial<Omit<NodeSettings<never, never, never, never>, "id" | "cluster" | "stateMachine">>,
     Pick<TcpTransportOptions, "tls" | "insecure"> {
-  /** This process's node id. If `cluster` is an array, its position there, starting at 1. */
+  /**
+   * This process's node id. If `cluster` is an array, its position there, starting at 1. A process that has lost its data
+   * directory rejoins with a new `node.id`.
+   */
   readonly id: NodeId;
   /** The `host:port` of every initial member, as an array or by id. It must be the same in every process. */
   readonly cluster: readonly Address[] | Readonly<Record<NodeId, Address>> | ReadonlyMap<NodeId, Address>;
@@ -40,11 +45,16 @@ export interface MemberOptions
 }
 
 /** Options for a process that gets its id from discovery. It needs `address` or `listen`. */
-export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cluster" | "join"> {
+export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cluster"> {
   /** Leave it out. */
   readonly id?: undefined;
-  /** The `host:port` of every initial member. A process with another `address` joins them. */
+  /**
+   * The `host:port` of every initial member, or one DNS name that resolves to all of them. A process with another
+   * `address` joins them.
+   */
   readonly cluster: readonly Address[];
+  /** The initial cluster size. Default: the length of `cluster`, or 3 for one DNS name. */
+  readonly expect?: number;
 }
 
 /** This process's membership in a cluster. Declare it with `await using`, or call `close`. */
@@ -81,10 +91,25 @@ export async function startMember<Command, Reply, Query, Answer>(
   const name = listed === undefined ? `${kind}-${port}` : `${kind}-${listed}-${port}`;
   const storage = options.storage ?? fileStorage(dataDir ?? `raftfold-data/${name}`);
   const transport = options.transport ?? tcpTransport({ listen: bound ?? "", advertise: address, tls, insecure });
-  const placement = id === undefined
-    ? await discoverCluster({ ...settings, peers: [...cluster.values()], storage, transport })
-    : { id, cluster, storage, transport };
+  const placement = await placeMember({ ...settings, storage, transport }, cluster);
   return await startNode({ ...settings, ...placement, acceptJoins: options.acceptJoins ?? true, stateMachine });
+}
+
+async function placeMember(
+  options: (MemberOptions | DiscoveringMemberOptions) & Pick<DiscoveredSettings, "storage" | "transport">,
+  cluster: ReadonlyMap<NodeId, Address>,
+): Promise<Omit<DiscoveredSettings, "acceptJoins">> {
+  const { address, clock = systemClock, id, logger = errorLogger, storage, transport } = options;
+  if (id === undefined) {
+    const once = limitRepeats(logger, { clock, everyMs: Infinity });
+    return await discoverCluster({ ...options, peers: [...cluster.values()], logger: once });
+  }
+  // A program with its own clock may await its start before it advances that clock, so it must not wait for peers.
+  const mayWait = clock === systemClock || address !== undefined;
+  if (!mayWait || options.join || !cluster.has(id) || cluster.size === 1) return { id, cluster, storage, transport };
+  const found = await claimId({ id, members: cluster }, { ...options, address: address ?? cluster.get(id) });
+  // Another initial member's id means a wrong data directory, which `startNode` reports.
+  return { id: cluster.has(found.id) ? id : found.id, cluster, storage: found.storage, transport };
 }
 
 function describeMissingAddress(
@@ -92,7 +117,7 @@ function describeMissingAddress(
   cluster: ReadonlyMap<NodeId, Address>,
 ): string {
   const { id } = options;
-  if ("join" in options && options.join) return "A joining node must set address to its own host:port.";
+  if (options.join) return "A joining node must set address to its own host:port.";
   const ids = `one of ${[...cluster.keys()].join(", ")} (this process's entry in cluster)`;
   if (id === undefined) return `Either address must be this process's host:port, or id must be ${ids}.`;
   return `id must be ${ids}, got ${typeof id === "string" ? `the string "${id}"` : id}.`;
@@ -145,6 +170,7 @@ export class Member {
   readonly #node: MemberNode;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #isJoining: boolean;
   readonly #finishWork: () => Promise<void>;
   readonly #stopped: Promise<void>;
   #closing: Promise<void> | undefined;
@@ -156,6 +182,7 @@ export class Member {
     this.#node = node;
     this.#clock = clock;
     this.#logger = logger;
+    this.#isJoining = options.join ?? false;
     this.#finishWork = finishWork;
     const stopping = new AbortController();
     this.#stopped = node.stopped.then((reason) => {
@@ -165,7 +192,7 @@ export class Member {
     });
     this.#stopped.catch(() => {}); // awaiting it is optional, and the failure is logged
     if (closeOnSignal) this.#closeOnSignal(stopping.signal);
-    void this.#reportOutages(OUTAGE_TIMEOUTS * Math.max(1_000, electionMs), stopping.signal);
+    void this.#watchForOutages(OUTAGE_TIMEOUTS * Math.max(1_000, electionMs), stopping.signal);
   }
 
   /** Adds the fields of a `ClusterMember` to `fields`. */
@@ -206,50 +233,80 @@ export class Member {
     stopping.addEventListener("abort", unlisten);
   }
 
-  /** Logs each outage once, with its cause, and then its end. */
-  async #reportOutages(limitMs: number, stopping: AbortSignal): Promise<void> {
+  /** Logs each outage once, with its cause, and then its end. Stops a process that its cluster has excluded. */
+  async #watchForOutages(limitMs: number, stopping: AbortSignal): Promise<void> {
     // Checks are counted, so that a process that was paused does not mistake the pause for an outage.
     let leaderlessMs = 0;
-    let reported: string | null = null;
-    for (await wait(CHECK_INTERVAL_MS, this.#clock, stopping); !stopping.aborted;) {
+    let reportedRemedy: string | null = null;
+    let changedMs = 0;
+    for (;;) {
+      await wait(CHECK_INTERVAL_MS, this.#clock, stopping);
+      if (stopping.aborted) return;
       const status = this.#node.status();
       leaderlessMs = O.isSome(status.lead) ? 0 : leaderlessMs + CHECK_INTERVAL_MS;
-      if (leaderlessMs === 0 && reported !== null) {
+      if (leaderlessMs === 0 && reportedRemedy !== null) {
         this.#logger.log("info", "The cluster has a leader again.", { id: status.id });
-        reported = null;
-      } else if (leaderlessMs >= limitMs) {
-        const { cause, remedy } = this.#explainOutage(status);
-        if (remedy !== reported) {
-          this.#logger.log("error", "This process has no leader and cannot serve.", { id: status.id, cause, remedy });
-        }
-        reported = remedy;
+        reportedRemedy = null;
       }
-      await wait(CHECK_INTERVAL_MS, this.#clock, stopping);
+      if (leaderlessMs < limitMs) continue;
+      const { cause, isFinal, remedy } = explainOutage(status, this.#refusals(), this.#isJoining);
+      if (isFinal) return this.fail(`${cause} ${remedy}`);
+      // The cause also changes while the cluster recovers, so a second one must last before it is reported.
+      changedMs = remedy === reportedRemedy ? 0 : changedMs + CHECK_INTERVAL_MS;
+      if (reportedRemedy !== null && changedMs < limitMs) continue;
+      this.#logger.log("error", "This process has no leader and cannot serve.", { id: status.id, cause, remedy });
+      reportedRemedy = remedy;
     }
   }
 
-  #explainOutage({ id, members }: Status): { readonly cause: string; readonly remedy: string } {
-    const refusals = this.#node.journal.observations().flatMap((seen) =>
-      seen.type === "Unreachable" && seen.to === null && seen.refusal !== undefined ? [seen.refusal] : []
+  /** Why handshakes with the members currently fail. */
+  #refusals(): readonly string[] {
+    return this.#node.journal.observations().flatMap((seen) =>
+      seen.type === "Unreachable" && seen.to === null ? seen.refusal ?? [] : []
     );
-    if (refusals.length > 0) {
-      return {
-        cause: `A handshake was refused: ${[...new Set(refusals)].join(" ")}`,
-        remedy: "Check that all processes have the same `cluster` and certificates. If most of them have lost their " +
-          "data, restore a backup, or stop all of them and delete their data directories to start afresh.",
-      };
-    }
-    const absent = members.filter((member) => member.id !== id && !member.connected);
-    if (absent.length > 0) {
-      const names = absent.map(({ address, id }) => `node ${id} at ${O.toUndefined(address)}`);
-      return {
-        cause: `It cannot connect to ${names.join(" or ")}.`,
-        remedy: "Start a majority of the processes, and check the addresses in `cluster` and the firewall.",
-      };
-    }
+  }
+}
+
+const REJOIN_REMEDY =
+  "To rejoin, delete this process's data directory and start it while a majority of the others runs.";
+
+/** Why a process has no leader. The outage is final if waiting cannot end it. */
+function explainOutage(
+  { id, members, removed = [] }: Status,
+  refusals: readonly string[],
+  isJoining: boolean,
+): { readonly cause: string; readonly remedy: string; readonly isFinal?: true } {
+  // A process that was started with `join` may be waiting to be added again.
+  if (removed.includes(id) && !isJoining) {
+    return { cause: "It was removed from the cluster.", remedy: REJOIN_REMEDY, isFinal: true };
+  }
+  for (const refusal of refusals) {
+    const part = refusedPart(id, refusal);
+    if (part === "program") return { cause: "Its peers refuse its version.", remedy: refusal, isFinal: true };
+    if (part === null) continue;
+    const cause = "Its peers refuse it: its data directory was lost or is an old copy, or another process has its id.";
+    return { cause, remedy: REJOIN_REMEDY, isFinal: true };
+  }
+  if (refusals.length > 0) {
     return {
-      cause: "It reaches every member, but no election succeeds.",
-      remedy: "Check that the others can reach this process's address, and that their disks and event loops keep up.",
+      cause: `A handshake was refused: ${[...new Set(refusals)].join(" ")}`,
+      remedy: "Check that all processes have the same `cluster` and certificates. If most of them have lost their " +
+        "data, restore a backup, or stop all of them and delete their data directories to start afresh.",
     };
   }
+  const absent = members.filter((member) => member.id !== id && !member.connected);
+  if (absent.length > 0) {
+    const names = absent.map(({ address, id }) => `node ${id} at ${O.toUndefined(address)}`);
+    return {
+      cause: `It cannot connect to ${names.join(" or ")}.`,
+      remedy: "Start a majority of the processes, and check the addresses in `cluster` and the firewall.",
+    };
+  }
+  if (!members.some((member) => member.id === id)) {
+    return { cause: "It is not a member yet.", remedy: "Call `node.changeMembers` in a member to add it." };
+  }
+  return {
+    cause: "It is connected to every member, but no election succeeds.",
+    remedy: "Check that the others can reach this process's address, and that their disks and event loops keep up.",
+  };
 }

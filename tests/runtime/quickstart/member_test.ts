@@ -1,0 +1,109 @@
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
+import { replicate, type ReplicateOptions } from "../../../effects/runtime/quickstart/mod.ts";
+import { simulatedWorld } from "./world.ts";
+
+const add = (sum: number, by: number): number => sum + by;
+
+/** Three processes with the state 7, which are hand-numbered or use discovery. */
+async function started(isNumbered: boolean) {
+  const world = simulatedWorld(3);
+  const storages = [1, 2, 3, 4].map(() => memoryStorage());
+  const reports: string[] = [];
+  const start = (n: number, more: Partial<ReplicateOptions<number>> = {}) => {
+    const address = `10.0.0.${n}:1`;
+    const options = {
+      ...world.options(1),
+      id: isNumbered && n <= 3 ? n : undefined,
+      cluster: ["10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1"],
+      address,
+      storage: storages[n - 1],
+      transport: world.network.transport(address),
+      logger: { log: (level, _, fields) => level === "error" && reports.push(Object.values(fields ?? {}).join(" ")) },
+      ...more,
+    } as ReplicateOptions<number>;
+    return replicate(options, add, 0);
+  };
+  const stores = await world.run(Promise.all([1, 2, 3].map((n) => start(n))));
+  await world.run(stores[0].dispatch(7));
+  await world.clock.advance(2_000);
+  const wipe = async (n: number): Promise<void> => {
+    await world.run(stores[n - 1].close());
+    storages[n - 1] = memoryStorage();
+  };
+  const voters = () => stores[2].node.status().configuration.voters;
+  return { ...world, reports, start, stores, voters, wipe };
+}
+
+for (const isNumbered of [true, false]) {
+  describe(isNumbered ? "a hand-numbered member" : "a member that uses discovery", () => {
+    it("rejoins each time that it loses its directory, and keeps its new id", async () => {
+      const { clock, reports, run, start, stores, voters, wipe } = await started(isNumbered);
+      for (const newId of [4, 5]) {
+        await wipe(1);
+        stores[0] = await run(start(1));
+        await clock.advance(5_000);
+        assertEquals([await run(stores[0].read()), voters()], [7, [2, 3, newId]]);
+      }
+      await run(stores[0].close());
+      const restarted = await run(start(1));
+      assertEquals([restarted.node.id, await run(restarted.dispatch(1)), reports], [5, 8, []]);
+    });
+
+    it("accepts a fourth process, which stops when it is removed", async () => {
+      const { clock, run, start, stores, voters } = await started(isNumbered);
+      const fourth = await run(start(4));
+      await clock.advance(5_000);
+      assertEquals([await run(fourth.dispatch(1)), voters()], [8, [1, 2, 3, 4]]);
+      assertEquals([...stores, fourth].filter(({ isLeader }) => isLeader).length, 1);
+      await run(stores[0].node.changeMembers({ remove: [4] }));
+      await run(assertRejects(() => fourth.stopped, Error, "It was removed"));
+    });
+  });
+}
+
+describe("a member without a leader", () => {
+  it("reports each outage once, with the missing peers", async () => {
+    const { clock, reports, run, start, stores } = await started(true);
+    for (const count of [1, 2]) {
+      for (const n of [2, 3]) await run(stores[n - 1].close());
+      await clock.advance(40_000);
+      assertEquals(reports.length, count, reports.join("\n"));
+      assertStringIncludes(reports[count - 1], "node 2 at 10.0.0.2:1 or node 3 at 10.0.0.3:1. Start a majority");
+      for (const n of [2, 3]) stores[n - 1] = await run(start(n));
+      await clock.advance(5_000);
+    }
+  });
+
+  it("fails to start if a majority has lost its data", async () => {
+    const { run, start, wipe } = await started(true);
+    for (const n of [1, 2]) await wipe(n);
+    await run(Promise.all([1, 2].map((n) => assertRejects(() => start(n), StartFailure, "cannot rejoin"))));
+  });
+
+  it("stops if its peers, which were down when it started, know that it has lost its data", async () => {
+    const { run, start, stores, wipe } = await started(true);
+    await wipe(1);
+    for (const n of [2, 3]) await run(stores[n - 1].close());
+    const lost = await run(start(1));
+    for (const n of [2, 3]) await run(start(n));
+    await run(assertRejects(() => lost.stopped, Error, "delete this process's data directory"));
+  });
+
+  it("stops if the cluster has moved to a higher appVersion", async () => {
+    const { clock, run, start, stores } = await started(true);
+    for (const n of [1, 2, 3]) {
+      await run(stores[n - 1].close());
+      stores[n - 1] = await run(start(n, { appVersion: 2 }));
+    }
+    await clock.advance(5_000);
+    await run(assertRejects(async () => await (await start(4)).stopped, Error, "the cluster requires 2"));
+  });
+});
+
+it("a member refuses duplicate and padded addresses", async () => {
+  const start = (...cluster: string[]) => replicate({ id: 1, cluster }, add, 0);
+  await assertRejects(() => start("a:1", "b:1", "a:1"), StartFailure, "a:1 twice");
+  await assertRejects(() => start("a:1", " b:1"), StartFailure, "whitespace");
+});
