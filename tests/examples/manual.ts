@@ -14,13 +14,13 @@ export function readPages(): { path: string; text: string }[] {
     .map((path) => ({ path, text: Deno.readTextFileSync(new URL(path, ROOT)) }));
 }
 
-/** Every `ts` block. An example that takes its node id from `Deno.args` is meant to run as three processes. */
+/** Every `ts` block. An example that takes its node id from its arguments is meant to run as three processes. */
 export function readExamples(): { place: string; code: string; kind: "test" | "cluster" | "program" }[] {
   return readPages().flatMap(({ path, text }) =>
     Array.from(text.matchAll(/^```ts\n(.*?)^```$/gms), ({ 1: code, index }) => ({
       place: `${path}:${text.slice(0, index).split("\n").length}`,
       code,
-      kind: /^Deno\.test\(/m.test(code) ? "test" : code.includes("Deno.args") ? "cluster" : "program",
+      kind: /^Deno\.test\(/m.test(code) ? "test" : /Deno\.args|process\.argv/.test(code) ? "cluster" : "program",
     }))
   );
 }

@@ -20,7 +20,10 @@ async function example(block: number) {
     start(id: number) {
       const args = ["run", "-A", "--config", fileURLToPath(new URL("deno.json", ROOT)), "main.ts", `${id}`];
       const child = new Deno.Command(Deno.execPath(), { args, cwd, stdout: "piped", env: { NO_COLOR: "1" } }).spawn();
-      const process = { output: "", kill: () => Promise.all([child[Symbol.asyncDispose](), drained]) };
+      let isRunning = true;
+      const exited = child.status.finally(() => isRunning = false);
+      const stop = () => (isRunning && child.kill("SIGKILL"), exited);
+      const process = { output: "", child, kill: () => Promise.all([stop(), drained]) };
       const drained: Promise<void> = child.stdout.pipeThrough(new TextDecoderStream()).pipeTo(
         new WritableStream({ write: (text) => void (process.output += text) }),
       );
@@ -53,6 +56,10 @@ longTest("the quickstart job moves to another process with a higher fence", asyn
     fence(await eventually(() => processes.find((other) => other !== first && fence(other)))),
     fence(first),
   );
+  const [second, third] = processes.filter((other) => other !== first);
+  second.child.kill("SIGINT");
+  third.child.kill("SIGTERM");
+  assertEquals([(await second.child.status).code, (await third.child.status).code], [0, 0]);
 });
 
 longTest("the quickstart store keeps its state when every process is killed", async () => {
