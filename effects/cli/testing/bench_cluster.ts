@@ -6,18 +6,18 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
-import { type Load, load, type Target } from "../../testing/bench/cluster_load.ts";
+import { type Load, load, type LoadOptions, type Target } from "../../testing/bench/cluster_load.ts";
 import { withEtcd } from "../../testing/bench/etcd_target.ts";
-import { libraryTarget } from "../../testing/bench/library_target.ts";
+import { measureCatchUp } from "../../testing/bench/follower_load.ts";
+import { libraryTarget, loadThrough } from "../../testing/bench/library_target.ts";
 import { combineRounds, LOAD_NAMES, namedLoads } from "../../testing/bench/loads.ts";
 import { raftKvTarget } from "../../testing/bench/raftkv_target.ts";
-import { selfCommand } from "../../testing/processes/self_command.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { measureCatchUp } from "../../testing/bench/follower_load.ts";
 import { ProcessCluster } from "../../testing/processes/cluster.ts";
-import type { Output } from "../terminal/output.ts";
+import { selfCommand } from "../../testing/processes/self_command.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
+import type { Output } from "../terminal/output.ts";
 import type { BenchClusterOptions } from "./bench_cluster_options.ts";
 
 /** One row of the result. */
@@ -32,15 +32,27 @@ const RESULT_COLUMNS = "     rate/s   p50 ms   p99 ms   CPU ms/1,000   failures 
 
 /** Runs the named loads if asked to, and otherwise every operation at every number of clients. */
 export function benchCluster(options: BenchClusterOptions, output: Output): TaskEither<Problem, ExitCode> {
-  return attempt(() =>
-    options.loads !== undefined || options.etcd !== undefined || options.library
+  const { api, catchUp, etcd, library, loads, snapshot, steady } = options;
+  const isComparison = loads !== undefined || etcd !== undefined || library;
+  return attempt(() => {
+    if ((api !== "redis" || steady !== undefined) && (isComparison || (catchUp ?? snapshot) !== undefined)) {
+      throw new BadInput(
+        "--api and --steady cannot be combined with --loads, --etcd, --library, --catch-up or --snapshot.",
+      );
+    }
+    return isComparison
       ? compare(options, output)
-      : withCluster("serve", options, (cluster) => measure(cluster, options, output))
-  );
+      : withCluster(api === "redis" ? "serve" : "serve-library", options, (cluster) =>
+        measure(cluster, options, output));
+  });
 }
 
 async function measure(cluster: ProcessCluster, options: BenchClusterOptions, output: Output): Promise<ExitCode> {
-  const leader = await leaderOf(cluster);
+  const { api } = options;
+  const leader = api === "redis" ? await leaderOf(cluster) : 1;
+  const run = (settings: LoadOptions): Promise<Load> =>
+    api === "redis" ? load(raftKvTarget(cluster, leader), settings) : loadThrough(api, cluster, settings);
+  if (options.steady !== undefined) return await reportSteady(run, options.steady, options, output);
   if (options.catchUp !== undefined || options.snapshot !== undefined) {
     return await reportCatchUp(cluster, leader, options, output);
   }
@@ -50,17 +62,35 @@ async function measure(cluster: ProcessCluster, options: BenchClusterOptions, ou
   for (const operation of ["put", "get"] as const) {
     if (!operations.includes(operation)) continue;
     for (const clients of options.clients) {
-      const measured = await load(raftKvTarget(cluster, leader), {
-        clients,
-        writes: operation === "put" ? 1 : 0,
-        seconds,
-      });
+      const measured = await run({ clients, writes: operation === "put" ? 1 : 0, seconds });
       rows.push({ operation, clients, ...measured });
       if (!json) output.out(formatRow(operation, clients, measured));
     }
   }
   if (json) output.out(JSON.stringify({ nodes: cluster.ids.length, store, rows }));
   return rows.some(({ failures }) => failures > 0) ? 1 : 0;
+}
+
+/** Shows whether latency or memory grows with time. The memory column is the current size, not the peak. */
+async function reportSteady(
+  run: (settings: LoadOptions) => Promise<Load>,
+  minutes: number,
+  { json, seconds }: BenchClusterOptions,
+  output: Output,
+): Promise<ExitCode> {
+  const writes = { clients: 64, writes: 1 };
+  const peak = await run({ ...writes, seconds });
+  if (!json) {
+    output.out(`load        minute ${RESULT_COLUMNS.replace("peak MiB", " now MiB")}\n${formatRow("peak", "", peak)}`);
+  }
+  const rows: Load[] = [];
+  while (rows.length < minutes) {
+    const row = await run({ ...writes, arrivals: peak.rate / 2, seconds: 48 }); // after a warm-up of 12 s
+    rows.push(row);
+    if (!json) output.out(formatRow("half", rows.length, { ...row, memoryMiB: row.residentMiB }));
+  }
+  if (json) output.out(JSON.stringify({ peak, minutes: rows }));
+  return [peak, ...rows].some(({ failures }) => failures > 0) ? 1 : 0;
 }
 
 /** The systems take turns, each on a fresh cluster, so that noise on the machine affects them alike. */
@@ -122,7 +152,13 @@ function withCluster<A>(
       electionMs: 1_000,
       heartbeatMs: 100,
       program: [...selfCommand(), command],
-      flags: ["--store", options.store, ...backlogFlags(options), ...tlsFlags(options)],
+      flags: [
+        "--store",
+        options.store,
+        ...backlogFlags(options),
+        ...tlsFlags(options),
+        ...options.api === "dispatch" ? ["--replicate"] : [],
+      ],
     });
     try {
       const started = await cluster.startAll();

@@ -5,9 +5,12 @@
  */
 import { STORES } from "../../kv/serve/settings.ts";
 import { LOAD_NAMES } from "../../testing/bench/loads.ts";
-import { flag, json, optional, type ValuesOf, withDefault } from "../parameter.ts";
 import { decimalNumber, integer, listOf, oneOf, positive, text } from "../option_parsers.ts";
+import { flag, json, optional, type ValuesOf, withDefault } from "../parameter.ts";
 import { nodes } from "./cluster_options.ts";
+
+/** RaftKV's Redis port, or one of the library's three ways to write. */
+const APIS = ["redis", "propose", "dispatch", "connect"] as const;
 
 export const benchClusterOptions = {
   clients: withDefault(
@@ -15,6 +18,12 @@ export const benchClusterOptions = {
     "numbers of concurrent clients to measure",
     listOf(integer({ min: 1, max: 4_096 })),
     "1,64,256",
+  ),
+  api: withDefault("<name>", `how the clients reach the cluster: ${APIS.join(", ")}`, oneOf(APIS), "redis"),
+  steady: optional(
+    "<minutes>",
+    "instead, write at half the peak rate of 64 clients for this long, and report each minute",
+    integer({ min: 1, max: 1_440 }),
   ),
   operations: withDefault("<list>", "put, get", listOf(oneOf(["put", "get"])), "put,get"),
   seconds: withDefault("<n>", "duration of each measurement", decimalNumber({ min: 0.001, max: 600 }), "5"),

@@ -46,6 +46,8 @@ export interface Load {
   readonly cpu: number | null;
   /** The highest peak resident memory of any server. Null if the OS does not report it. */
   readonly memoryMiB: number | null;
+  /** Like `memoryMiB`, but at the end of the load instead of at its peak. */
+  readonly residentMiB: number | null;
   /** The number of error replies. */
   readonly failures: number;
 }
@@ -91,13 +93,15 @@ export async function load({ addresses, connect, pids }: Target, options: LoadOp
   const sorted = Float64Array.from(latencies).sort();
   const [p50, p99] = [0.5, 0.99].map((share) => sorted[Math.floor(sorted.length * share)] ?? NaN);
   const cpu = before === null || after === null ? null : (after - before) * 1e6 / latencies.length;
-  return { rate, p50, p99, cpu, memoryMiB: peakMemoryMiB(pids), failures };
+  return { rate, p50, p99, cpu, memoryMiB: memoryMiB(pids, "VmHWM"), residentMiB: memoryMiB(pids, "VmRSS"), failures };
 }
 
-function peakMemoryMiB(pids: readonly number[]): number | null {
+function memoryMiB(pids: readonly number[], field: "VmHWM" | "VmRSS"): number | null {
   try {
     return Math.max(
-      ...pids.map((pid) => Number(/VmHWM:\s*(\d+)/.exec(Deno.readTextFileSync(`/proc/${pid}/status`))?.[1])),
+      ...pids.map((pid) =>
+        Number(RegExp(`${field}:\\s*(\\d+)`).exec(Deno.readTextFileSync(`/proc/${pid}/status`))?.[1])
+      ),
     ) / 1024;
   } catch {
     return null;

@@ -1,20 +1,24 @@
 /**
- * A library user's program as a benchmark target: a `Map` with JSON codecs, served by `clientHandler`, with default settings.
+ * A library user's program as a benchmark target, with default settings: a `Map` with JSON codecs behind `startNode` and
+ * `clientHandler`, or an object of 100 keys behind `replicate`.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { text } from "node:stream/consumers";
-import { clientHandler } from "../../runtime/client/client_handler.ts";
+import { type ClientHandler, clientHandler } from "../../runtime/client/client_handler.ts";
 import { connect, jsonCodec } from "../../runtime/client/mod.ts";
+import type { RaftNode } from "../../runtime/node/raft_node.ts";
 import { startNode } from "../../runtime/node/start_node.ts";
 import type { StateMachine } from "../../runtime/node/state_machine.ts";
+import { replicate } from "../../runtime/quickstart/replicate.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { tcpTransport } from "../../runtime/transport/mod.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";
-import type { Target } from "./cluster_load.ts";
+import { type Load, load, type LoadClient, type LoadOptions, type Target } from "./cluster_load.ts";
 
 const codec = {
   command: jsonCodec(t.tuple([t.string, t.string])),
@@ -23,25 +27,80 @@ const codec = {
   answer: jsonCodec(t.union([t.string, t.null])),
 };
 
-/** Runs one node until the process is killed. `args` are the `serve` options that a `ProcessCluster` passes. */
+/** The ways to reach a library user's cluster. `propose` and `dispatch` are called inside the leader's process. */
+export type LibraryApi = "propose" | "dispatch" | "connect";
+
+/** The reducer copies its whole state, so that state is small. */
+const DISPATCH_KEYS = 100;
+
+/**
+ * Runs one node until the process is killed. `args` are the `serve` options that a `ProcessCluster` passes, and
+ * `--replicate` for `dispatch`. `POST /load` runs a load inside this process.
+ */
 export async function serveLibraryNode(args: readonly string[]): Promise<void> {
   const option = (name: string): string => args[args.indexOf(`--${name}`) + 1];
   const id = Number(option("id"));
-  const cluster = Object.fromEntries(option("cluster").split(",").map((member) => member.split("=")));
-  const transport = tcpTransport({ listen: cluster[id] });
-  const node = await startNode({
-    id,
-    cluster,
-    transport,
-    storage: fileStorage(option("data")),
-    stateMachine: mapMachine(),
-  });
+  const addresses = option("cluster").split(",").map((member) => member.split("=")[1]);
+  const start = args.includes("--replicate") ? startStore : startMap;
+  const { handler, node, request } = await start(id, addresses, option("data"));
   const [hostname, port] = option("http").split(":");
-  Deno.serve({ hostname, port: Number(port) }, clientHandler(node, { codec }));
-  await node.read("", { timeoutMs: 30_000 });
+  Deno.serve({ hostname, port: Number(port) }, async (incoming, connection) => {
+    if (!incoming.url.endsWith("/load")) {
+      return await handler?.(incoming, connection) ?? new Response(null, { status: 404 });
+    }
+    const { options, pids }: { options: LoadOptions; pids: number[] } = await incoming.json();
+    const connect = (): LoadClient => ({ request, close: () => {} });
+    return Response.json(await load({ addresses: [""], connect, pids }, options));
+  });
+  await node.barrier({ timeoutMs: 30_000 });
   if (id === 1) await node.transferLeadership(1);
   console.log(JSON.stringify({ ready: true, id }));
   await node.stopped;
+}
+
+interface Program {
+  readonly node: Pick<RaftNode<never, never, never, never>, "barrier" | "stopped" | "transferLeadership">;
+  readonly request: LoadClient["request"];
+  readonly handler?: ClientHandler;
+}
+
+async function startMap(id: number, addresses: readonly string[], directory: string): Promise<Program> {
+  const node = await startNode({
+    id,
+    cluster: Object.fromEntries(addresses.map((address, i) => [i + 1, address])),
+    transport: tcpTransport({ listen: addresses[id - 1] }),
+    storage: fileStorage(directory),
+    stateMachine: mapMachine(),
+  });
+  return { node, request: requestsTo(node), handler: clientHandler(node, { codec }) };
+}
+
+async function startStore(id: number, cluster: readonly string[], dataDir: string): Promise<Program> {
+  const reducer = (state: Record<string, string>, [key, value]: [string, string]) => ({ ...state, [key]: value });
+  const store = await replicate({ id, cluster, dataDir }, reducer, {});
+  const request: LoadClient["request"] = (key, value) =>
+    (value === null ? store.read() : store.dispatch([key, value])).then(() => true, () => false);
+  return { node: store.node, request };
+}
+
+function requestsTo(client: {
+  propose(command: [string, string]): Promise<Either<unknown, unknown>>;
+  read(key: string): Promise<Either<unknown, unknown>>;
+}): LoadClient["request"] {
+  return async (key, value) =>
+    value === null ? E.isRight(await client.read(key)) : E.isRight(await client.propose([key, value]));
+}
+
+/** Runs a load on a started cluster of {@linkcode serveLibraryNode}. With `connect`, all callers share one client. */
+export async function loadThrough(api: LibraryApi, cluster: ProcessCluster, options: LoadOptions): Promise<Load> {
+  const target = libraryTarget(cluster);
+  const { addresses: [leader], pids } = target;
+  if (api === "connect") {
+    const client = await target.connect(leader);
+    return await load({ ...target, connect: () => ({ ...client, close: () => {} }) }, options).finally(client.close);
+  }
+  const body = JSON.stringify({ pids, options: api === "dispatch" ? { ...options, keys: DISPATCH_KEYS } : options });
+  return await (await fetch(`${leader}/load`, { method: "POST", body })).json();
 }
 
 /** The target for a started cluster of {@linkcode serveLibraryNode}, in which node 1 leads. */
@@ -51,11 +110,7 @@ export function libraryTarget(cluster: ProcessCluster): Target {
     pids: cluster.ids.flatMap((id) => O.toUndefined(cluster.process(id))?.pid ?? []),
     connect(url) {
       const client = connect({ nodes: [url], codec });
-      return {
-        request: async (key, value) =>
-          value === null ? E.isRight(await client.read(key)) : E.isRight(await client.propose([key, value])),
-        close: () => client.close(),
-      };
+      return { request: requestsTo(client), close: () => client.close() };
     },
   };
 }

@@ -34,6 +34,7 @@ export function combineRounds(rounds: readonly Load[]): Load {
     p99: median("p99"),
     cpu: median("cpu"),
     memoryMiB: median("memoryMiB"),
+    residentMiB: median("residentMiB"),
     failures,
   };
 }
