@@ -32,6 +32,8 @@ export const exploreOptions = {
   checks: optional("<n>", "maximum quorum checks", count),
   unreachable: optional("<n>", "maximum reports of an unreachable peer", count),
   drops: optional("<n>", "maximum explicit message drops (any message may also stay undelivered)", count),
+  corruptions: optional("<n>", "maximum reports of a corrupt state machine", count),
+  losses: optional("<n>", "maximum restarts with a log that has lost its last entry", count),
   inFlight: optional("<n>", "maximum messages in flight per link; further ones are dropped", count),
   ordered: flag("links deliver in FIFO order (default: any order)"),
   forwarding: flag("clients also send requests to followers"),
@@ -39,6 +41,7 @@ export const exploreOptions = {
   delayedApplies: flag("committed entries are applied asynchronously, in order"),
   preVote: flag("enable PreVote"),
   checkQuorum: flag("enable CheckQuorum"),
+  nodeRules: flag("enable every rule of a running node, including PreVote, CheckQuorum and leases"),
   symmetry: negatedFlag("treat states that differ only in node IDs as distinct"),
   recovery: flag("check that every state can still elect a leader and commit a command"),
   maxStates: optional(

@@ -4,7 +4,7 @@
  * @module
  */
 import { type Bounds, BUDGETS } from "../../testing/explore/bounds.ts";
-import { PRESETS } from "../../testing/explore/presets.ts";
+import { NODE_RULES, PRESETS } from "../../testing/explore/presets.ts";
 import { kebabCase } from "../parameter.ts";
 import type { ExploreOptions } from "./explore_options.ts";
 
@@ -26,7 +26,7 @@ export interface Task {
 const NON_BOUND_OPTIONS: readonly string[] = ["preset", "recovery", "record", "json"];
 
 export function taskOf(options: ExploreOptions): Task {
-  const { ordered, forwarding, delayedWrites, delayedApplies, preVote, checkQuorum } = options;
+  const { ordered, forwarding, delayedWrites, delayedApplies, preVote, checkQuorum, nodeRules } = options;
   const counts = (["nodes", "spares", "terms", "inFlight", ...BUDGETS] as const).flatMap((name) => {
     const count = options[name];
     return count === undefined ? [] : [[name, count]];
@@ -38,6 +38,7 @@ export function taskOf(options: ExploreOptions): Task {
     ...(delayedWrites ? { delayedWrites } : {}),
     ...(delayedApplies ? { delayedApplies } : {}),
     ...(preVote || checkQuorum ? { options: { preVote, checkQuorum } } : {}),
+    ...(nodeRules ? { options: NODE_RULES } : {}),
   };
   if (options.preset === undefined) return { bounds: others, preset: null };
   const { bounds, states } = PRESETS[options.preset];

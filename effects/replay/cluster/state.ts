@@ -13,13 +13,17 @@ import { step } from "../../../core/step.ts";
 import { type DurableState, EMPTY_DISK, type Host } from "../../runtime/host/host.ts";
 import type { Check } from "../check.ts";
 import { allChecks } from "../invariants/all_checks.ts";
+import { oneLeaseAtATime } from "../invariants/fitness.ts";
 import type { History } from "./history.ts";
 
 /** Options for `createCluster`. */
 export interface TestClusterOptions {
   /** Seeds election timeouts and message latencies. Default: 1. */
   readonly seed?: number;
-  /** Raft options for every node. Default: `DEFAULT_OPTIONS`, whose election timeout is 10 to 19 ticks. */
+  /**
+   * Raft options for every node. `NODE_OPTIONS` selects the rules of `startNode`. Default: `DEFAULT_OPTIONS`, whose
+   * election timeout is 10 to 19 ticks.
+   */
   readonly raft?: Partial<Options>;
   /** How many ticks a message takes, as a number or an inclusive range. Default: 0. */
   readonly latency?: number | readonly [min: number, max: number];
@@ -29,7 +33,10 @@ export interface TestClusterOptions {
   readonly disks?: Readonly<Record<NodeId, InitialDisk>>;
   /** The reducer under test. Default: `step`. */
   readonly step?: typeof step;
-  /** Creates the invariant checks. It is called again for each fork of the run. Default: `allChecks`. */
+  /**
+   * Creates the invariant checks. It is called again for each fork of the run. Default: `allChecks` and
+   * `oneLeaseAtATime`.
+   */
   readonly checks?: () => readonly Check[];
 }
 
@@ -83,7 +90,7 @@ export interface State {
 
 /** The state before any node has started. Throws if an option is invalid. */
 export function emptyState(options: TestClusterOptions): State {
-  const { seed = 1, latency = 0, checks = allChecks } = options;
+  const { seed = 1, latency = 0, checks = () => [...allChecks(), oneLeaseAtATime()] } = options;
   const [min, max] = typeof latency === "number" ? [latency, latency] : latency;
   requireInteger("seed", seed, 0);
   requireInteger("latency", min, 0);

@@ -5,8 +5,10 @@
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
+import { isFit } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";
-import type { Message, PeerMessage } from "../../../core/message.ts";
+import type { Message, PeerMessage, PeerStatus } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
 import {
   drainHost,
   type DurableState,
@@ -54,9 +56,32 @@ export function tick(state: State): State {
   const now = state.now + 1;
   const ticked = state.hosts.filter(({ id }) => isUp(state, id)).reduce(
     (state: State, { id }) => receive(state, id, { type: "Tick", random: randomAt(state, id, now) }),
-    { ...state, now },
+    reportFacts({ ...state, now }),
   );
   return settle(ticked, ({ dueAt }) => dueAt <= now);
+}
+
+/** Reports the time and the peers' condition to every running node, as `startNode` does, if the options need them. */
+function reportFacts(state: State): State {
+  const { autoTransfer = false, electionTick, promiseMs = 0 } = state.config.raft;
+  if (promiseMs === 0 && !autoTransfer) return state;
+  const elapsed: Message = { type: "TimeElapsed", ms: promiseMs / (electionTick - 1), suspendedMs: 0 };
+  return state.hosts.filter(({ id }) => isUp(state, id)).reduce(
+    (state: State, { id, node }) =>
+      [elapsed, ...peerReports(state, node)].reduce((state: State, fact) => receive(state, id, fact), state),
+    state,
+  );
+}
+
+/** What has changed about the node's peers since its last reports. */
+function peerReports(state: State, { configuration, election, id, options: { promiseMs = 0 } }: Node): PeerStatus[] {
+  return state.hosts.filter((host) => host.id !== id && configuration.members.includes(host.id)).flatMap(({ node }) => {
+    const { priority, stalled } = node.election.status;
+    const healthy = isUp(state, node.id) && !state.blocked.includes(linkKey(node.id, id)) && isFit(node) && !stalled;
+    const known = election.peers.find(({ peer }) => peer === node.id);
+    if (known?.healthy === healthy && known.priority === priority) return [];
+    return [{ type: "PeerStatus", peer: node.id, healthy, priority, promiseMs }];
+  });
 }
 
 /** Delivers matching packets in order, including those sent as a result, until none is left. */

@@ -8,6 +8,7 @@ import type { Check } from "../check.ts";
 import { CommittedEntries } from "./committed.ts";
 import { promisesAreKept } from "./durable_promises.ts";
 import { electionSafety, oneVotePerTerm } from "./elections.ts";
+import { lostEntriesAreProtected, unfitNodesNeverLead } from "./fitness.ts";
 import {
   leaderAppendOnly,
   leaderCompleteness,
@@ -48,6 +49,8 @@ export function allChecks(bounds: Bounds = {}): readonly Check[] {
     votersWait(),
     votersAreLoyal(),
     onlyVotersCampaign(),
+    unfitNodesNeverLead(),
+    lostEntriesAreProtected(),
     matchesOnlyGrow(),
     queuesEnd(bounds),
   ];

@@ -6,6 +6,7 @@
 import type { Check } from "../check.ts";
 import { queuesEnd } from "./bounds.ts";
 import { oneVotePerTerm } from "./elections.ts";
+import { lostEntriesAreProtected, unfitNodesNeverLead } from "./fitness.ts";
 import { leaderAppendOnly, leadersCountTheirOwnTerm, matchesOnlyGrow, oneChangeAtATime } from "./leaders.ts";
 import { nothingGoesBack, onlyDurableIsApplied } from "./monotonic.ts";
 import { acknowledgementsAreVerified, everyRoleChangeIsExplained, nobodyObjects } from "./outboxes.ts";
@@ -27,6 +28,8 @@ export const STEP_CHECKS: readonly Check[] = [
   acknowledgementsAreVerified(),
   everyRoleChangeIsExplained(),
   onlyVotersCampaign(),
+  unfitNodesNeverLead(),
+  lostEntriesAreProtected(),
   votersAreLoyal(),
   votersWait(),
   queuesEnd(),

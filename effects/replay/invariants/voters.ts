@@ -54,7 +54,7 @@ export function onlyVotersCampaign(): Check {
 }
 
 /** Whether the outbox grants the requested vote. */
-function grantsVote(request: RequestVote, outbox: Outbox): boolean {
+export function grantsVote(request: RequestVote, outbox: Outbox): boolean {
   return outbox.some((effect) => effectGrantsVote(request, effect));
 }
 

@@ -72,7 +72,10 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   readonly tracer?: NodeTracer;
   /** Receives fsync and apply latencies. Default: none. */
   readonly meters?: Meters;
-  /** The minimum election timeout in milliseconds. Each timeout is drawn from one to two times this. Default: 1,000. */
+  /**
+   * The minimum election timeout in milliseconds. It is rounded up to a multiple of `heartbeatMs`, and each timeout is
+   * drawn from one to two times that. Default: 1,000.
+   */
   readonly electionMs?: number;
   /** The heartbeat interval in milliseconds, at most half of `electionMs`. Default: 100. */
   readonly heartbeatMs?: number;

@@ -39,6 +39,10 @@ export interface Bounds {
   readonly checks?: number;
   /** Transport reports that a peer is unreachable. */
   readonly unreachable?: number;
+  /** Reports that a node's state machine is corrupt. */
+  readonly corruptions?: number;
+  /** Restarts after a repair that removed the last entry of the node's log. Each raises the node's term. */
+  readonly losses?: number;
   /** Explicit message drops. Any message may also stay undelivered, so this does not affect safety properties. */
   readonly drops?: number;
   /** Messages in flight per link; further messages are dropped. Default: unlimited. */
@@ -55,7 +59,7 @@ export interface Bounds {
   readonly delayedApplies?: boolean;
   /** The configuration changes that may be proposed. Default: adding or removing any single node. */
   readonly alphabet?: readonly ConfChange[];
-  /** Reducer options for all nodes. `electionTick` defaults to 2. */
+  /** Reducer options for all nodes. `electionTick` defaults to 2. With `promiseMs`, time may pass in any state. */
   readonly options?: Partial<Options>;
   /** Per-node overrides of `options`. */
   readonly optionsOf?: Readonly<Record<NodeId, Partial<Options>>>;
@@ -75,6 +79,8 @@ export const BUDGETS = [
   "checks",
   "unreachable",
   "drops",
+  "corruptions",
+  "losses",
 ] as const;
 
 /** The name of a bound that counts down. */
@@ -116,6 +122,8 @@ export function limitsOf(bounds: Bounds): Either<string, Limits> {
     checks: 0,
     unreachable: 0,
     drops: 0,
+    corruptions: 0,
+    losses: 0,
     inFlight: Infinity,
     ordered: false,
     forwarding: false,

@@ -64,6 +64,8 @@ export class Budgets {
       checks: of("checks"),
       unreachable: of("unreachable"),
       drops: of("drops"),
+      corruptions: of("corruptions"),
+      losses: of("losses"),
     };
   }
 
@@ -113,6 +115,8 @@ export class Budgets {
     if (has("checks")) offer("checks", { type: "checkQuorum" }, true);
     if (has("snapshots")) offer("snapshots", { type: "snapshot" }, false);
     if (has("crashes")) offer("crashes", { type: "crash" }, false);
+    if (has("corruptions")) offer("corruptions", { type: "corrupt" }, false);
+    if (has("losses")) offer("losses", { type: "lose" }, false);
     return offers;
   }
 }

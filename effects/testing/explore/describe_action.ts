@@ -35,6 +35,12 @@ function describeInput(id: number, input: Input): string {
       return `the election timeout of node ${id} fires`;
     case "idle":
       return `node ${id} hears nothing for an election timeout`;
+    case "time":
+      return "the length of a promise passes";
+    case "corrupt":
+      return `node ${id} finds its state machine corrupt`;
+    case "lose":
+      return `node ${id} loses its last log entry and restarts`;
     case "crash":
       return `node ${id} crashes and restarts`;
     case "flush":

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import { violated } from "../../replay/check.ts";
 import type { DurableState, Host } from "../../runtime/host/host.ts";
@@ -87,7 +88,10 @@ function withCommitted(ghost: Ghost, some: Committed, id: NodeId, hosts: readonl
         `node ${id} commits entry ${entry.index}, but no node has committed the previous entry`,
       );
     }
-    assertDurableCommit(id, some.configuration, entry, diskOf);
+    // A leader may count an acknowledgement whose sender has lost the entry since.
+    if (hosts.every(({ node }) => O.isNone(node.election.lost))) {
+      assertDurableCommit(id, some.configuration, entry, diskOf);
+    }
     committed.push({ entry, term: some.term });
   }
   return committed.length === ghost.committed.length ? ghost : { ...ghost, committed };

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { leaseMs, makesPromises } from "../../../core/lease.ts";
 import type { Limits } from "./bounds.ts";
 import { canonical } from "./canonical.ts";
 import type { CommittedEntry } from "./ghost.ts";
@@ -18,7 +19,9 @@ export interface Goal {
 }
 
 /** The goals of every exploration. */
-export function builtInGoals({ nodes, terms, proposals, snapshots, changes, reads }: Limits): readonly Goal[] {
+export function builtInGoals(
+  { nodes, terms, proposals, snapshots, changes, reads, settings }: Limits,
+): readonly Goal[] {
   const goals: Goal[] = Array.from({ length: terms }, (_, i) => ({
     name: `a leader is elected in term ${i + 1}`,
     holds: ({ past }) => (past.elected[i + 1] ?? 0) > 0,
@@ -44,6 +47,9 @@ export function builtInGoals({ nodes, terms, proposals, snapshots, changes, read
       name: "a read is answered",
       holds: ({ past, left }) => left.reads < reads && past.reads.includes(-1),
     });
+  }
+  if (reads > 0 && settings.every(makesPromises)) {
+    goals.push({ name: "a leader holds a lease", holds: ({ nodes }) => nodes.some((node) => leaseMs(node) > 0) });
   }
   if (snapshots > 0 && nodes > 2) { // with two nodes, both have every committed entry
     goals.push({

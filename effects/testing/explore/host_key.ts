@@ -7,7 +7,8 @@ import * as O from "fp-ts/lib/Option.js";
 import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { NO_INFLIGHTS } from "../../../core/inflights.ts";
-import type { Leadership, Node } from "../../../core/node.ts";
+import { makesPromises } from "../../../core/lease.ts";
+import type { Leader, Leadership, Node } from "../../../core/node.ts";
 import type { Options } from "../../../core/options.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Progress } from "../../../core/progress.ts";
@@ -37,25 +38,35 @@ function nodeKey(node: Node): string {
   return memoizedCanonical(configuration) + canonical(rest);
 }
 
+/** Whether it is an action of its own that a node stops ignoring candidates. With promises, it precedes every request. */
+export function needsIdleAction(options: Options): boolean {
+  return options.checkQuorum && !makesPromises(options);
+}
+
 /**
  * Resets tick counters and counters without a limit. This is sound because timeouts are explicit actions and an
  * unlimited counter never affects a decision.
  */
 export function normalizeCounters(node: Node): Node {
   const { options } = node;
-  const expired = options.checkQuorum && node.electionElapsed >= options.electionTick;
+  const expired = needsIdleAction(options) && node.electionElapsed >= options.electionTick;
   const electionElapsed = node.role !== "leader" && expired ? options.electionTick : 0;
   const timeout = electionElapsed > 0 ? node.timeout : O.none;
+  // A peer is reported again whenever the report matters.
+  const election = node.election.peers.length === 0 ? node.election : { ...node.election, peers: [] };
   return node.role === "leader"
-    ? { ...node, electionElapsed, timeout, own: normalizeLeadership(node.own, options) }
-    : { ...node, electionElapsed, timeout };
+    ? { ...node, electionElapsed, timeout, election, own: normalizeLeadership(node) }
+    : { ...node, electionElapsed, timeout, election };
 }
 
-function normalizeLeadership(own: Leadership, options: Options): Leadership {
-  const { progress, uncommittedSize } = own;
+function normalizeLeadership({ heldReads, options, own }: Leader): Leadership {
+  const { lease, progress, reads, uncommittedSize } = own;
+  // Each read notes the time of its own round, so a note for a read that nobody has requested is redundant.
+  const requested = reads.confirmed + reads.pending.length + heldReads.length;
   return {
     ...own,
     heartbeatElapsed: 0,
+    lease: { ...lease, rounds: lease.rounds.filter(({ position }) => position <= requested) },
     uncommittedSize: options.maxUncommittedSize === Infinity ? 0 : uncommittedSize,
     progress: hasUnlimitedWindow(options) ? progress.map(withoutInflights) : progress,
   };

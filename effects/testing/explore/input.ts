@@ -15,6 +15,12 @@ export type Input =
   | { readonly type: "timeout" }
   /** The minimum election timeout elapses without a campaign, so CheckQuorum no longer blocks votes. */
   | { readonly type: "idle" }
+  /** The length of a promise passes on all nodes at once. Only the leaders' clocks run slow. */
+  | { readonly type: "time" }
+  /** The host finds its state machine corrupt. A restart repairs it. */
+  | { readonly type: "corrupt" }
+  /** The node restarts with a repaired log that lacks its last entry. */
+  | { readonly type: "lose" }
   /** The node crashes and restarts from its durable state. */
   | { readonly type: "crash" }
   /** The oldest pending write becomes durable. */

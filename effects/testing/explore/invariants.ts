@@ -5,6 +5,7 @@
  */
 import { DISK_INVARIANTS } from "../../replay/invariants/disks.ts";
 import { ELECTION_SAFETY } from "../../replay/invariants/elections.ts";
+import { ONE_LEASE } from "../../replay/invariants/fitness.ts";
 import { LEADER_COMPLETENESS } from "../../replay/invariants/leaders.ts";
 import { LINEARIZABLE_READS } from "../../replay/invariants/reads.ts";
 import { STEP_CHECKS } from "../../replay/invariants/step_checks.ts";
@@ -16,6 +17,7 @@ export const EXPLORED_INVARIANTS: readonly string[] = [
   LEADER_COMPLETENESS,
   WHOLE_LOGS_MATCH,
   LINEARIZABLE_READS,
+  ONE_LEASE,
   DISK_INVARIANTS.start,
   DISK_INVARIANTS.writes,
   DISK_INVARIANTS.promises,

@@ -12,7 +12,7 @@ import { configuration, type ConfigurationIds } from "../../../core/configuratio
 import { type Entry, type EntryId, isConfChange, type NodeId, type Proposal } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import type { Leadership, Node, ReadRequest } from "../../../core/node.ts";
+import type { ElectionState, Leadership, Node, ReadRequest } from "../../../core/node.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { buildMessage } from "../../runtime/wire/message_fields.ts";
@@ -78,6 +78,9 @@ export function permuteInput(names: Permutation, input: Input): Input {
       return { ...input, peer: newIdOf(names, input.peer) };
     case "timeout":
     case "idle":
+    case "time":
+    case "corrupt":
+    case "lose":
     case "crash":
     case "flush":
     case "apply":
@@ -117,6 +120,7 @@ function permuteNode(names: Permutation, node: Node): Node {
     log: permuteLog(names, node.log),
     pendingSnapshot: O.map((snapshot: Snapshot) => permuteSnapshot(names, snapshot))(node.pendingSnapshot),
     heldReads: node.heldReads.map((request) => permuteRead(names, request)),
+    election: { ...node.election, timeoutNow: permuteSender(names, node.election.timeoutNow) },
   };
   switch (node.role) {
     case "follower":
@@ -137,7 +141,7 @@ function permuteLeadership(
   names: Permutation,
   { configuration: { members }, own }: Extract<Node, { role: "leader" }>,
 ): Leadership {
-  const { transfer, reads, progress } = own;
+  const { lease, transfer, reads, progress } = own;
   // Progress is indexed by position in the sorted member list, so it must be reordered.
   const sorted = members.map((id, i) => ({ id: newIdOf(names, id), progress: progress[i] })).sort((a, b) =>
     a.id - b.id
@@ -148,12 +152,17 @@ function permuteLeadership(
     transfer: O.isSome(transfer)
       ? O.some({ ...transfer.value, transferee: newIdOf(names, transfer.value.transferee) })
       : O.none,
+    lease: { ...lease, grants: lease.grants.map((grant) => ({ ...grant, from: newIdOf(names, grant.from) })) },
     reads: {
       ...reads,
       pending: reads.pending.map(({ index, request }) => ({ index, request: permuteRead(names, request) })),
       acks: reads.acks.map(({ from, position }) => ({ from: newIdOf(names, from), position })),
     },
   };
+}
+
+function permuteSender(names: Permutation, kept: ElectionState["timeoutNow"]): ElectionState["timeoutNow"] {
+  return O.isSome(kept) ? O.some({ ...kept.value, from: newIdOf(names, kept.value.from) }) : kept;
 }
 
 function permuteRead(names: Permutation, request: ReadRequest): ReadRequest {

@@ -5,6 +5,7 @@
  */
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { NodeId } from "../../../core/entry.ts";
+import { NODE_OPTIONS, type Options } from "../../../core/options.ts";
 import type { Bounds } from "./bounds.ts";
 
 /** A named set of bounds and its expected state count. */
@@ -16,6 +17,11 @@ export interface Preset {
   /** The expected number of distinct states. */
   readonly states: number;
 }
+
+/** The options of `startNode`. Timeouts are actions of their own, so their length in ticks does not matter. */
+export const NODE_RULES: Options = { ...NODE_OPTIONS, electionTick: 2 };
+
+const TWO_CAMPAIGNS: Bounds = { terms: 2, timeouts: 2, proposals: 0, inFlight: 1, options: NODE_RULES };
 
 /** All presets. */
 export const PRESETS: Readonly<Record<string, Preset>> = {
@@ -73,6 +79,21 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
     purpose: "Writes become durable late, or are lost in a crash.",
     bounds: { terms: 1, proposals: 1, crashes: 1, inFlight: 1, delayedWrites: true },
     states: 484_431,
+  },
+  leases: {
+    purpose: "The rules of a running node, with a lease, a crash and clocks that drift.",
+    bounds: { ...TWO_CAMPAIGNS, reads: 1, crashes: 1 },
+    states: 2_073_520,
+  },
+  transfers: {
+    purpose: "The rules of a running node, with a lease, a leadership transfer and clocks that drift.",
+    bounds: { ...TWO_CAMPAIGNS, reads: 1, transfers: 1 },
+    states: 2_225_389,
+  },
+  repairs: {
+    purpose: "The rules of a running node, with a corrupt state machine and a log that loses an entry.",
+    bounds: { ...TWO_CAMPAIGNS, corruptions: 1, losses: 1 },
+    states: 167_056,
   },
 };
 

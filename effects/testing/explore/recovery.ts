@@ -9,6 +9,7 @@
  * @module
  */
 import { proposal } from "../../../core/entry.ts";
+import { isPromised } from "../../../core/lease.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import type { Input } from "./input.ts";
 import type { HostRules } from "./host_outcome.ts";
@@ -56,6 +57,7 @@ export class RecoveryCheck {
   #expireLeases(): void {
     this.#hosts.forEach((_, node) => {
       const { options } = this.#host(node).node;
+      while (isPromised(this.#host(node).node) && this.#take(node, { type: "time" }));
       if (!options.checkQuorum) return;
       this.#stepAndSettle(node, { type: "checkQuorum" });
       this.#stepAndSettle(node, { type: "checkQuorum" });

@@ -3,10 +3,13 @@
  *
  * @module
  */
+import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import type { Entry, EntryId } from "../../../core/entry.ts";
+import { isPromised, makesPromises } from "../../../core/lease.ts";
+import { Log } from "../../../core/log.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
+import type { ElectionState, Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { type ClusterView, Violation } from "../../replay/check.ts";
 import {
@@ -48,6 +51,13 @@ export function runInput(host: Host, input: Input, rules: HostRules, more: {
   return run.outcome();
 }
 
+/** The rate of the slowest clock that leases tolerate, relative to the fastest. */
+const SLOWEST_RATE = 0.9;
+
+function lostIn({ lost }: ElectionState): readonly EntryId[] {
+  return O.isSome(lost) ? [lost.value] : [];
+}
+
 /** Per-step checks do not inspect other nodes. */
 const EMPTY_CLUSTER: ClusterView = { hosts: [] };
 
@@ -73,11 +83,17 @@ class InputRun {
   handle(input: Input): void {
     switch (input.type) {
       case "deliver":
-        return this.#step(input.message);
+        return this.#deliver(input.message);
       case "timeout":
         return this.#timeout();
       case "idle":
         return this.#idle();
+      case "time":
+        return this.#passTime();
+      case "corrupt":
+        return this.#step({ type: "OwnStatus", ...this.#host.node.election.status, corrupt: true });
+      case "lose":
+        return this.#loseLastEntry();
       case "crash":
         return this.#restart();
       case "flush":
@@ -95,7 +111,7 @@ class InputRun {
       case "snapshot":
         return this.#snapshot();
       case "read":
-        return this.#step({ type: "ReadIndex", ticket: input.number, context: Uint8Array.of(input.number) });
+        return this.#read(input.number);
       case "transfer":
         return this.#step({ type: "TransferLeader", ticket: 0, transferee: input.to });
       case "unreachable":
@@ -167,9 +183,53 @@ class InputRun {
     this.#committed.push({ term, entries, configuration, leads: role === "leader" });
   }
 
+  #deliver(message: PeerMessage): void {
+    const { promiseMs = 0 } = this.rules.settings[message.from - 1] ?? {};
+    if (promiseMs > 0 && message.type === "HeartbeatResponse" && this.#host.node.role === "leader") {
+      this.#step({ type: "PeerStatus", peer: message.from, healthy: true, priority: 0, promiseMs });
+    }
+    // The worst case for a lease is that ticks outrun time. An ignored request equals one that is never delivered.
+    const isVoteRequest = message.type === "RequestVote" || message.type === "RequestPreVote";
+    if (isVoteRequest && makesPromises(this.#host.node.options)) this.#idle();
+    this.#step(message);
+  }
+
+  /** Reads under the lease if there is one. Otherwise the read's round may start one. */
+  #read(ticket: number): void {
+    if (makesPromises(this.#host.node.options) && this.#host.node.role === "leader") {
+      this.#step({ type: "LeaseRead", ticket, elapsedMs: 0 });
+      if (this.#reads.length > 0) return;
+      this.#step({ type: "TimeElapsed", ms: 0, suspendedMs: 0 });
+    }
+    this.#step({ type: "ReadIndex", ticket, context: Uint8Array.of(ticket) });
+  }
+
+  /** The worst case for a lease: promises start as early as possible, and the leader's clock is the slowest. */
+  #passTime(): void {
+    const { options, role } = this.#host.node;
+    if (!makesPromises(options)) return;
+    const ms = Math.min(...this.rules.settings.map(({ promiseMs }) => promiseMs || Infinity));
+    this.#step({ type: "TimeElapsed", ms: 0, suspendedMs: 0 });
+    this.#step({ type: "TimeElapsed", ms: role === "leader" ? SLOWEST_RATE * ms : ms, suspendedMs: 0 });
+  }
+
+  /** Repairs the log as the storage does: a new term makes the leader forget what the node has acknowledged. */
+  #loseLastEntry(): void {
+    const { disk: { hardState, log, snapshot }, node: { election } } = this.#host;
+    if (hardState === null || log.lastIndex <= (snapshot?.index ?? 0)) return;
+    const disk = {
+      hardState: { term: hardState.term + 1, vote: O.none, commit: Math.min(hardState.commit, log.lastIndex - 1) },
+      log: Log.of(log.snapshot, log.slice(log.first, log.lastIndex - 1)),
+      snapshot,
+    };
+    this.#host = { ...this.#host, disk };
+    this.#restart([...lostIn(election), log.last]);
+  }
+
   #timeout(): void {
     const { options: { electionTick }, term, role } = this.#host.node;
     if (role === "leader") return; // the `beat` and `checkQuorum` inputs cover a leader's ticks
+    if (isPromised(this.#host.node)) return; // ticks alone start no campaign
     for (let tick = 0; tick < 2 * electionTick; tick++) {
       this.#step({ type: "Tick", random: 0 });
       const node: Node = this.#host.node;
@@ -188,7 +248,8 @@ class InputRun {
     }
   }
 
-  #restart(): void {
+  /** `lost` lists the former ends of the log, which the storage remembers across restarts. */
+  #restart(lost: readonly EntryId[] = lostIn(this.#host.node.election)): void {
     const { id, disk } = this.#host;
     const { snapshot } = disk;
     const machine: Machine = snapshot === null
@@ -198,6 +259,7 @@ class InputRun {
     if (snapshot !== null) this.#applied.push({ type: "restore", at: { index: snapshot.index, term: snapshot.term } });
     this.restarted?.(host.node, outbox);
     this.#route(runEffects(host, outbox));
+    for (const last of lost) this.#step({ type: "EntriesLost", last });
     this.settle();
   }
 

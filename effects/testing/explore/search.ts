@@ -157,6 +157,7 @@ export class Search {
       this.#nextLevel.push(space.length);
       this.#nextLevel.append(space.next, space.length);
       space.checkLogs(this.#symmetry.renamings[renaming]);
+      space.checkLeases();
       this.#checkGoalsAndInvariant(number);
       this.#recover();
     }
@@ -232,6 +233,7 @@ export class Search {
   #currentViolation(): Violation | null {
     const space = this.#space;
     space.checkLogs(this.#symmetry.renamings[0]);
+    space.checkLeases();
     const found = space.violation;
     space.violation = null;
     const sentence = this.options.invariant?.(viewOf(space, space.next, space.length)) ?? null;
@@ -251,11 +253,8 @@ export class Search {
     let names = symmetry.renamings[0]; // maps IDs in the canonical state to IDs in the trace
     const traced = actions.reverse().map((action): TracedAction => {
       const { node, input, mode } = decodeAction(action);
-      const happening = {
-        node: names[node] - 1,
-        input: permuteInput(names, this.#transitions.inputs.at(input)),
-        mode,
-      };
+      const permuted = permuteInput(names, this.#transitions.inputs.at(input));
+      const happening = { node: permuted.type === "time" ? 0 : names[node] - 1, input: permuted, mode };
       this.#follow(chosen, action);
       names = composePermutations(names, symmetry.renamings[symmetry.choose(space.next, space.length)]);
       chosen = space.next.slice(0, space.length);

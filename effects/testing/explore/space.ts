@@ -7,12 +7,15 @@
  * @module
  */
 import type { Proposal } from "../../../core/entry.ts";
+import { makesPromises } from "../../../core/lease.ts";
 import { Violation } from "../../replay/check.ts";
+import { assertOneLease } from "../../replay/invariants/fitness.ts";
 import { assertLogsMatch } from "../../replay/invariants/whole_logs.ts";
 import { encodeAction } from "./action.ts";
 import type { Limits } from "./bounds.ts";
 import { EMPTY_HISTORY, type Ghost, ghostKey, updateHistory, withRead } from "./ghost.ts";
 import type { Host } from "../../runtime/host/host.ts";
+import { needsIdleAction } from "./host_key.ts";
 import type { Input } from "./input.ts";
 import { Interner } from "./interner.ts";
 import { Budgets, type EnabledInput } from "./budgets.ts";
@@ -41,6 +44,8 @@ export class StateSpace {
   violation: Violation | null = null;
   readonly #free: readonly number[];
   readonly #timeout: number;
+  /** The input that lets time pass, or -1 if no node makes promises. */
+  readonly #time: number;
   readonly #remembered = new PairTable();
   readonly #matching = new PairTable();
   readonly #hosts: Host[] = [];
@@ -49,11 +54,12 @@ export class StateSpace {
     this.nodes = limits.nodes + limits.spares;
     this.offers = new Budgets(limits, proposals, (input) => transitions.inputNumber(input));
     const free: Input[] = [{ type: "timeout" }];
-    if (limits.settings.some(({ checkQuorum }) => checkQuorum)) free.push({ type: "idle" });
+    if (limits.settings.some(needsIdleAction)) free.push({ type: "idle" });
     if (limits.delayedWrites) free.push({ type: "flush" });
     if (limits.delayedApplies) free.push({ type: "apply" });
     this.#timeout = transitions.inputNumber({ type: "timeout" });
     this.#free = free.map((input) => transitions.inputNumber(input));
+    this.#time = limits.settings.some(makesPromises) ? transitions.inputNumber({ type: "time" }) : -1;
   }
 
   /** Writes the initial state to `next`. */
@@ -102,7 +108,25 @@ export class StateSpace {
         if (this.violation !== null) return;
       }
     }
+    if (this.#time >= 0 && this.#passTime(words, length)) visit(encodeAction(this.#time, 0, 0));
+    if (this.violation !== null) return;
     if (!this.limits.delayedWrites && this.offers.spend(left, "crashes") >= 0) this.#interrupt(words, length, visit);
+  }
+
+  // Writes the state after time has passed on every host to `next`, and returns whether it differs. No message is sent.
+  #passTime(words: Int32Array, length: number): boolean {
+    const { next, transitions } = this;
+    next.set(words.subarray(0, length));
+    this.length = length;
+    this.changed = -1;
+    let isDifferent = false;
+    for (let node = 0; node < this.nodes; node++) {
+      const transition = transitions.of(words[node], this.#time, false);
+      next[node] = transitions.next.items[transition];
+      this.#remember(transition);
+      isDifferent ||= !transitions.isIdle(transition);
+    }
+    return isDifferent;
   }
 
   // Any input may be followed by a crash before its write is durable. If no message has left the node by then, the result is
@@ -245,6 +269,18 @@ export class StateSpace {
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
       this.violation = error;
+    }
+  }
+
+  /** Checks that no lease overlaps a later leader, and records any violation. */
+  checkLeases(): void {
+    const { next, nodes, transitions } = this;
+    if (this.#time < 0) return;
+    try {
+      assertOneLease(Array.from({ length: nodes }, (_, i) => transitions.hosts.at(next[i]).node));
+    } catch (error) {
+      if (!(error instanceof Violation)) throw error;
+      this.violation ??= error;
     }
   }
 

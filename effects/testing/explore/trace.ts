@@ -35,12 +35,15 @@ export function traceOf(first: readonly Host[], actions: readonly TracedAction[]
   const story = actions.map(({ node, input, mode }) => {
     const before = hosts[node];
     if (mode === "drop") return describeAction(before, input, mode, emptyOutcome(before));
-    const outcome = runInput(before, input, real, {
-      interrupted: mode === "interrupted",
-      listener: (message, after, outbox) => runs[node].at(-1)?.steps.push({ message, after, outbox }),
-      restarted: (restarted, outbox) => runs[node].push({ node: restarted, outbox, steps: [] }),
+    const [outcome] = (input.type === "time" ? [...hosts.keys()] : [node]).map((node) => {
+      const outcome = runInput(hosts[node], input, real, {
+        interrupted: mode === "interrupted",
+        listener: (message, after, outbox) => runs[node].at(-1)?.steps.push({ message, after, outbox }),
+        restarted: (restarted, outbox) => runs[node].push({ node: restarted, outbox, steps: [] }),
+      });
+      hosts[node] = outcome.host;
+      return outcome;
     });
-    hosts[node] = outcome.host;
     return describeAction(before, input, mode, outcome);
   });
   const recorded: readonly (readonly RecordedRun[])[] = runs;

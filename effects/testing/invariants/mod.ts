@@ -39,6 +39,7 @@ export { type Commits, type Committed, CommittedEntries } from "../../replay/inv
 export { promisesAreKept } from "../../replay/invariants/durable_promises.ts";
 export { electionSafety, oneVotePerTerm } from "../../replay/invariants/elections.ts";
 export { describeEntry, isSameEntry, position } from "../../replay/invariants/entries.ts";
+export { lostEntriesAreProtected, oneLeaseAtATime, unfitNodesNeverLead } from "../../replay/invariants/fitness.ts";
 export {
   leaderAppendOnly,
   leaderCompleteness,

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { ConfChange } from "../../../core/mod.ts";
+import type { ConfChange, OwnStatus } from "../../../core/mod.ts";
 
 /**
  * A node ID, modulo the cluster size, or 0 for the leader. If the action does not apply to that node, the next node to
@@ -63,7 +63,12 @@ export type Action =
   | { readonly type: "heal" }
   /** The transport of `node` reports that it could not reach `peer`. */
   | { readonly type: "unreachable"; readonly node: Target; readonly peer: Target }
-  | { readonly type: "snapshotStatus"; readonly node: Target; readonly peer: Target; readonly arrived: boolean };
+  | { readonly type: "snapshotStatus"; readonly node: Target; readonly peer: Target; readonly arrived: boolean }
+  /** Time passes on all nodes, 10 % slower on those in the mask `slow`. Each then hears of its peers' condition. */
+  | { readonly type: "time"; readonly ms: number; readonly slow: number }
+  | { readonly type: "status"; readonly node: Target; readonly status: Omit<OwnStatus, "type"> }
+  /** Asks `node` for a read under its lease, and for one that `witness` vouches for. */
+  | { readonly type: "quickReads"; readonly node: Target; readonly witness: Target };
 
 export function describeAction(action: Action): string {
   switch (action.type) {
@@ -113,6 +118,12 @@ export function describeAction(action: Action): string {
       return `${name(action.node)} hears that ${action.peer} is unreachable`;
     case "snapshotStatus":
       return `${name(action.node)} hears that its snapshot to ${action.peer} ${action.arrived ? "arrived" : "failed"}`;
+    case "time":
+      return `${action.ms} ms pass${action.slow > 0 ? `, the clocks of ${bits(action.slow)} are slow` : ""}`;
+    case "status":
+      return `${name(action.node)} reports ${JSON.stringify(action.status)}`;
+    case "quickReads":
+      return `${name(action.node)} is asked for a lease read, and for a read that ${name(action.witness)} witnesses`;
   }
 }
 

@@ -46,8 +46,9 @@ export function assertAlways(
   schedule: fc.Arbitrary<readonly Action[]>,
   { seed, runs }: Budget,
   property: (setup: Setup, actions: readonly Action[]) => void,
+  clusters: fc.Arbitrary<Setup> = setups,
 ): void {
-  const details = fc.check(fc.property(setups, schedule, property), { seed, numRuns: runs });
+  const details = fc.check(fc.property(clusters, schedule, property), { seed, numRuns: runs });
   if (!details.failed || details.counterexample === null) return;
   const { errorInstance: error, counterexample: [setup, actions] } = details;
   const what = error instanceof Violation || !(error instanceof Error) ? String(error) : error.stack ?? error.message;

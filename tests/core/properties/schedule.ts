@@ -62,6 +62,24 @@ export const PROFILES: readonly Profile[] = [
   },
 ];
 
+/** Schedules for clusters with the rules of a running node, which need to hear of time. */
+export const NODE_PROFILES: readonly Profile[] = [
+  {
+    name: "leases while leaders change",
+    weights: {
+      ...{ settle: 10, time: 9, read: 6, quickReads: 4, campaign: 3, forgetLeader: 2, tick: 3, transfer: 1 },
+      ...{ partition: 2, heal: 1, deliver: 3, crash: 2, restart: 1, propose: 2, proposeConfChange: 1 },
+    },
+  },
+  {
+    name: "unfit nodes and priorities",
+    weights: {
+      ...{ settle: 10, time: 6, status: 5, tick: 4, campaign: 2, transfer: 2, proposeConfChange: 2, propose: 2 },
+      ...{ deliver: 4, flush: 1, apply: 2, snapshot: 1, read: 1, crash: 1, restart: 1, partition: 1, heal: 1 },
+    },
+  },
+];
+
 /** Biased towards node 1, because most bugs need several events on the same node. */
 const id: fc.Arbitrary<number> = fc.oneof(fc.constant(1), fc.integer({ min: 1, max: LARGEST }));
 
@@ -120,6 +138,18 @@ const ACTIONS: { readonly [K in Kind]: fc.Arbitrary<Action> } = {
   heal: fc.record({ type: fc.constant("heal") }),
   unreachable: fc.record({ type: fc.constant("unreachable"), node: target, peer: id }),
   snapshotStatus: fc.record({ type: fc.constant("snapshotStatus"), node: target, peer: id, arrived: fc.boolean() }),
+  time: fc.record({ type: fc.constant("time"), ms: fc.constantFrom(0, 0, 100, 450, 900), slow: mask }),
+  status: fc.record({
+    type: fc.constant("status"),
+    node: target,
+    status: fc.record({
+      corrupt: fc.boolean(),
+      stalled: mostly(false, fc.boolean()),
+      priority: fc.nat({ max: 2 }),
+      needsLease: fc.boolean(),
+    }),
+  }),
+  quickReads: fc.record({ type: fc.constant("quickReads"), node: id, witness: id }),
 };
 
 /** Most schedules begin with an election: without a leader little happens. */

@@ -4,7 +4,7 @@
  * @module
  */
 import fc from "fast-check";
-import type { Options } from "../../../core/mod.ts";
+import { NODE_OPTIONS, type Options } from "../../../core/mod.ts";
 import type { Setup } from "./setup.ts";
 
 /** The maximum cluster size. */
@@ -41,3 +41,9 @@ export const setups: fc.Arbitrary<Setup> = fc.record({
   groupCommit: fc.boolean(),
   forgetsSuperseded: fc.constant(true),
 }).map((setup) => ({ ...setup, spare: Math.min(setup.spare, LARGEST - setup.voters) }));
+
+/** Clusters with the rules of a running node. */
+export const nodeSetups: fc.Arbitrary<Setup> = setups.map((setup) => ({
+  ...setup,
+  options: { ...NODE_OPTIONS, electionTick: setup.options.electionTick },
+}));

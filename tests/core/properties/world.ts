@@ -142,6 +142,29 @@ export class World {
         const { id: peer } = this.resolve(action.peer);
         return this.tell(this.resolve(action.node), { type: "SnapshotStatus", peer, arrived: action.arrived });
       }
+      case "time":
+        return this.#passTime(action.ms, action.slow);
+      case "status":
+        return this.tell(this.resolve(action.node), { type: "OwnStatus", ...action.status });
+      case "quickReads": {
+        const [host, { id: witness, node }] = [this.resolve(action.node), this.resolve(action.witness)];
+        this.tell(host, { type: "LeaseRead", ticket: ++this.#tickets, elapsedMs: 0 });
+        if (node !== null) {
+          this.tell(host, { type: "WitnessedRead", ticket: ++this.#tickets, witness, term: node.term });
+        }
+        return;
+      }
+    }
+  }
+
+  #passTime(ms: number, slow: number): void {
+    const { promiseMs = 0 } = this.setup.options;
+    for (const host of this.hosts) {
+      this.tell(host, { type: "TimeElapsed", ms: isIn(slow, host.id) ? 0.9 * ms : ms, suspendedMs: 0 });
+      for (const { id: peer, node } of this.hosts.filter((other) => other !== host)) {
+        const { corrupt = true, priority = 0 } = node?.election.status ?? {};
+        this.tell(host, { type: "PeerStatus", peer, healthy: !corrupt, priority, promiseMs });
+      }
     }
   }
 

@@ -41,11 +41,11 @@ for (const { bounds, states } of SMALL) {
 longTest("no event exceeds its budget", async () => {
   const bounds: Partial<Record<Budget, number>> = {
     ...{ proposals: 1, duplicates: 1, crashes: 1, beats: 1, reads: 1, transfers: 1, checks: 1, unreachable: 1 },
-    ...{ snapshots: 1, changes: 1, drops: 1, timeouts: 2 },
+    ...{ snapshots: 1, changes: 1, drops: 1, timeouts: 2, corruptions: 1, losses: 1 },
   };
   const least = new Map<Budget, number>();
   const highest = { term: 0, inFlight: 0 };
-  await explore({ nodes: 2, terms: 1, inFlight: 2, ...bounds }, {
+  await explore({ nodes: 2, terms: 2, inFlight: 2, ...bounds }, {
     maxStates: 60_000,
     invariant: ({ left, nodes, messages }) => {
       for (const name of BUDGETS) least.set(name, Math.min(left[name], least.get(name) ?? Infinity));
@@ -57,7 +57,7 @@ longTest("no event exceeds its budget", async () => {
       return null;
     },
   });
-  assertEquals(highest, { term: 1, inFlight: 2 });
+  assertEquals(highest, { term: 2, inFlight: 2 });
   assertEquals([...least.values()], BUDGETS.map(() => 0));
 });
 

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { PRESETS } from "../../../effects/testing/explore/presets.ts";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { PlannedEvent } from "../../../effects/testing/trials/events.ts";
 import type { Faults } from "../../../effects/testing/trials/faults.ts";
@@ -274,6 +275,12 @@ export const A_READ_AND_A_RESTART: Exploration = {
   keepUseless: true,
   limit: 1_000_000,
 };
+
+/** A lease, with the rules of a running node. */
+export const A_LEASE: Exploration = { by: "model checker", bounds: PRESETS.leases.bounds, limit: 2_500_000 };
+
+/** A corrupt state machine and a lost entry, with the rules of a running node. */
+export const REPAIRS: Exploration = { by: "model checker", bounds: PRESETS.repairs.bounds, limit: 2_000_000 };
 
 /** Two reads, and two elections. */
 export const TWO_READS: Exploration = { ...A_READ, bounds: { ...A_READ.bounds, reads: 2 } };

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { allChecks as checksOfNodes } from "../../../../effects/testing/invariants/mod.ts";
+import { allChecks as checksOfNodes, oneLeaseAtATime } from "../../../../effects/testing/invariants/mod.ts";
 import type { Check } from "../check.ts";
 import { logWritesAreReported, wholeLogsMatch } from "../../../../effects/replay/invariants/whole_logs.ts";
 import { commitsAreDurable, electionsAreDurable, promisesAreDurable, stableIsDurable, writesAddUp } from "./disks.ts";
@@ -13,6 +13,7 @@ import { appliesAreContiguous, configurationsAgree, statesAgree } from "./state_
 export function allChecks(): readonly Check[] {
   return [
     ...checksOfNodes(),
+    oneLeaseAtATime(),
     wholeLogsMatch(),
     logWritesAreReported(),
     statesAgree(),

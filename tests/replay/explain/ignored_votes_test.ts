@@ -1,0 +1,42 @@
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { NO_BYTES, NODE_OPTIONS } from "../../../core/mod.ts";
+import { createCluster } from "../../../effects/testing/cluster/mod.ts";
+import { Node } from "../../../effects/replay/message_log/node.ts";
+import { describeNoVote } from "../../../effects/replay/timeline/describe.ts";
+import { readNode, writeNode } from "../../../effects/runtime/wire/node.ts";
+import { decode } from "../../../effects/runtime/wire/reader.ts";
+import { encode } from "../../../effects/runtime/wire/writer.ts";
+import { right } from "../../either.ts";
+
+const led = () => createCluster(3, { raft: NODE_OPTIONS }).elect(1).tick();
+
+Deno.test("an ignored vote request is explained by the rule that applied", () => {
+  const request = {
+    type: "RequestVote",
+    from: 3,
+    to: 2,
+    term: 2,
+    last: { index: 1, term: 1 },
+    transfer: false,
+  } as const;
+  const restarted = led().restart(2);
+  assertStringIncludes(describeNoVote(restarted.node(2), request) ?? "", "not to vote for another 900 ms");
+  const repaired = restarted.step(2, { type: "EntriesLost", last: { index: 4, term: 1 } });
+  assertEquals(
+    describeNoVote(repaired.node(2), { ...request, transfer: true }),
+    "it lost log entries up to 4/1 to corruption, and the candidate's log ends at 1/1",
+  );
+});
+
+Deno.test("the options and state of the election rules survive the binary and the JSON encoding", () => {
+  const leader = led().step(1, { type: "ReadIndex", ticket: 1, context: NO_BYTES }).settle()
+    .step(1, { type: "TermAnnounced", term: 9, ms: 500 })
+    .step(1, { type: "EntriesLost", last: { index: 4, term: 1 } })
+    .partition(1, 2).disconnect(1, 2, { oneWay: true }).tick().node(1);
+  const binary = right(decode(encode(leader, writeNode), readNode));
+  const json = right(Node.decode(JSON.parse(JSON.stringify(Node.encode(leader)))));
+  const rulesOf = (
+    node: Node,
+  ) => [node.options, node.election, node.role === "leader" && [node.own.lease, node.own.succession]];
+  for (const copy of [binary, json]) assertEquals(rulesOf(copy), rulesOf(leader));
+});
