@@ -1,6 +1,7 @@
 /**
- * Gives every test a timeout and kills the processes that a test file leaves behind. deno.json has no setting for
- * either, so the stand-ins in `std/` import this module, which makes it apply to a plain `deno test` too.
+ * Isolates tests from the user's environment variables, gives every test a timeout, and kills the processes that a test
+ * file leaves behind. deno.json has no settings for this, so the stand-ins in `std/` import this module, which makes it
+ * apply to a plain `deno test` too.
  *
  * @module
  */
@@ -9,9 +10,32 @@
 const LONG_TIMEOUT_MS = 600_000;
 const TIMEOUT_MS = 120_000;
 
+/** Variables that configure a node, a command or Deno's output, unlike those that configure the tests. */
+const FOREIGN_VARIABLE = /^(RAFTFOLD_(?!(LONG|SEED|RUNS|MUTANTS|PICTURES)$)|OTEL_|FORCE_COLOR$)/;
+const LOOPBACK = "localhost,127.0.0.0/8,::1";
+
+const hasEnv = Deno.permissions.querySync({ name: "env" }).state === "granted";
+
 /** Whether this run includes the long tests. */
-export const isLongRun: boolean = Deno.permissions.querySync({ name: "env" }).state === "granted" &&
-  Deno.env.get("RAFTFOLD_LONG") === "1";
+export const isLongRun: boolean = hasEnv && Deno.env.get("RAFTFOLD_LONG") === "1";
+
+// A program that a test starts keeps the variables that the test gave it.
+if (hasEnv && /_test\.tsx?$/.test(Deno.mainModule)) {
+  for (const name of Object.keys(Deno.env.toObject())) if (FOREIGN_VARIABLE.test(name)) Deno.env.delete(name);
+  // `fetch` sends even loopback requests to a proxy. The proxy stays set, because child processes may download packages.
+  for (const name of ["NO_PROXY", "no_proxy"]) {
+    const hosts = Deno.env.get("NO_PROXY") || Deno.env.get("no_proxy") || "";
+    const all = hosts === "*" || hosts.includes(LOOPBACK) ? hosts : [LOOPBACK, hosts].filter(Boolean).join(",");
+    Deno.env.set(name, all);
+  }
+}
+
+const cleanups: (() => void)[] = [];
+
+/** Calls `cleanup` when the current top-level test ends. */
+export function afterTest(cleanup: () => void): void {
+  cleanups.push(cleanup);
+}
 
 const { test } = Deno;
 Object.assign(Deno, { test: Object.assign(testWithTimeout, test) });
@@ -27,8 +51,15 @@ function testWithTimeout(...args: readonly (string | object)[]): void {
   );
   // Without a location, Deno would report every failure in this file.
   const location = /file:\S+_test\.ts:\d+:\d+/.exec(new Error().stack ?? "")?.[0];
-  const fn = Object.assign(definition.fn, { [Symbol.for("Deno.test.location")]: location });
-  test({ ...definition, fn, name: definition.name ?? fn.name });
+  async function run(t: Deno.TestContext): Promise<void> {
+    try {
+      await definition.fn(t);
+    } finally {
+      for (const cleanup of cleanups.splice(0)) cleanup();
+    }
+  }
+  const fn = Object.assign(run, { [Symbol.for("Deno.test.location")]: location });
+  test({ ...definition, fn, name: definition.name ?? definition.fn.name });
 }
 
 const children = new Set<Deno.ChildProcess>();
