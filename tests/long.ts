@@ -9,9 +9,13 @@ import { isGranted } from "./permissions.ts";
 /** Whether this run includes the long tests. */
 export const isThorough: boolean = isLongRun;
 
-/** Registers a test that takes more than a second and may need any permission. A shorter test should cover the same behavior. */
-export const longTest: (name: string, fn: (t: Deno.TestContext) => void | Promise<void>) => void =
-  isThorough && isGranted("read", "write", "run", "env", "net") ? Deno.test : Deno.test.ignore;
+/** Whether this run includes the long tests and grants their permissions. */
+export const runsLongTests: boolean = isThorough && isGranted("read", "write", "run", "env", "net");
+
+/** Registers a test that is slow or depends on the machine: on its load or on installed programs. */
+export const longTest: (name: string, fn: (t: Deno.TestContext) => void | Promise<void>) => void = runsLongTests
+  ? Deno.test
+  : Deno.test.ignore;
 
 /** The number of iterations: `all` in a long run, otherwise `few`. */
 export function times(all: number, few: number = Math.ceil(all / 10)): number {

@@ -5,8 +5,7 @@
  * @module
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { isThorough } from "../long.ts";
-import { isGranted } from "../permissions.ts";
+import { runsLongTests } from "../long.ts";
 import { bundle } from "./bundle.ts";
 import { find, run } from "./programs.ts";
 import { type Outcome, replicate } from "./three_nodes.ts";
@@ -17,12 +16,10 @@ const EXPECTED: Outcome = {
   applied: [["hello"], ["hello"], ["hello"]],
 };
 
-const GRANTED = isGranted("read", "write", "run", "env", "net");
-
 const PROGRAMS = {
-  Node: GRANTED ? await find(["node"]) : undefined,
-  Bun: GRANTED ? await find(["bun"]) : undefined,
-  "a browser": GRANTED && isThorough ? await find(["chromium", "/usr/bin/chromium", "google-chrome"]) : undefined,
+  Node: runsLongTests ? await find(["node"]) : undefined,
+  Bun: runsLongTests ? await find(["bun"]) : undefined,
+  "a browser": runsLongTests ? await find(["chromium", "/usr/bin/chromium", "google-chrome"]) : undefined,
 };
 
 Deno.test("three nodes replicate an entry in Deno", () => {
@@ -52,7 +49,7 @@ type Runtime = keyof typeof PROGRAMS;
 
 function example(runtime: Runtime, test: (program: string, folder: string) => Promise<void>): void {
   const program = PROGRAMS[runtime];
-  if (GRANTED && isThorough && program === undefined) {
+  if (runsLongTests && program === undefined) {
     console.warn(`SKIPPED: the example in ${runtime}, because there is none on this machine.`);
   }
   Deno.test({

@@ -6,7 +6,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { NodeId } from "../../core/entry.ts";
 import { TextLineStream } from "../../effects/testing/processes/lines.ts";
-import { freeAddresses } from "../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../ports.ts";
 import { isThorough } from "../long.ts";
 import { isGranted } from "../permissions.ts";
 import { makeFolder } from "../runtime/transport/tls_world.ts";

@@ -6,7 +6,7 @@
  */
 import { fileURLToPath } from "node:url";
 import { TextLineStream } from "../../effects/testing/processes/lines.ts";
-import { freeAddresses } from "../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../ports.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 

@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, it } from "@std/testing/bdd";
 import { cpSync, existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { freeAddresses } from "../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../ports.ts";
 import { readExamples, ROOT } from "../examples/manual.ts";
 import { isThorough } from "../long.ts";
 import { startRegistry } from "./registry.ts";

@@ -6,6 +6,7 @@
 import { assert, assertEquals, assertGreater, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
+import { fileURLToPath } from "node:url";
 import { shippedRecordings } from "../../effects/cli/replay/recordings.ts";
 import { conformCommand, replayCommand } from "../../effects/cli/replay/replay_commands.ts";
 import { main } from "../../effects/cli.ts";
@@ -31,7 +32,7 @@ import { longTest, times } from "../long.ts";
 
 const test = testsThatNeed("read", "write", "run");
 
-const RECORDINGS = new URL("../recordings/", import.meta.url).pathname;
+const RECORDINGS = fileURLToPath(new URL("../recordings/", import.meta.url));
 const EXAMPLES = `${RECORDINGS}examples.jsonl.gz`;
 const RANDOM = `${RECORDINGS}random/random-03.jsonl.gz`;
 const FUZZ = `${RECORDINGS}fuzz/fuzz-02.jsonl.gz`;
@@ -465,7 +466,7 @@ test("a usage error exits 2, and help exits 0", async () => {
 });
 
 longTest("the CLI needs only read permission", async () => {
-  const cli = new URL("../../effects/cli.ts", import.meta.url).pathname;
+  const cli = fileURLToPath(new URL("../../effects/cli.ts", import.meta.url));
   const run = async (...args: readonly string[]) => {
     const command = new Deno.Command(Deno.execPath(), { args: ["run", "--no-prompt", "--allow-read", cli, ...args] });
     const { code, stdout, stderr } = await command.output();

@@ -8,7 +8,7 @@ import http2 from "node:http2";
 import { systemClock } from "../../runtime/clock/clock.ts";
 import { Problem } from "../../runtime/problem.ts";
 import { NodeProcess } from "../processes/node_process.ts";
-import { freeAddresses } from "../processes/ports.ts";
+import { reserveAddresses } from "../processes/ports.ts";
 import { poll } from "../trials/poll.ts";
 import type { LoadClient, Target } from "./cluster_load.ts";
 
@@ -17,7 +17,8 @@ export async function withEtcd<A>(
   { binary, folder, nodes }: { readonly binary: string; readonly folder: string; readonly nodes: number },
   work: (target: Target) => Promise<A>,
 ): Promise<A> {
-  const urls = freeAddresses(2 * nodes).map((address) => `http://${address}`);
+  const ports = reserveAddresses(2 * nodes);
+  const urls = ports.addresses.map((address) => `http://${address}`);
   const [peers, clients] = [urls.slice(0, nodes), urls.slice(nodes)];
   const processes = peers.map((peer, i) =>
     new NodeProcess({
@@ -58,6 +59,7 @@ export async function withEtcd<A>(
   } finally {
     for (const session of sessions.values()) session.destroy();
     await Promise.all(processes.map((process) => process.kill()));
+    ports.release();
   }
 }
 

@@ -37,13 +37,6 @@ export function reserveAddresses(count: number, random: Pick<Random, "next"> = s
   };
 }
 
-/** Returns `count` loopback addresses that are free and unreserved now. */
-export function freeAddresses(count: number): readonly Address[] {
-  const { addresses, release } = reserveAddresses(count);
-  release();
-  return addresses;
-}
-
 /** Listens on `port`. Returns null if the port is in use. */
 function tryListen(port: number): Deno.TcpListener | null {
   try {

@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { backupCommand, recoverCommand, restoreCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../../ports.ts";
 import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { right, some } from "../../either.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { NodeProcess, type ReadyLine } from "../../../effects/testing/processes/node_process.ts";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../../ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { left, right } from "../../either.ts";

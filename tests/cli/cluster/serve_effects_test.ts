@@ -75,15 +75,15 @@ Deno.test(
       await leaderOf([one, two]);
       await until(() => [one, two].every((server) => told(server) === all));
 
-      if (one.node.status().role !== "leader") await one.node.transferLeadership(1);
       const port = first.resp?.split(":")[1];
-      await until(() => O.toNullable(two.node.status().lead) === 1);
-      assertStringIncludes((await ask(two, ["ROLE"]))[0], `["slave","127.0.0.1",${port},"connected"`);
-      assertStringIncludes(
-        (await ask(two, ["INFO replication"]))[0],
-        `master_host:127.0.0.1\\r\\nmaster_port:${port}\\r\\n`,
+      const [[role, info], [leaderRole]] = await whileLeading(
+        one,
+        two,
+        () => Promise.all([ask(two, ["ROLE", "INFO replication"]), ask(one, ["ROLE"])]),
       );
-      assertStringIncludes((await ask(one, ["ROLE"]))[0], '[["::1","6379",');
+      assertStringIncludes(role, `["slave","127.0.0.1",${port},"connected"`);
+      assertStringIncludes(info, `master_host:127.0.0.1\\r\\nmaster_port:${port}\\r\\n`);
+      assertStringIncludes(leaderRole, '[["::1","6379",');
       const status = await (await fetch(`http://${httpOf(two)}/status`)).json();
       assertEquals(status.members.map(({ clients }: { clients: unknown }) => clients), [first, second]);
     },
@@ -91,6 +91,20 @@ Deno.test(
 );
 
 /** Polls until the condition holds. The test timeout bounds the wait. */
+/** Returns what `observe` sees while `follower` follows `leader`. Retries, because load can cause an election at any time. */
+async function whileLeading<A>(leader: RaftKvNode, follower: RaftKvNode, observe: () => Promise<A>): Promise<A> {
+  for (;; await wait(5, systemClock, new AbortController().signal)) {
+    const { id, role, term } = leader.node.status();
+    const isStable = (): boolean =>
+      [leader, follower].map(({ node }) => node.status())
+        .every((status) => status.term === term && O.toNullable(status.lead) === id);
+    if (role !== "leader") await leader.node.transferLeadership(id);
+    if (!isStable()) continue;
+    const seen = await observe();
+    if (isStable()) return seen;
+  }
+}
+
 async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await wait(5, systemClock, new AbortController().signal);
 }

@@ -1,6 +1,6 @@
 /** A program shuts down when its supervising process exits. */
 import { assertEquals } from "@std/assert";
-import { testsThatNeed } from "../../permissions.ts";
+import { longTest } from "../../long.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 
 const PROGRAM = `${import.meta.dirname}/until_told.ts`;
@@ -9,16 +9,14 @@ const PROGRAM = `${import.meta.dirname}/until_told.ts`;
 const COMMANDS = ["exec", "start", "run"];
 
 for (const npm_command of COMMANDS) {
-  testsThatNeed("read", "write", "run", "env")(
+  longTest(
     `SIGTERM to npm also ends what it has started with ${npm_command}`,
     () =>
       inFolder(async (folder) => {
         // Imitates npm: a process named "npm" that runs the program through a shell and forwards no signal.
-        await Deno.writeTextFile(`${folder}/npm`, '#!/bin/sh\nsh -c \'"$0" run -A --no-check "$1"; :\' "$@" & wait', {
-          mode: 0o755,
-        });
+        await Deno.symlink("/bin/sh", `${folder}/npm`); // A script would not run in a `noexec` directory.
         const npm = new Deno.Command(`${folder}/npm`, {
-          args: [Deno.execPath(), PROGRAM],
+          args: ["-c", `sh -c '"$0" run -A --no-check "$1"; :' "$@" & wait`, "npm", Deno.execPath(), PROGRAM],
           env: { npm_command, RAFTFOLD_STARTER: "" },
           stdin: "null",
           stdout: "piped",

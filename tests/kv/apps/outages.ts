@@ -6,7 +6,7 @@
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../../ports.ts";
 import { ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
 import { right, some } from "../../either.ts";
 import { inFolder } from "../../testing/processes/fake.ts";

@@ -6,7 +6,7 @@ import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { BadInput } from "../../../effects/runtime/input/bad_input.ts";
 import type { LogFields, Logger } from "../../../effects/runtime/logging/mod.ts";
 import type { Tracer } from "../../../effects/runtime/telemetry/tracer.ts";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../../ports.ts";
 import { left, right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { makeAuthority, makeCertificate } from "../../runtime/transport/certificates.ts";

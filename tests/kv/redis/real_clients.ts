@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
-import { isGranted } from "../../permissions.ts";
+import { freeAddresses } from "../../ports.ts";
+import { runsLongTests } from "../../long.ts";
 import { respServer } from "../../../effects/kv/redis/server.ts";
 import { writeAll } from "../../../effects/kv/redis/socket.ts";
 import { FakeNode } from "./fake_node.ts";
@@ -15,14 +15,13 @@ export interface ProgramResult {
   readonly out: string;
 }
 
-/** Defines a test that is ignored unless `program` is installed and may be run. */
+/** Defines a long test that is ignored unless `program` from Redis 7.0 is installed. */
 export async function withProgram(
   program: string,
   name: string,
   fn: () => Promise<void>,
 ): Promise<Deno.TestDefinition> {
-  const ignore = !isGranted("read", "write", "run", "env", "net") || !await isInstalled(program);
-  return { name, ignore, fn };
+  return { name, ignore: !await hasRedis(program), fn };
 }
 
 export async function isInstalled(program: string): Promise<boolean> {
@@ -88,10 +87,10 @@ export async function startRedis(): Promise<Redis> {
   };
 }
 
-/** Whether redis-server 7.0, the version that RaftKV follows, is installed and may be run. */
-export async function hasRedis(): Promise<boolean> {
-  if (!isGranted("read", "write", "run", "env", "net") || !await isInstalled("redis-server")) return false;
-  return (await run("redis-server", ["--version"])).out.includes("v=7.0.");
+/** Whether this is a long run and `program` is from Redis 7.0. RaftKV follows that version, and others reply differently. */
+export async function hasRedis(program = "redis-server"): Promise<boolean> {
+  if (!runsLongTests || !await isInstalled(program)) return false;
+  return /[ =]7\.0\./.test((await run(program, ["--version"])).out);
 }
 
 /** Runs `test` with one connection to RaftKV and one to redis-server. Both return raw replies. */

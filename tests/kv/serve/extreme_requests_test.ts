@@ -7,7 +7,7 @@ import { assert, assertEquals } from "@std/assert";
 import { Redis } from "ioredis";
 import { fileURLToPath } from "node:url";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../../ports.ts";
 import { longTest } from "../../long.ts";
 
 const BUDGET_MIB = 256;

@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
+import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
@@ -140,7 +141,7 @@ test("view rejects a corrupt recording before serving, and reports the position"
   }));
 
 test("view requires --run for an etcd recording with several runs", async () => {
-  const path = decodeURIComponent(new URL("../../recordings/examples.jsonl.gz", import.meta.url).pathname);
+  const path = fileURLToPath(new URL("../../recordings/examples.jsonl.gz", import.meta.url));
   const cases: readonly (readonly [args: readonly string[], error: string])[] = [
     [[], 'there are 14 runs in this file, each with its own cluster. Choose one with --run: "example/failover", '],
     [["--run", "none"], 'there are 14 runs in this file, and none is called "none". Choose one with --run: "example/'],

@@ -1,10 +1,11 @@
 /** The viewer of a live cluster. */
 import { assert, assertEquals } from "@std/assert";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { fileURLToPath } from "node:url";
+import { freeAddresses } from "../../ports.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { inBrowser } from "./browser.ts";
 
-const CLI = decodeURIComponent(new URL("../../../effects/cli.ts", import.meta.url).pathname);
+const CLI = fileURLToPath(new URL("../../../effects/cli.ts", import.meta.url));
 
 /** The output of `start --json`. */
 interface Started {

@@ -1,6 +1,7 @@
 /** The page in a real browser: open, step, scrub, search, fork, links, keys, colours, small screens. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import type { Page } from "playwright-core";
+import { fileURLToPath } from "node:url";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
@@ -396,7 +397,7 @@ Deno.test(inBrowser(
       await page.getByRole("button", { name: /Leader \d crashed/ }).click();
       await waitForStep(page, down.last);
       await page.screenshot({
-        path: decodeURIComponent(new URL("../../../docs/viewer.png", import.meta.url).pathname),
+        path: fileURLToPath(new URL("../../../docs/viewer.png", import.meta.url)),
       });
     }),
   { viewport: { width: 1280, height: 860 } },

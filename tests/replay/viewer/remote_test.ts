@@ -1,6 +1,6 @@
 /** The viewer works when the package is imported over HTTP, as from a registry. */
 import { assertEquals } from "@std/assert";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../../ports.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { fileURLToPath } from "node:url";
 import { findRecordings } from "../../../effects/replay/open/find_recordings.ts";
 import type { FoundRecording } from "../../../effects/replay/open/read_recordings.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
@@ -123,7 +124,7 @@ test("deleted files and unavailable recordings return 404", async () => {
 });
 
 test("an etcd recording is detected by its header and must be opened alone", async () => {
-  const path = decodeURIComponent(new URL("../../recordings/examples.jsonl.gz", import.meta.url).pathname);
+  const path = fileURLToPath(new URL("../../recordings/examples.jsonl.gz", import.meta.url));
   assertEquals(orThrow(await findRecordings([path])()), [{ name: path, format: "etcd", files: [path] }]);
   const [chosen] = orThrow(await findRecordings([path], "example/restart")());
   const server = serveViewer({ live: false, port: 0, sources: () => Promise.resolve([chosen]) });

@@ -1,6 +1,7 @@
 /** What the page can open: folders of segments, JSON Lines, compressed ones, and recordings of etcd's library. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { Page } from "playwright-core";
+import { fileURLToPath } from "node:url";
 import { exportCommand } from "../../../effects/cli/replay/replay_commands.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { buildPage } from "../../../effects/replay/viewer/build.ts";
@@ -57,7 +58,7 @@ Deno.test(inBrowser(
 Deno.test(inBrowser(
   "the selected run of an etcd-io/raft recording is shown",
   async (page) => {
-    const path = decodeURIComponent(new URL("../../recordings/examples.jsonl.gz", import.meta.url).pathname);
+    const path = fileURLToPath(new URL("../../recordings/examples.jsonl.gz", import.meta.url));
     for (const run of ["example/failover", "example/restart"]) {
       const { length, nodes: members } = await timelineAt(path, run);
       const [what, nodes] = await pageSummary(page, [path], run);
@@ -70,7 +71,7 @@ Deno.test(inBrowser(
 Deno.test(
   inBrowser("a message log is shown regardless of its name or compression", (page) =>
     inFolder(async (folder) => {
-      const path = decodeURIComponent(new URL("../message_log/by_hand.jsonl", import.meta.url).pathname);
+      const path = fileURLToPath(new URL("../message_log/by_hand.jsonl", import.meta.url));
       const file = await Deno.open(path);
       await Deno.writeFile(`${folder}/log`, file.readable.pipeThrough(new CompressionStream("gzip")));
       const [what, nodes] = await pageSummary(page, [path]);
@@ -81,7 +82,7 @@ Deno.test(
 );
 
 Deno.test(inBrowser("a run beyond the preview is shown", async (page) => {
-  const path = decodeURIComponent(new URL("../../recordings/random/random-03.jsonl.gz", import.meta.url).pathname);
+  const path = fileURLToPath(new URL("../../recordings/random/random-03.jsonl.gz", import.meta.url));
   assert((await Deno.stat(path)).size > 2 * (1 << 18), "more than what is read of it at first");
   const [what] = await pageSummary(page, [path], "random/seed-60");
   assert(/^[\d,]+ steps of \d nodes$/.test(what), what);

@@ -5,11 +5,14 @@ import { attempt } from "../../../effects/runtime/client/attempt.ts";
 import { connect } from "../../../effects/runtime/client/connect.ts";
 import { clientHandler } from "../../../effects/runtime/client/client_handler.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import type { RaftNode } from "../../../effects/runtime/node/raft_node.ts";
 import { systemRandom } from "../../../effects/runtime/random/random.ts";
 import { left, right } from "../../either.ts";
-import { threeCounters } from "../../examples/counter.ts";
 import { testsThatNeed } from "../../permissions.ts";
+import { freeAddresses } from "../../ports.ts";
+import { whileAdvancing } from "../../time.ts";
+import { Cluster } from "../node/cluster.ts";
 import { codec } from "./served.ts";
 
 /** A node with its HTTP server. */
@@ -19,23 +22,31 @@ interface Served {
   stopServer(): Promise<void>;
 }
 
-/** Registers a test with three nodes and their servers on free ports. */
+/** Longer than any stall of a busy machine. */
+const timeoutMs = 100_000;
+
+/** Registers a test with three nodes and their servers. The nodes run on simulated time, so load causes no election. */
 function clusterTest(name: string, fn: (served: readonly Served[]) => Promise<void>): void {
   testsThatNeed("net")(name, async () => {
-    const served = (await threeCounters()).map((node): Served => {
-      const handler = clientHandler(node, { codec, token: "secret" });
+    const cluster = new Cluster(3, 1);
+    const { clock } = cluster;
+    const served: Served[] = [];
+    for (const id of cluster.members.keys()) {
+      const node = await cluster.start(id);
+      const handler = clientHandler(node, { codec, clock, logger: silentLogger, token: "secret" });
       const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, handler);
-      return { node, url: `http://127.0.0.1:${server.addr.port}`, stopServer: () => server.shutdown() };
+      served.push({ node, url: `http://127.0.0.1:${server.addr.port}`, stopServer: () => server.shutdown() });
+    }
+    await cluster.leader();
+    await whileAdvancing(clock, async () => {
+      await fn(served);
+      await Promise.all(served.flatMap(({ node, stopServer }) => [node.close(), stopServer()]));
     });
-    await fn(served);
-    await Promise.all(served.flatMap(({ node, stopServer }) => [node.close(), stopServer()]));
-    // Wait for the delivery timers of the closed nodes' last messages.
-    await new Promise<void>((resolve) => systemClock.after(20, resolve));
   });
 }
 
 clusterTest("a client fails over when an HTTP server stops", async (served) => {
-  const client = connect({ nodes: served.map(({ url }) => `${url}/`), codec, token: "secret" });
+  const client = connect({ nodes: served.map(({ url }) => `${url}/`), codec, token: "secret", timeoutMs });
   assertEquals([await client.propose(2), await client.read(null)], [E.right(2), E.right(2)]);
   await served[0].stopServer();
   await served[1].stopServer();
@@ -48,6 +59,7 @@ clusterTest("a watch fails over when its node stops", async (served) => {
     nodes: served.map(({ url }) => url),
     codec,
     token: "secret",
+    timeoutMs,
     random: { ...systemRandom, next: () => 0 }, // pick the first node
   });
   const heard: unknown[] = [];
@@ -63,9 +75,7 @@ clusterTest("a watch fails over when its node stops", async (served) => {
 });
 
 testsThatNeed("net")("a refused connection is a definite rejection", async () => {
-  const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const url = `http://127.0.0.1:${listener.addr.port}`;
-  listener.close();
+  const url = `http://${freeAddresses(1)[0]}`;
   const question = { path: "propose", parameters: {}, headers: new Headers(), body: new Uint8Array(1) };
   const parts = { fetch, clock: systemClock, signal: new AbortController().signal, timeoutMs: 60_000 };
   const { executed, reason, retry } = left((await attempt(url, question, parts)).result);

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
-import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
+import { freeAddresses } from "../../ports.ts";
 import { longTest } from "../../long.ts";
 
 const ROOT = new URL("../../../", import.meta.url);

@@ -1,4 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { fileURLToPath } from "node:url";
 import { testsThatNeed } from "../../permissions.ts";
 
 interface Exported {
@@ -20,7 +21,7 @@ async function exported(header: string): Promise<readonly Exported[]> {
     return Response.json({});
   });
   const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-all", new URL("traced_write.ts", import.meta.url).pathname, header],
+    args: ["run", "--allow-all", fileURLToPath(new URL("traced_write.ts", import.meta.url)), header],
     env: {
       OTEL_DENO: "true",
       OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${collector.addr.port}`,
