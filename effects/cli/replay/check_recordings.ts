@@ -9,10 +9,10 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { linesOfSentences } from "../../replay/explain/sentence.ts";
 import { describeReport } from "../../replay/message_log/report.ts";
-import { type FoundRecording, reportsOf } from "../../replay/open/read_recordings.ts";
+import { foreignLogOf, type FoundRecording, reportsOf } from "../../replay/open/read_recordings.ts";
 import { SegmentDecoder } from "../../replay/recording/segment_decoder.ts";
 import { newestSegments } from "../../replay/viewer/recordings.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { attempt, attemptNow, type Problem } from "../../runtime/problem.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 import { openAll, remainingBytes } from "./open_nodes.ts";
@@ -23,6 +23,7 @@ export function checkRecordings(found: readonly FoundRecording[], output: Output
   const unfinished = new UnfinishedRuns();
   return pipe(
     openAll(found, output),
+    TE.tapEither((recordings) => attemptNow(() => foreignLogOf(recordings))),
     TE.map((recordings) => {
       const faulty = reportsOf(recordings).filter(({ violations }) => violations.length > 0);
       for (const line of linesOfSentences(faulty.flatMap(describeReport))) output.err(line);

@@ -15,7 +15,7 @@ import { describeKvData } from "../../replay/explain/kv_data.ts";
 import { linesOfSentences } from "../../replay/explain/sentence.ts";
 import type { TimeRange } from "../../replay/explain/format_time.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
-import { reportsOf } from "../../replay/open/read_recordings.ts";
+import { foreignLogOf, reportsOf } from "../../replay/open/read_recordings.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
@@ -23,7 +23,8 @@ import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { hasTimeOption, resolveTimeRange } from "./time_options.ts";
-import { answerQuery, buildOverview, type Chapter, withSafetyReport } from "./explain_chapters.ts";
+import { answerQuery, buildOverview, type Chapter, type Explanation, withSafetyReport } from "./explain_chapters.ts";
+import { explainForeignLog } from "./explain_log.ts";
 import { ReplayDiverged } from "./failures.ts";
 import { loadModule, loadReducer } from "./load_module.ts";
 import { openNodes, readTimeline, remainingBytes } from "./open_nodes.ts";
@@ -47,22 +48,41 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
     TE.fromEither(checkOptions(options)),
     TE.flatMapTask(() => () => withoutEmptyDirectories(files, output)),
     TE.flatMap((paths) => openNodes(paths, output, { run })),
-    TE.flatMap((recordings) =>
-      pipe(loadTimeline(recordings, options, output), TE.map((built) => ({ ...built, reports: reportsOf(recordings) })))
-    ),
+    TE.map((recordings) => ({ recordings })),
     TE.bindW("words", () => data === undefined ? TE.right({}) : loadDescriber(data)),
-    TE.flatMap(({ preface, reports, timeline, words }) =>
+    TE.bindW("log", ({ recordings }) => TE.fromEither(attemptNow(() => foreignLogOf(recordings)))),
+    TE.bindW("explained", ({ log, recordings, words }) =>
+      // With another reducer, the question is what that reducer does.
+      log === null || options.with !== undefined
+        ? explainRecordings(recordings, options, words, output)
+        : TE.fromEither(explainForeignLog(log, options, words))),
+    TE.map(({ explained: { chapters, timeline }, recordings }): ExitCode => {
+      const reports = reportsOf(recordings);
+      const [violations, hints] = [reports.flatMap((one) => one.violations), reports.flatMap((one) => one.hints)];
+      if (json) {
+        output.out(JSON.stringify({ nodes: timeline.nodes, steps: timeline.length, chapters, violations, hints }));
+      } else for (const line of formatChapters(chapters)) output.out(line);
+      return 0;
+    }),
+  );
+}
+
+function explainRecordings(
+  recordings: readonly OpenRecording[],
+  options: ExplainOptions,
+  words: DescribeOptions,
+  output: Output,
+): TaskEither<Problem, Explanation> {
+  const isOverview = !needsPayloads(options) && options.term === undefined;
+  return pipe(
+    loadTimeline(recordings, options, output),
+    TE.flatMap(({ preface, timeline }) =>
       pipe(
         buildChapters(timeline, options, words),
-        TE.map((chapters): ExitCode => {
-          const isOverview = !needsPayloads(options) && options.term === undefined;
-          const all = [...preface, ...withSafetyReport(chapters, reports, isOverview)];
-          const violations = reports.flatMap(({ violations }) => violations);
-          if (json) {
-            output.out(JSON.stringify({ nodes: timeline.nodes, steps: timeline.length, chapters: all, violations }));
-          } else for (const line of formatChapters(all)) output.out(line);
-          return 0;
-        }),
+        TE.map((chapters) => ({
+          timeline,
+          chapters: [...preface, ...withSafetyReport(chapters, reportsOf(recordings), isOverview)],
+        })),
       )
     ),
   );

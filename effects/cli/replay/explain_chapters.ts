@@ -37,6 +37,11 @@ export interface Chapter {
   readonly sentences: readonly Sentence[];
 }
 
+export interface Explanation {
+  readonly timeline: Timeline;
+  readonly chapters: readonly Chapter[];
+}
+
 /** Answers a query for a key, error, index, term, step or ticket. Returns null if there is no such query. */
 export function answerQuery(
   timeline: Timeline,
@@ -78,7 +83,7 @@ export function answerQuery(
 }
 
 /** The overview explains this many of the latest terms in full. */
-const MAX_TERMS = 6;
+export const MAX_TERMS = 6;
 
 /** The overview of a timeline or time range, starting with the findings and related log messages. */
 export function buildOverview(
@@ -184,7 +189,7 @@ function clientErrorChapters(timeline: Timeline, text: string, words: DescribeOp
 const MAX_SIMILAR_KEYS = 5;
 
 /** Resolves `--step`: `12` is a timeline step, and `2:12` is step 12 in the latest run of node 2 that has one. */
-function resolveStep(timeline: Timeline, text: string): Either<Problem, number> {
+export function resolveStep(timeline: Timeline, text: string): Either<Problem, number> {
   const [, node, step] = /^(?:(\d+):)?(\d+)$/.exec(text) ?? [];
   if (step === undefined) return E.left(new BadInput(`--step: "${text}" is neither a step nor <node>:<step>.`));
   const number = Number(step);

@@ -27,7 +27,7 @@ const port: Parser<number> = (text) =>
     E.mapLeft(() => `"${text}" is not a port. Use 1 to 65535, or 0 for any free port`),
   );
 const recordingsHelp = "recordings of a node or cluster, or a message log";
-const etcdRunHelp = "the run to read from an etcd-io/raft conformance recording";
+const etcdRunHelp = "the Go test to read from a message log, or the run from an etcd-io/raft conformance recording";
 const otherVersionHelp = "another reducer version (a path or import specifier)";
 
 export const conformOptions = {

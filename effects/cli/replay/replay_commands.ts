@@ -42,6 +42,7 @@ export const replayCommand = command({
     "deno task replay",
     "deno task replay log.jsonl",
     "deno task replay tinykv-test.log",
+    "deno task replay node1.log node2.log node3.log",
     "deno task replay data/recording --unfinished",
     "deno task replay --json run.jsonl.gz",
     "deno run -A effects/cli.ts replay run.jsonl --with ../before/core/mod.ts",

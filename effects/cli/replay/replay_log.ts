@@ -26,6 +26,8 @@ import { describeSummary, replayResultToJson } from "./replay_report.ts";
 import { formatNumber } from "./summary_table.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
+const MAX_LISTED_NODES = 12;
+
 /** The result for one log. */
 interface FoldedLog {
   readonly name: string;
@@ -33,7 +35,7 @@ interface FoldedLog {
   readonly report: LogReport;
   /** The final states of the nodes that received a message. */
   readonly nodes: readonly Node[];
-  /** Those nodes, as the log names them. */
+  /** The nodes that received a message, as the log names them. */
   readonly receivers: string;
 }
 
@@ -102,16 +104,28 @@ async function foldFiles(
       },
     };
   });
-  return logs.map(({ nodes: all, report, story: { names } }, i) => {
+  return logs.map(({ nodes: all, report, story: { groups, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
-    const receivers = names.inText(nodesInWords(nodes.map(({ id }) => id)));
+    const ids = report.isIllustration
+      ? new Set(
+        groups.flatMap(({ events }) => [
+          ...new Set(events.flatMap(({ happened, node }) => "message" in happened ? [node] : [])),
+        ]),
+      )
+      : nodes.map(({ id }) => id);
+    const sorted = [...ids].sort((a, b) => a - b);
+    const receivers = sorted.length === 0
+      ? ""
+      : sorted.length > MAX_LISTED_NODES
+      ? many(sorted.length, "node")
+      : names.inText(nodesInWords(sorted));
     return { name: report.file, story: folds[i].story, report, nodes, receivers };
   });
 }
 
 function formatResult({ name, nodes, receivers, report, story }: FoldedLog): readonly string[] {
   const verdict = linesOfSentences(describeReport(report)).map((line) => `  ${line}`);
-  if (report.isIllustration) return [nodes.length === 0 ? `${name}:` : `${name}: messages to ${receivers}`, ...verdict];
+  if (report.isIllustration) return [receivers === "" ? `${name}:` : `${name}: messages to ${receivers}`, ...verdict];
   return [
     `${name}: ${many(story.summary.steps, "step")} of ${receivers}`,
     ...describeSample(story.events),

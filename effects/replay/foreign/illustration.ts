@@ -12,7 +12,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { entryAt, NO_BYTES, type NodeId, ORIGIN, proposal } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import type { Append, Message, PeerMessage } from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
+import type { Follower, Node } from "../../../core/node.ts";
 import { DEFAULT_OPTIONS } from "../../../core/options.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { step } from "../../../core/step.ts";
@@ -133,9 +133,18 @@ function termInLog({ log }: Node, index: number, fallback: number): number {
   return log.knows(index) ? log.termAt(index) : fallback;
 }
 
-function follower(id: NodeId, voters: readonly NodeId[], term: number, log: Log): Node {
+export function follower(id: NodeId, voters: readonly NodeId[], term: number, log: Log): Follower {
   const fresh = bootstrap({ id, options: DEFAULT_OPTIONS }, voters);
   if (E.isLeft(fresh)) throw new Error(`Cannot bootstrap node ${id}: ${fresh.left.type}`);
   const { index } = log.snapshot;
-  return { ...fresh.right, term, log, commit: index, applied: index, stable: log.last.index };
+  return {
+    ...fresh.right,
+    role: "follower",
+    own: null,
+    term,
+    log,
+    commit: index,
+    applied: index,
+    stable: log.last.index,
+  };
 }

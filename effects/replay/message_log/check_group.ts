@@ -23,7 +23,7 @@ import {
 import { Survey } from "../safety/survey.ts";
 import { addressed } from "../timeline/describe.ts";
 import { isStart, nodesOf } from "./groups.ts";
-import type { LogEvent, LogFormat, NodeStatus } from "./log_event.ts";
+import type { LogEvent, LogFormat, NodeNames, NodeStatus } from "./log_event.ts";
 import { LogFold, type LogStep } from "./log_fold.ts";
 import type { DiskMode } from "./log_line.ts";
 import { LatestSends, ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
@@ -38,6 +38,8 @@ export const MAX_NODES = 100;
 export interface ReplayHooks {
   /** The reducer to use. Default: the core's. */
   readonly step?: Reducer | undefined;
+  /** Check only this Go test and its subtests. */
+  readonly test?: string | undefined;
   /** Called for each state and reducer input. `isExact` is false if the steps only illustrate the log. */
   readonly onEvent?: (event: LogEvent, steps: readonly LogStep[], isExact: boolean) => void;
 }
@@ -57,6 +59,7 @@ export interface GroupOptions extends ReplayHooks {
     readonly isStartAssumed: boolean;
     readonly disk: DiskMode;
   } | null;
+  readonly names: NodeNames;
   readonly describeLine: (line: number) => string;
 }
 
@@ -300,10 +303,11 @@ class GroupCheck implements GroupResult {
 
   #report(violation: GroupViolation): void {
     const { violations } = this;
+    const text = this.#options.names.inText(violation.message);
     // Retransmissions repeat a violation, and a broken rule says more than the contradiction that comes with it.
     const isRedundant = violation.rule === "contradicts-reducer" && violations.at(-1)?.line === violation.line;
-    if (isRedundant || this.#reported.has(violation.message) || violations.length >= MAX_VIOLATIONS) return;
-    this.#reported.add(violation.message);
+    if (isRedundant || this.#reported.has(text) || violations.length >= MAX_VIOLATIONS) return;
+    this.#reported.add(text);
     const reducer = this.#current === null ? null : this.#describeAlternative(this.#current);
     violations.push(reducer === null ? violation : { ...violation, reducer });
   }

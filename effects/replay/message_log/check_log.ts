@@ -6,27 +6,27 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
+import { groupBy } from "../../runtime/group_by.ts";
 import { findHints } from "../hints/find_hints.ts";
 import { RecordingError } from "../recording/record.ts";
-import type { Deviation } from "../safety/figure_2.ts";
+import type { Deviation, DeviationKind } from "../safety/figure_2.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
-import { describeMessage, many } from "../timeline/describe.ts";
-import { pushTo } from "../timeline/push_to.ts";
+import { many } from "../timeline/describe.ts";
 import { checkGroup, type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks } from "./check_group.ts";
 import type { GoTest, Section } from "./go_tests.ts";
 import { isUnitTest, nodesOf, playedNodes, splitDeployments, splitGroups, splitRows } from "./groups.ts";
-import type { Hint, LogEvent, LogGroup, NodeNames } from "./log_event.ts";
+import { type Hint, type LogEvent, type LogGroup, peerMessageOf } from "./log_event.ts";
 import { mergeConcatenated } from "./merge.ts";
 
 /** A file, or several merged ones, after parsing. */
-export interface ParsedLog extends Pick<GroupOptions, "describeLine" | "exactTerms" | "format" | "gap" | "native"> {
+export interface ParsedLog
+  extends Pick<GroupOptions, "describeLine" | "exactTerms" | "format" | "gap" | "names" | "native"> {
   readonly name: string;
   readonly events: readonly LogEvent[];
   readonly tests: readonly GoTest[];
   /** Whether `go test` wrote the log, even if it names no test. */
   readonly hasTestOutput: boolean;
   readonly sections: readonly Section[];
-  readonly names: NodeNames;
   /** Whether the events of several files are already merged. */
   readonly isMerged: boolean;
 }
@@ -60,13 +60,31 @@ const MAX_ROWS = 10;
 /** Servers show these problems for no good reason, even in a test that passes. */
 const ALWAYS_SHOWN: readonly string[] = ["campaigns-despite-heartbeats", "lost-data"];
 
+/** No working solution has these deviations by design, so they count even if tests pass with them. */
+const TELLING: readonly DeviationKind[] = [
+  "majority-ignored",
+  "no-entry-of-term",
+  "vote-refused",
+  "match-rejected",
+  "leader-not-accepted",
+];
+
+/** A node that is being removed may ignore a few heartbeats. */
+const MIN_TIMER_DEVIATIONS = 50;
+
 export function checkEvents(log: ParsedLog, hooks: ReplayHooks): CheckedLog {
   const notes = new Set<string>();
+  const selected = new Set<GoTest | null>(hooks.test === undefined ? [null, ...log.tests] : log.tests);
   const groups = log.sections.flatMap((section, i) =>
-    checkSection(log, section, eventsOfSection(log, i), hooks, notes)
+    selected.has(section.test) ? checkSection(log, section, eventsOfSection(log, i), hooks, notes) : []
   );
   const nodes = new Map(groups.flatMap(({ result }) => [...result.nodes]));
-  return { groups, hints: hintsOf(groups), notes: [...notes, ...groups.flatMap(({ result }) => result.notes)], nodes };
+  return {
+    groups,
+    hints: hintsOf(groups, log.tests),
+    notes: [...notes, ...groups.flatMap(({ result }) => result.notes)],
+    nodes,
+  };
 }
 
 function eventsOfSection({ events, sections }: ParsedLog, i: number): readonly LogEvent[] {
@@ -92,7 +110,11 @@ function checkSection(
       throw new RecordingError(place, `the log has more than ${MAX_NODES} nodes. Filter it to one Raft group`);
     }
     const played = isUnit ? playedNodes(events) : new Set<NodeId>();
-    const result = checkGroup(events, { ...log, ...hooks, played });
+    // A unit test that passes expects the panic that it provokes.
+    const checked = isUnit && test?.outcome === "passed"
+      ? events.filter(({ happened }) => !("violation" in happened))
+      : events;
+    const result = checkGroup(checked, { ...log, ...hooks, played });
     return [{ format, test, events, nodes, played, gap: result.gap, nameOf, isUnit, result }];
   };
   if (format === "raftfold") return check(logged);
@@ -116,38 +138,69 @@ function checkSection(
 }
 
 /** A test that passes needs little explanation, because its partitions and timeouts are intended. */
-function hintsOf(groups: readonly CheckedGroup[]): CheckedLog["hints"] {
-  const harmless = new Set<string>();
-  const suspects = new Map<GoTest | CheckedGroup, CheckedGroup[]>();
-  for (const group of groups) {
-    const { result, test } = group;
-    if (test === null || hasFailed(test)) pushTo(suspects, test ?? group, group);
-    else for (const { kind } of result.deviations) harmless.add(kind);
-  }
-  const despitePassing = groups.filter(({ isUnit, test }) => test?.outcome === "passed" && !isUnit).flatMap((group) =>
-    findHints(group).filter(({ kind }) => ALWAYS_SHOWN.includes(kind)).map((hint) => ({ ...hint, test: group.test }))
+function hintsOf(groups: readonly CheckedGroup[], tests: readonly GoTest[]): CheckedLog["hints"] {
+  const passed = groups.filter(({ test }) => test !== null && !hasFailed(test));
+  const tolerated = new Map(passed.flatMap(({ result }) => result.deviations).reverse().map((one) => [one.kind, one]));
+  const suspects = groupBy(
+    groups.filter(({ test }) => test === null || hasFailed(test)),
+    (group) => group.test ?? group,
   );
-  const explanations = [...suspects.values()].flatMap((all) => {
-    const [{ test }] = all;
-    // In a table-driven test, the row that failed ends just before the first assertion.
-    const failure = test?.assertions.at(0)?.line ?? Infinity;
-    const rows = all.filter(({ events }) => events[0].line < failure).reverse();
-    const deviations = rows.flatMap(({ result }) => result.deviations).filter(({ line }) => line < failure);
-    const isAdjacent = ({ line }: Deviation): boolean => failure - line <= ADJACENT_LINES;
-    const explain = (deviation: Deviation): Hint => hintOf(deviation, harmless.has(deviation.kind));
-    // A solution that passes other tests with a deviation may have it by design, so such a one comes late.
+  const despitePassing = passed.filter(({ isUnit }) => !isUnit).flatMap((group) => {
+    const timers = group.result.deviations.filter(({ kind }) => kind === "timer-not-reset");
     const hints = [
-      ...deviations.filter((one) => isAdjacent(one) && !harmless.has(one.kind)).map(explain),
-      ...deviations.filter((one) => !harmless.has(one.kind) && one.kind !== "vote-cleared").map(explain),
-      ...deviations.filter(isAdjacent).map(explain),
-      ...rows.slice(0, MAX_ROWS).flatMap(findHints),
-      ...deviations.filter(({ kind }) => kind !== "vote-cleared").map(explain),
-      ...lastStepHint(rows.at(0), failure),
+      ...timers.length >= MIN_TIMER_DEVIATIONS ? [hintOf(timers[0], "")] : [],
+      ...findHints(group).filter(({ kind }) => ALWAYS_SHOWN.includes(kind)),
     ];
-    const distinct = hints.filter(({ kind }, i) => hints.findIndex((other) => other.kind === kind) === i);
-    return distinct.slice(0, MAX_HINTS).map((hint) => ({ ...hint, test }));
+    return hints.map((hint) => ({ ...hint, test: group.test }));
   });
-  return [...explanations, ...despitePassing];
+  const explanations = [...suspects.values()].flatMap((rows) => {
+    const hints = explainFailure(rows, tolerated);
+    const distinct = hints.filter(({ kind }, i) => hints.findIndex((other) => other.kind === kind) === i);
+    return distinct.slice(0, MAX_HINTS).map((hint) => ({ ...hint, test: rows[0].test }));
+  });
+  // A test can fail before its first step, in a helper that inspects a node.
+  const stepped = new Set(groups.map(({ test }) => test));
+  const withoutSteps = tests.filter((test) => hasFailed(test) && !stepped.has(test))
+    .flatMap((test) => hintsFromPassingTests(tolerated).map((hint) => ({ ...hint, test })));
+  return [...explanations, ...withoutSteps, ...despitePassing];
+}
+
+/** The hints for the groups of one test, most likely first. `tolerated` has the deviations of the passing tests. */
+function explainFailure(all: readonly CheckedGroup[], tolerated: ReadonlyMap<string, Deviation>): readonly Hint[] {
+  // In a table-driven test, the row that failed ends just before the first assertion.
+  const [{ test }] = all;
+  const failure = test?.assertions.at(0)?.line ?? (test?.outcome === "failed" ? Number.MAX_SAFE_INTEGER : Infinity);
+  const rows = all.filter(({ events }) => events[0].line < failure).reverse();
+  const deviations = rows.flatMap(({ result }) => result.deviations).filter(({ line }) => line < failure);
+  const isAdjacent = ({ line }: Deviation): boolean => failure - line <= ADJACENT_LINES;
+  const isTelling = ({ kind }: Deviation): boolean =>
+    TELLING.includes(kind) || (!tolerated.has(kind) && kind !== "vote-cleared");
+  const explain = (one: Deviation): Hint =>
+    hintOf(one, tolerated.has(one.kind) ? " Tests that pass show this too." : "");
+  // Peers that a test plays answer only when it suits the test.
+  const clusters = rows.filter(({ events, isUnit }) =>
+    !isUnit || new Set(events.flatMap((one) => peerMessageOf(one)?.to ?? [])).size > 1
+  );
+  const searched = clusters.slice(0, MAX_ROWS).flatMap(findHints);
+  // Nothing says that this run went wrong, and healthy runs have most of the deviations.
+  if (failure === Infinity) {
+    return [...deviations.filter(({ kind }) => TELLING.includes(kind)).map(explain), ...searched];
+  }
+  return [
+    ...deviations.filter((one) => isTelling(one) && isAdjacent(one)).map(explain),
+    ...deviations.filter(isTelling).map(explain),
+    ...deviations.filter(isAdjacent).map(explain),
+    ...searched,
+    ...deviations.filter(({ kind }) => kind !== "vote-cleared").map(explain),
+    ...hintsFromPassingTests(tolerated),
+    ...lastStepHint(rows.at(0), failure),
+  ];
+}
+
+function hintsFromPassingTests(tolerated: ReadonlyMap<string, Deviation>): readonly Hint[] {
+  return TELLING.flatMap((kind) => tolerated.get(kind) ?? []).map((one) =>
+    hintOf(one, " This step is from another test, which passes.")
+  );
 }
 
 export function hasFailed({ outcome }: Pick<GoTest, "outcome">): boolean {
@@ -157,9 +210,8 @@ export function hasFailed({ outcome }: Pick<GoTest, "outcome">): boolean {
 /** A test that checks one step reports it within the lines of that step's messages. */
 const ADJACENT_LINES = 8;
 
-function hintOf({ cause, input, kind, line, message, reducer }: Deviation, isHarmless: boolean): Hint {
+function hintOf({ cause, input, kind, line, message, reducer }: Deviation, caveat: string): Hint {
   const note = reducer === undefined ? "the result" : `the reply. With the reducer: ${reducer}`;
-  const caveat = isHarmless ? " Tests that pass show this too." : "";
   return { kind, message, evidence: [input, { line, note }], cause: cause + caveat };
 }
 
@@ -170,7 +222,7 @@ function lastStepHint(row: CheckedGroup | undefined, failure: number): readonly 
   const { afterLine, line, message, node } = last.step;
   return [{
     kind: "last-step",
-    message: `the last step before the failure gives node ${node} ${describeMessage(message)}`,
+    message: `the last step before the failure is a ${message.type} at node ${node}`,
     evidence: [{ line, note: `the state of node ${node}, and its input` }, { line: afterLine, note: "the result" }],
     cause: "The trace does not cover the code outside Step, such as tick, Ready and the storage.",
   }];

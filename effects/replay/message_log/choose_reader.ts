@@ -6,6 +6,7 @@
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { ForeignReader } from "../foreign/foreign_reader.ts";
 import { RecordingError } from "../recording/record.ts";
+import { isTraceLine } from "./go_tests.ts";
 import { type NodeNames, SUPPORTED_FORMATS } from "./log_event.ts";
 import { LogReader } from "./log_reader.ts";
 
@@ -27,7 +28,7 @@ export function noMessagesError(file: string, unreadableLine = 0): BadInput {
 /** The first message decides the format. Without one, a log that looks native gets the native reader's error. */
 export function* chooseReader(file: string, names: NodeNames): Generator<Pass, LogReader | ForeignReader> {
   const [native, foreign] = [new LogReader(file), new ForeignReader()];
-  let [isValidNative, looksNative, hasHeader] = [true, false, false];
+  let [isValidNative, looksNative, hasHeader, isTraced] = [true, false, false, false];
   yield {
     isStrict: false,
     take: (line) => {
@@ -41,10 +42,11 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
       // After a header, an invalid message is a typing error and not another format.
       if (!isValidNative && hasHeader) return false;
       if (!isValidNative) foreign.take(line);
-      return native.messages + foreign.messages === 0;
+      isTraced = !isValidNative && isTraceLine(line);
+      return !isTraced && native.messages + foreign.messages === 0;
     },
   };
-  if (native.messages === 0 && (foreign.messages > 0 || foreign.format === "etcd-trace")) {
+  if (native.messages === 0 && (isTraced || foreign.messages > 0 || foreign.format === "etcd-trace")) {
     return new ForeignReader(names);
   }
   if (isValidNative || looksNative || hasHeader) return new LogReader(file);

@@ -8,7 +8,7 @@ import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { isFromPeer } from "../run/message_origin.ts";
 import type { TracedState, TracedStep } from "../safety/figure_2.ts";
-import type { EventReader, LogEvent, TestOutcome } from "./log_event.ts";
+import { type EventReader, type LogEvent, type NodeNames, peerMessageOf, type TestOutcome } from "./log_event.ts";
 
 /** One run of a test or subtest. */
 export interface GoTest {
@@ -27,6 +27,9 @@ export interface Section {
   /** Whether the lines of several tests are mixed, because the tests ran in parallel or without `-v`. */
   isMixed: boolean;
 }
+
+/** Stands in for node 0 while a line is parsed, because readers refuse a message without both ends. */
+const UNNAMED = 999_999;
 
 const MAX_ASSERTIONS = 20;
 const MAX_ASSERTION_CHARS = 2_000;
@@ -61,6 +64,7 @@ export class GoTestReader {
   /** Whether any line comes from `go test`. */
   hasOutput = false;
   readonly #reader: EventReader;
+  readonly #names: NodeNames;
   readonly #byName = new Map<string, GoTest>();
   readonly #parallel = new Set<GoTest>();
   readonly #steps = new Map<NodeId, OpenStep>();
@@ -72,7 +76,8 @@ export class GoTestReader {
   /** What the next line may continue. */
   #continues: "assertion" | "crash" | null = null;
 
-  constructor(reader: EventReader) {
+  constructor(reader: EventReader, names: NodeNames) {
+    this.#names = names;
     this.#reader = reader;
   }
 
@@ -153,6 +158,20 @@ export class GoTestReader {
     return test;
   }
 
+  /** Tests often leave the sender or receiver at 0. The traced node is one end, and the other gets the name `0`. */
+  #readMessage(text: string, node: NodeId, isSent: boolean): readonly LogEvent[] {
+    const [own, other] = isSent ? ["From", "To"] : ["To", "From"];
+    const events = this.#reader.take(
+      text.replace(` ${own}:0 `, ` ${own}:${node} `).replace(` ${other}:0 `, ` ${other}:${UNNAMED} `),
+    );
+    const rename = (id: NodeId): NodeId => id === UNNAMED ? this.#names.idOf("0") : id;
+    return events.map((event) => {
+      const message = peerMessageOf(event);
+      if (message === null || (message.from !== UNNAMED && message.to !== UNNAMED)) return event;
+      return { ...event, happened: { message: { ...message, from: rename(message.from), to: rename(message.to) } } };
+    });
+  }
+
   /** The inner reader gets every line, if only as a blank one, because it counts them. */
   #readTrace(kind: string, node: NodeId, text: string, start: number): readonly LogEvent[] {
     const line = this.#line;
@@ -163,10 +182,10 @@ export class GoTestReader {
     }
     STATE.lastIndex = start;
     const state = kind === "sent" ? null : stateOf(STATE.exec(text));
-    // Tests often leave out the receiver, and some solutions the sender.
-    const own = kind === "sent" ? "From" : "To";
-    const rest = text.slice(state === null ? start : STATE.lastIndex).replace(` ${own}:0 `, ` ${own}:${node} `);
-    const events = this.#reader.take(kind === "after" ? "" : text.slice(0, text.indexOf("raft-")) + rest);
+    const rest = text.slice(state === null ? start : STATE.lastIndex);
+    const events = kind === "after"
+      ? this.#reader.take("")
+      : this.#readMessage(text.slice(0, text.indexOf("raft-")) + rest, node, kind === "sent");
     const [message = null] = events.flatMap(({ happened }) => "message" in happened ? [happened.message] : []);
     if (kind === "sent") {
       if (message !== null) this.sends++;
@@ -190,6 +209,10 @@ export class GoTestReader {
     const isRebuilt = previous !== undefined && (state.term < previous.term || state.last < previous.last);
     return isRebuilt ? [{ node, at: null, line, happened: { marker: "newCluster" } }, ...events] : events;
   }
+}
+
+export function isTraceLine(text: string): boolean {
+  return text.includes("raft-") && TRACE.test(text);
 }
 
 /** `go test -json` wraps each line of output in an object. */

@@ -15,8 +15,8 @@ import { lastUpTo } from "../timeline/binary_search.ts";
 import type { ReplayHooks } from "./check_group.ts";
 import { type CheckedGroup, checkEvents, type ParsedLog } from "./check_log.ts";
 import { chooseReader, noMessagesError, type Pass } from "./choose_reader.ts";
-import { GoTestReader } from "./go_tests.ts";
-import { type EventReader, type LogEvent, MAX_LINE_CHARS, NodeNames } from "./log_event.ts";
+import { type GoTest, GoTestReader } from "./go_tests.ts";
+import { type EventReader, type LogEvent, type LogFormat, MAX_LINE_CHARS, NodeNames } from "./log_event.ts";
 import { LogReader } from "./log_reader.ts";
 import { mergeStreams } from "./merge.ts";
 import type { Node } from "./node.ts";
@@ -53,6 +53,9 @@ export interface ReplayedLog {
   /** The reducer's states after the last line. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }
+
+/** The implementations whose positive responses always carry the term of the request. */
+const EXACT_FORMATS: readonly LogFormat[] = ["raftfold", "etcd", "etcd-trace"];
 
 /** A pass over the file with this index. */
 type FilePass = Pass & { readonly file: number };
@@ -171,7 +174,7 @@ function* parseFile(name: string, index: number, names: NodeNames): Generator<Fi
   let next = choice.next();
   for (; !next.done; next = choice.next()) yield { ...next.value, file: index };
   const reader: EventReader = next.value;
-  const goTest = new GoTestReader(reader);
+  const goTest = new GoTestReader(reader, names);
   const lineReader = reader instanceof LogReader ? reader : goTest;
   const events: LogEvent[] = [];
   let lines = 0;
@@ -219,14 +222,14 @@ function* replayFiles(
     name: files.map(({ name }) => name).join(", "),
     format,
     gap: gaps.at(0) ?? (format === "etcd-trace" ? "a trace omits the terms and data of entries" : null),
-    exactTerms: format === "raftfold" || format === "etcd-trace" || files.every(({ reader }) => reader.exactTerms),
+    exactTerms: EXACT_FORMATS.includes(format) || files.every(({ reader }) => reader.exactTerms),
     ...{ native, events, names, isMerged, describeLine },
-    tests: goTest.tests,
+    tests: selectTests(goTest.tests, hooks.test),
     sections: goTest.sections,
     hasTestOutput: goTest.hasOutput,
   };
   const checked = checkEvents(log, hooks);
-  if (checked.groups.length === 0) throw noMessagesError(log.name);
+  if (checked.groups.length === 0 && (native !== null || events.length === 0)) throw noMessagesError(log.name);
   const wanted = citedLines(checked);
   const excerpts = new Map<number, string>();
   for (const [i, { index, lines }] of files.entries()) {
@@ -253,6 +256,13 @@ function* replayFiles(
     ],
   });
   return { report, story, nodes: checked.nodes };
+}
+
+function selectTests(tests: readonly GoTest[], wanted: string | undefined): readonly GoTest[] {
+  if (wanted === undefined) return tests;
+  const selected = tests.filter(({ name }) => name === wanted || name.startsWith(`${wanted}/`));
+  if (selected.length > 0) return selected;
+  throw new BadInput(`--run: the log has no Go test named ${wanted}. Test names come from go test -v.`);
 }
 
 function shifted(event: LogEvent, offset: number): LogEvent {

@@ -211,14 +211,15 @@ function narrateTests(report: LogReport, narrator: Narrator): void {
   const violations = groupBy(report.violations, ({ test }) => test);
   const hints = groupBy(report.hints, ({ test }) => test);
   const findingOf = (name: string): string => violations.get(name)?.[0].cause ?? hints.get(name)?.[0].kind ?? "";
-  const rankOf = (name: string): number => violations.has(name) ? 0 : hints.has(name) ? 1 : 2;
+  const rankOf = (name: string): number =>
+    violations.has(name) ? 0 : ["", "last-step"].includes(findingOf(name)) ? 2 : 1;
   const failedNames = new Set(tests.filter(hasFailed).map(({ name }) => name));
   // A parent test fails with its subtests, and has nothing to add.
   const parents = new Set([...failedNames].map((name) => name.slice(0, Math.max(0, name.lastIndexOf("/")))));
   const failed = tests.filter((test) => hasFailed(test) && (!parents.has(test.name) || findingOf(test.name) !== ""));
   const passed = tests.filter(({ name }) => !failedNames.has(name) && findingOf(name) !== "");
   for (const some of [failed, passed]) {
-    const alike = [...groupBy(some, ({ name }) => findingOf(name) || name).values()]
+    const alike = [...groupBy(some, ({ name }) => rankOf(name) === 2 ? name : findingOf(name)).values()]
       .sort((a, b) => rankOf(a[0].name) - rankOf(b[0].name) || b.length - a.length);
     for (const [{ assertions, line, name, outcome }, ...others] of alike.slice(0, MAX_TESTS_SHOWN)) {
       const verdict = outcome === "unfinished" ? "did not finish" : outcome;

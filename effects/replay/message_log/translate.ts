@@ -4,6 +4,7 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
+import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { PlacedRecord } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../run/run.ts";
 import { recordsOf } from "../run/write_run.ts";
@@ -51,11 +52,12 @@ export async function translateLog(name: string, lines: LineBatches | OpenLines)
 }
 
 /** Returns the recordings of the nodes in the logs of one cluster. Throws a `RecordingError`. */
-export async function translateLogs(sources: readonly LogSource[]): Promise<readonly LoggedNode[]> {
+export async function translateLogs(sources: readonly LogSource[], test?: string): Promise<readonly LoggedNode[]> {
   const collected: { readonly nodes: Map<NodeId, RunPart[]>; readonly moments: EventPosition[] }[] = [];
   const logs = await replayLogs(sources, () => {
     const { moments, nodes } = collected[collected.push({ nodes: new Map(), moments: [] }) - 1];
     return {
+      test,
       onEvent: ({ at, happened, line, node: id }, steps) => {
         const ms = moments.push({ line, at: at ?? moments.at(-1)?.at ?? null }) - 1;
         const parts = nodes.get(id) ?? [];
@@ -71,6 +73,11 @@ export async function translateLogs(sources: readonly LogSource[]): Promise<read
     const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
     // A log of role changes gives the reducer nothing to do, but it still has a report and a story.
     const listed = active.length === 0 && report.isIllustration ? [...nodes] : active;
+    if (listed.length === 0 && report.isIllustration) {
+      throw new BadInput(
+        [`${file}: no messages to explain${test === undefined ? "" : ` in ${test}`}.`, ...report.notes].join(" "),
+      );
+    }
     if (listed.length === 0) throw noMessagesError(file);
     return listed.map(([id, parts]): LoggedNode => ({
       name: nodes.size === 1 ? file : `${file}/node-${id}`,

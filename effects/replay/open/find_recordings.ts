@@ -62,9 +62,9 @@ export function findRecordings(
     findAll(paths),
     TE.flatMapEither((found): Either<Problem, readonly FoundRecording[]> => {
       const etcd = found.find(({ format }) => format === "etcd");
-      if (found.length > 1 && found.every(({ format }) => format === "log") && run === undefined) {
+      if (found.length > 0 && found.every(({ format }) => format === "log")) {
         const files = found.flatMap(({ files }) => files);
-        return E.right([{ name: files.join(", "), format: "log", files }]);
+        return E.right([{ name: files.join(", "), format: "log", files, ...run === undefined ? {} : { run } }]);
       }
       if (etcd === undefined) return run === undefined ? E.right(found) : refused(RUN_NEEDS_ETCD);
       if (found.length === 1) return E.right([run === undefined ? etcd : { ...etcd, run }]);
@@ -75,7 +75,8 @@ export function findRecordings(
   );
 }
 
-const RUN_NEEDS_ETCD = "--run <name> applies only to etcd-io/raft conformance recordings, not to recordings of nodes.";
+const RUN_NEEDS_ETCD =
+  "--run <name> applies only to etcd-io/raft conformance recordings and Go test logs, not to recordings of nodes.";
 
 function recordingsAt({ kind, path }: ClassifiedPath): TaskEither<Problem, readonly FoundRecording[]> {
   if (kind === "other") return pipe(attempt(() => noRecordingError(path)), TE.flatMap(TE.left));

@@ -4,9 +4,10 @@
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
+import { BadInput } from "../../runtime/input/bad_input.ts";
 import { translateRun } from "../etcd/translate.ts";
 import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
-import type { LogStory, OpenLines } from "../message_log/read_log.ts";
+import type { LogSource, LogStory, OpenLines } from "../message_log/read_log.ts";
 import type { LogReport } from "../message_log/report.ts";
 import { bufferLines, translateLogs } from "../message_log/translate.ts";
 import { readJsonLines } from "../recording/read_jsonl.ts";
@@ -22,7 +23,7 @@ export interface FoundRecording {
   readonly format: "segments" | "lines" | "etcd" | "log";
   /** The file paths, in order. */
   readonly files: readonly string[];
-  /** The run to read from an etcd conformance recording. Required if the file has several. */
+  /** The run to read from an etcd conformance recording, required if it has several, or the Go test of a log. */
   readonly run?: string;
 }
 
@@ -80,14 +81,29 @@ export async function readRecordings(
       return [{ name, records: (count) => readJsonLines(name, reader.lines(file, count)) }];
     case "etcd":
       return (await translateRun(name, reader.lines(file, count), { run, verify })).recordings;
-    case "log":
-      return await translateLogs(
-        await Promise.all(files.map(async (one) => ({
-          name: files.length === 1 ? name : reader.nameOf(one),
-          open: reader.canReread ? reopenPerPass(one, reader, count) : await bufferLines(reader.lines(one, count)),
-        }))),
-      );
+    case "log": {
+      const sources = files.map(async (one): Promise<LogSource> => ({
+        name: files.length === 1 ? name : reader.nameOf(one),
+        open: reader.canReread ? reopenPerPass(one, reader, count) : await bufferLines(reader.lines(one, count)),
+      }));
+      return await translateLogs(await Promise.all(sources), run);
+    }
   }
+}
+
+/** The log that `recordings` come from, if it is another implementation's. Throws if they come from several. */
+export function foreignLogOf(
+  recordings: readonly NodeRecording[],
+): { readonly report: LogReport; readonly story: LogStory } | null {
+  const { report, story } = recordings.find(({ report }) => report !== undefined && report.format !== "raftfold") ?? {};
+  if (report === undefined || story === undefined) return null;
+  const other = recordings.find((one) => one.report !== report);
+  if (other === undefined) return { report, story };
+  throw new BadInput(
+    `${report.file} and ${
+      other.report?.file ?? other.name
+    } are not the logs of different nodes in one run. Pass one file, or one file per node.`,
+  );
 }
 
 /** The reports of the message logs that `recordings` come from. */

@@ -130,9 +130,12 @@ const MAX_ENTRIES = 1_024;
 /** `line` defaults to the line of the state after the step. */
 type Report = (kind: DeviationKind, text: string, line?: number, reducer?: string) => void;
 
-/** Checks the steps of one group in order. It remembers only the votes that each candidate has received. */
+/** Checks the steps of one group in order. It remembers only votes. */
 export class StepChecker {
   readonly #votes = new Map<NodeId, { readonly term: number; readonly from: Set<NodeId> }>();
+
+  /** Each node's latest vote. */
+  readonly #cast = new Map<NodeId, Pick<TracedState, "term" | "vote">>();
 
   check(step: TracedStep): readonly Deviation[] {
     const { after, afterLine, before, message, node } = step;
@@ -158,18 +161,21 @@ export class StepChecker {
     if (after.role === "candidate" && (before.role !== "candidate" || before.term !== after.term)) {
       this.#votes.set(node, { term: after.term, from: new Set([node]) });
     }
+    if (after.vote !== 0) this.#cast.set(node, after);
     const votes = this.#votes.get(node);
     if (before.role !== "candidate" || votes?.term !== before.term || message.type !== "RequestVoteResponse") return;
     // Some solutions respond with the term that they had before the request, so an old vote may be a valid one.
     if (message.granted && message.term <= before.term) votes.from.add(message.from);
+    const cast = this.#cast.get(message.from);
+    const isCurrent = message.term === before.term || (cast?.term === before.term && cast.vote === node);
     const quorum = quorumOf(before);
     const tally = `the votes of ${nodesInWords([...votes.from].sort((a, b) => a - b))}`;
     if (after.role !== "leader") {
-      if (votes.from.size < quorum || !message.granted || message.term !== before.term) return;
+      if (votes.from.size < quorum || !message.granted || !isCurrent) return;
       report("majority-ignored", `has ${tally} out of ${before.match.size} in term ${before.term}, but does not lead`);
     } else if (votes.from.size < quorum) {
       report("leader-without-majority", `becomes leader of term ${after.term} with only ${tally}, but needs ${quorum}`);
-    } else if (message.term < before.term) {
+    } else if (!isCurrent) {
       report("old-response-counted", `becomes leader of term ${after.term} by a vote of term ${message.term}`);
     }
   }
@@ -409,7 +415,7 @@ function termAt({ entries, last }: TracedState, index: number): number | null {
   return entries[at].index === index || entries[at - 1]?.term === entries[at].term ? entries[at].term : null;
 }
 
-function lastEntry(state: TracedState): EntryId | null {
+export function lastEntry(state: TracedState): EntryId | null {
   const term = termAt(state, state.last);
   return term === null ? null : { index: state.last, term };
 }

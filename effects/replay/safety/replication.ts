@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
+import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
 import type { Append, AppendResponse, Header } from "../../../core/message.ts";
 import {
   answeredRequest,
@@ -52,7 +52,8 @@ function checkEntry(evidence: Evidence, entry: Entry, previousTerm: number | nul
   const { line } = evidence;
   const { index, term } = entry;
   const { base, entries } = termFacts(evidence, term);
-  const digest = digestOf(entry.data);
+  // One log may print a configuration change both as bytes and in words.
+  const digest = isConfChange(entry) ? null : digestOf(entry.data);
   const known = lookup(entries, index) ?? { line, digest, previousTerm, receivers: [] };
   const conflict = differ(known.digest, digest)
     ? "different data"

@@ -6,7 +6,7 @@
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { explainFindings } from "../findings/explain_findings.ts";
 import { findingsOf } from "../findings/findings_of.ts";
-import { type LogReport, stepAtLine } from "../message_log/report.ts";
+import type { LogReport } from "../message_log/report.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 /** The diagnosis of a timeline. */
@@ -32,13 +32,18 @@ export function diagnoseTimeline(timeline: Timeline): Diagnosis {
 /** A message log's safety report, linked to the timeline. */
 export interface LinkedSafetyReport {
   readonly report: LogReport;
-  /** The step for each line that the report cites. */
-  readonly steps: Readonly<Record<number, number>>;
+  /** The step for each line that the report cites, keyed by `file:line`. */
+  readonly steps: Readonly<Record<string, number>>;
 }
 
-/** Finds the steps of a report's violations and their evidence. */
-export function linkSafetyReport(timeline: Timeline, report: LogReport): LinkedSafetyReport {
-  const lines = report.violations.flatMap((violation) => [violation, ...violation.evidence]).map(({ line }) => line);
-  const steps = Object.fromEntries(lines.map((line) => [line, stepAtLine(timeline, line)]));
-  return { report, steps };
+/** Finds the steps of the lines that a report quotes. */
+export function linkSafetyReport(
+  report: LogReport,
+  stepAt: (file: string, line: number) => number | null,
+): LinkedSafetyReport {
+  const cited = [...report.violations, ...[...report.violations, ...report.hints].flatMap(({ evidence }) => evidence)];
+  return {
+    report,
+    steps: Object.fromEntries(cited.map(({ file, line }) => [`${file}:${line}`, stepAt(file, line) ?? 0])),
+  };
 }

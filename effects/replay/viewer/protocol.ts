@@ -83,6 +83,10 @@ export interface Branch extends Diagnosis {
   readonly differsFrom: number;
   /** Null except for the recorded branch of a message log. */
   readonly safety: LinkedSafetyReport | null;
+  /** The names of `nodes`, as a log writes them. */
+  readonly names: readonly string[];
+  /** Whether the states are what another implementation's log shows, or what the reducer would do in its place. */
+  readonly source: "reducer" | "log" | "illustration";
 }
 
 /** The worker's response to a request. */

@@ -25,7 +25,9 @@ import { LanesView } from "./stage.tsx";
 import {
   branch,
   errorMessage,
+  isLogged,
   live,
+  nodeName,
   playbackPosition,
   progress,
   selectedDetails,
@@ -94,7 +96,7 @@ function Replay(): JSX.Element {
           <Help />
         </div>
         <div>
-          <Logs />
+          {isLogged.value ? null : <Logs />}
           <Nodes />
         </div>
       </div>
@@ -204,7 +206,7 @@ function Announcement(): JSX.Element {
   // Stay silent during playback, which is too fast to read aloud.
   const text = value === null || value.number === 0 || playbackPosition.value !== null
     ? ""
-    : `Step ${value.number}, node ${value.node}: ${value.input}`;
+    : `Step ${value.number}, node ${nodeName(value.node)}: ${value.input}`;
   return <p class="announce" aria-live="polite">{text}</p>;
 }
 

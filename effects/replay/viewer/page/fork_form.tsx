@@ -6,7 +6,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { fork } from "./requests.ts";
-import { branch, branchIndex, errorMessage, selected, selectedDetails } from "./store.ts";
+import { branch, branchIndex, errorMessage, nodeName, selected, selectedDetails } from "./store.ts";
 
 const SUGGESTIONS: readonly (readonly [name: string, json: string])[] = [
   ["Campaign", `{"type":"Campaign"}`],
@@ -49,7 +49,7 @@ export function ForkForm(): JSX.Element {
         <label>
           After this step, send node{" "}
           <select value={node} onChange={(event) => setWanted(Number(event.currentTarget.value))}>
-            {up.map((id) => <option key={id} value={id}>{id}</option>)}
+            {up.map((id) => <option key={id} value={id}>{nodeName(id)}</option>)}
           </select>
         </label>
         <label>

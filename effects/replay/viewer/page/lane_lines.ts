@@ -6,6 +6,7 @@
 import { drawShape } from "./draw_shape.ts";
 import { ABSENT, spanIndexAt } from "./role_spans.ts";
 import { type LaneCanvas, MARGIN_LEFT } from "./lane_canvas.ts";
+import { nodeName, shortName } from "./store.ts";
 
 // Line thickness by role: follower, pre-candidate, candidate, leader, down.
 const THICKNESS = [3, 3, 4, 8, 1];
@@ -83,6 +84,7 @@ export function drawNames(canvas: LaneCanvas, selected: number): void {
     const role = canvas.role(lane, selected);
     drawShape(canvas, role, 13, y[lane], 6);
     context.fillStyle = role === ABSENT ? colours.faint : colours.ink;
-    context.fillText(node < 100 ? `node ${node}` : `${node}`, 24, y[lane] + 0.5);
+    const name = nodeName(node);
+    context.fillText(name.length < 3 ? `node ${name}` : shortName(name), 24, y[lane] + 0.5);
   });
 }

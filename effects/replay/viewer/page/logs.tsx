@@ -6,7 +6,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { NodeView, StepDetails } from "../step_details.ts";
-import { branch, selectedDetails } from "./store.ts";
+import { branch, nodeName, selectedDetails } from "./store.ts";
 import { displayedRole, RoleIcon } from "./role_icon.tsx";
 
 export function Logs(): JSX.Element | null {
@@ -71,7 +71,7 @@ function Row({ node, indexes }: { node: NodeView; indexes: readonly number[] }):
   return (
     <tr class={node.changed.includes("log") || node.changed.includes("commit") ? "changed" : ""} data-lane={lane}>
       <th scope="row">
-        <RoleIcon role={displayedRole(node)} /> {node.id}
+        <RoleIcon role={displayedRole(node)} /> {nodeName(node.id)}
       </th>
       {indexes.map((index, i) => <Cell key={i} node={node} index={index} term={node.log[i] ?? 0} />)}
     </tr>

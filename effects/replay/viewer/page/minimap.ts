@@ -8,6 +8,7 @@ import { type Axis, stepPosition } from "./axis.ts";
 import type { Palette } from "./palette.ts";
 import { isLate, type Lanes, MARGIN_LEFT, MARGIN_RIGHT, type Size } from "./lane_canvas.ts";
 import type { View } from "./view.ts";
+import { nodeName, shortName } from "./store.ts";
 
 export type MinimapData = Omit<Lanes, "view">;
 
@@ -73,7 +74,7 @@ function drawLabels(context: CanvasRenderingContext2D, nodes: readonly number[],
   context.fillStyle = colours.faint;
   context.textAlign = "right";
   context.textBaseline = "middle";
-  nodes.forEach((node, lane) => context.fillText(String(node), MARGIN_LEFT - 8, 1.5 + (lane + 0.5) * row));
+  nodes.forEach((node, lane) => context.fillText(shortName(nodeName(node)), MARGIN_LEFT - 8, 1.5 + (lane + 0.5) * row));
 }
 
 /** Draws the visible range and the selected step. */

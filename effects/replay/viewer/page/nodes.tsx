@@ -6,7 +6,7 @@
 import type { JSX } from "preact";
 import type { NodeView } from "../step_details.ts";
 import { displayedRole, RoleIcon, roleName } from "./role_icon.tsx";
-import { selectedDetails } from "./store.ts";
+import { isLogged, nodeName, selectedDetails } from "./store.ts";
 
 const COLUMNS = ["role", "term", "vote", "lead", "commit", "applied", "stable", "last"] as const;
 const HELP: Readonly<Record<typeof COLUMNS[number], string>> = {
@@ -19,6 +19,11 @@ const HELP: Readonly<Record<typeof COLUMNS[number], string>> = {
   stable: "last durable index",
   last: "index and term of its last entry",
 };
+
+/** No message shows what a node has applied or persisted. */
+function shownColumns(): readonly typeof COLUMNS[number][] {
+  return COLUMNS.filter((name) => !isLogged.value || (name !== "applied" && name !== "stable"));
+}
 
 export function Nodes(): JSX.Element | null {
   const { value } = selectedDetails;
@@ -36,7 +41,7 @@ export function Nodes(): JSX.Element | null {
           <thead>
             <tr>
               <th scope="col">node</th>
-              {COLUMNS.map((name) => <th key={name} scope="col" title={HELP[name]}>{name}</th>)}
+              {shownColumns().map((name) => <th key={name} scope="col" title={HELP[name]}>{name}</th>)}
             </tr>
           </thead>
           <tbody>
@@ -56,8 +61,8 @@ function Row({ node, isActing }: { node: NodeView; isActing: boolean }): JSX.Ele
   const kinds = [isActing ? "acting" : "", node.running ? "" : "down"];
   return (
     <tr class={kinds.join(" ").trim()}>
-      <th scope="row">{node.id}</th>
-      {COLUMNS.map((name) => (
+      <th scope="row">{nodeName(node.id)}</th>
+      {shownColumns().map((name) => (
         <td key={name} class={node.changed.includes(name === "last" ? "log" : name) ? "changed" : ""}>
           {valueOf(node, name)}
         </td>
@@ -76,10 +81,13 @@ function valueOf(node: NodeView, name: typeof COLUMNS[number]): JSX.Element | st
         </>
       );
     }
+    case "vote":
+    case "lead":
+      return node[name] === null ? "–" : nodeName(node[name]);
     case "last":
       return `${node.last.index}/${node.last.term}`;
     default:
-      return String(node[name] ?? "–");
+      return String(node[name]);
   }
 }
 
@@ -87,7 +95,7 @@ function Card({ node, withConfiguration }: { node: NodeView; withConfiguration: 
   return (
     <div class="card">
       <h3>
-        <RoleIcon role={displayedRole(node)} /> Node {node.id}
+        <RoleIcon role={displayedRole(node)} /> Node {nodeName(node.id)}
       </h3>
       {withConfiguration && node.configuration !== ""
         ? <p class={node.changed.includes("configuration") ? "changed" : ""}>{node.configuration}</p>

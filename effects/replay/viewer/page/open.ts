@@ -74,15 +74,15 @@ function reset(): void {
 async function showFirstBranch(branch: Branch): Promise<void> {
   const address = parseFragment(location.hash);
   const step = address === null ? null : await resolveFragment(address, branch.length);
+  const cited = Object.values(branch.safety?.steps ?? {}).find((number) => number > 0);
   const plays = location.hash === PLAY_FRAGMENT && !matchMedia("(prefers-reduced-motion: reduce)").matches;
   batch(() => {
     branches.value = [branch];
     status.value = "";
     view.value = fullView(axis.value);
     if (step !== null) zoomToStep(step);
-    else if (branch.safety?.report.violations.length) {
-      zoomToStep(branch.safety.steps[branch.safety.report.violations[0].line]);
-    } else if (live.value) followFrom(RECENT_MS);
+    else if (cited !== undefined) zoomToStep(cited);
+    else if (live.value) followFrom(RECENT_MS);
     else if (plays) play();
     else if (branch.findings.length > 0) selectFinding(branch.findings[0]);
     else selected.value = Math.min(1, branch.length);

@@ -19,7 +19,9 @@ export async function sourcesOf(
 ): Promise<readonly NodeRecording[]> {
   const sources: NodeRecording[] = [];
   for (const [i, info] of infos.entries()) {
-    const downloader = new Downloader(share < 1 ? Math.ceil(info.bytes * share) : Infinity, read, localFiles[i]);
+    const files = infos.length === 1 ? localFiles : localFiles.slice(i, i + 1);
+    const local = new Map(files.map((file, j) => [info.segments[j], file]));
+    const downloader = new Downloader(share < 1 ? Math.ceil(info.bytes * share) : Infinity, read, local);
     sources.push(...await readRecordings({ ...info, files: info.segments }, readerOf(info, downloader)));
   }
   return sources;
@@ -35,6 +37,11 @@ export async function describeFiles(files: readonly File[]): Promise<ServedSourc
       bytes: file.size,
     })),
   );
+  if (sources.length > 1 && sources.every(({ format }) => format === "log")) {
+    const segments = files.map(({ name }, i) => `${i}/${encodeURIComponent(name)}`);
+    const [name, bytes] = [files.map(({ name }) => name).join(", "), files.reduce((sum, { size }) => sum + size, 0)];
+    return { sources: [{ name, format: "log", segments, bytes }], live: false };
+  }
   if (sources.length > 1 && sources.some(({ format }) => format === "log" || format === "etcd")) {
     throw new Error(`A log holds a whole cluster, so open one at a time. Got ${sources.length} files.`);
   }
@@ -50,13 +57,16 @@ async function formatOf(file: File): Promise<SourceInfo["format"]> {
 }
 
 // Readers accept a truncated last record, as after a crash, so any prefix is a valid recording.
-function readerOf({ name }: SourceInfo, downloader: Downloader): FileReader {
+function readerOf({ format, name, segments }: SourceInfo, downloader: Downloader): FileReader {
   return {
     chunks: (url) => downloader.chunks(url),
     lines: (url, _count, options) => linesAt(url, downloader, options),
     canReread: true,
     isDone: () => downloader.left <= 0,
-    nameOf: (url) => `${name}/${decodeURIComponent(url.slice(url.lastIndexOf("/") + 1))}`,
+    nameOf: (url) =>
+      format === "log"
+        ? name.split(", ")[segments.indexOf(url)]
+        : `${name}/${decodeURIComponent(url.slice(url.lastIndexOf("/") + 1))}`,
   };
 }
 
@@ -70,16 +80,17 @@ async function* linesAt(
   if (downloader.left > 0) yield text.end();
 }
 
-/** Streams URLs, or one local file in their place, up to a total byte limit. */
+/** Streams URLs, or local files in their place, up to a total byte limit. */
 class Downloader {
   readonly #read: (bytes: number) => void;
 
-  constructor(public left: number, read: (bytes: number) => void, readonly localFile?: File) {
+  constructor(public left: number, read: (bytes: number) => void, readonly localFiles: ReadonlyMap<string, File>) {
     this.#read = read;
   }
 
   async *chunks(url: string): AsyncGenerator<Bytes> {
-    const response = this.localFile === undefined ? await fetch(url) : new Response(this.localFile);
+    const local = this.localFiles.get(url);
+    const response = local === undefined ? await fetch(url) : new Response(local);
     if (!response.ok || response.body === null) throw new Error(`The server does not have ${url} any more.`);
     const reader = (await decompressed(response.body.pipeThrough(this.#limit()))).getReader();
     for (;;) {

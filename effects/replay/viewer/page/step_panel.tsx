@@ -9,7 +9,7 @@ import type { Fate } from "../../timeline/timeline.ts";
 import type { SentMessageView } from "../step_details.ts";
 import { formatTime } from "./format_time.ts";
 import { jumpToStep } from "./navigation.ts";
-import { branch, selectedDetails } from "./store.ts";
+import { branch, isLogged, nodeName, selectedDetails } from "./store.ts";
 
 export function StepPanel(): JSX.Element {
   const { value } = selectedDetails;
@@ -18,7 +18,7 @@ export function StepPanel(): JSX.Element {
   return (
     <section class="step" aria-labelledby="step">
       <h2 id="step">
-        {value.number === 0 ? "Before the first step" : `Step ${value.number}: node ${value.node}`}
+        {value.number === 0 ? "Before the first step" : `Step ${value.number}: node ${nodeName(value.node)}`}
         <small>{value.number === 0 ? "" : `its step ${value.step} of run ${value.run}${when}`}</small>
       </h2>
       <p class="message">
@@ -36,8 +36,12 @@ export function StepPanel(): JSX.Element {
           <b>Why its role, term or leader changed:</b> {value.reason}.
         </p>
       )}
-      <Lines title="Changed" lines={value.changes} none="Nothing changed." />
-      <Lines title="Effects" lines={value.effects} none="None." />
+      <Lines
+        title="Changed"
+        lines={value.changes}
+        none={isLogged.value ? "The log shows no change." : "Nothing changed."}
+      />
+      {isLogged.value ? null : <Lines title="Effects" lines={value.effects} none="None." />}
       {value.deliveries.length === 0 ? null : (
         <>
           <h3>Sent messages</h3>
@@ -83,7 +87,7 @@ function deliveryLine({ what, to, fate, ignored, received }: SentMessageView): J
     const link = <StepLink number={ignored.step}>step {ignored.step}</StepLink>;
     return (
       <>
-        {what} to {to}: <b class="late">ignored</b> in {link}, because {WHY_IGNORED[ignored.reason]}
+        {what} to {nodeName(to)}: <b class="late">ignored</b> in {link}, because {WHY_IGNORED[ignored.reason]}
       </>
     );
   }
@@ -95,5 +99,5 @@ function deliveryLine({ what, to, fate, ignored, received }: SentMessageView): J
         <StepLink number={received}>step {received}</StepLink>
       </>
     );
-  return <>{what} to {to}: {end}</>;
+  return <>{what} to {nodeName(to)}: {end}</>;
 }

@@ -61,3 +61,16 @@ export const axis: ReadonlySignal<Axis> = computed(() =>
     ? { scale: "steps", from: 0, to: 100, minSpan: 1, places: [], medianDelay: 0 }
     : buildAxis(branch.value, scale.value)
 );
+
+/** A node as the visible log writes it. */
+export function nodeName(id: number): string {
+  return branch.value?.names[branch.value.nodes.indexOf(id)] ?? String(id);
+}
+
+/** Whether the visible states are only what another implementation's log shows. */
+export const isLogged: ReadonlySignal<boolean> = computed(() => branch.value?.source === "log");
+
+/** A name that fits left of the lanes. Names such as `server-1` differ at the end, so the end is kept. */
+export function shortName(name: string): string {
+  return name.length <= 6 ? name : `…${name.slice(-5)}`;
+}

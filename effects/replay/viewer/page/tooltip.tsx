@@ -30,14 +30,14 @@ const MARK_LABELS: readonly (readonly [mark: number, word: string])[] = [
 /** The tooltip for a step, or null if there is no step. */
 export function tooltipAt(branch: Branch | null, number: number, event: PointerEvent, width: number): Tooltip | null {
   if (branch === null || number === 0) return null;
-  const { columns, nodes } = branch;
+  const { columns, names } = branch;
   const at = number - 1;
   const [cause, time] = [columns.cause[at], columns.at[at]];
   const type = MESSAGE_TYPES.name(columns.message[at]) ?? "";
   const parts = [
     `Step ${number.toLocaleString("en")}`,
-    `node ${nodes[columns.node[at]]}`,
-    cause > 0 && columns.node[cause - 1] !== columns.node[at] ? `${type} from ${nodes[columns.node[cause - 1]]}` : type,
+    `node ${names[columns.node[at]]}`,
+    cause > 0 && columns.node[cause - 1] !== columns.node[at] ? `${type} from ${names[columns.node[cause - 1]]}` : type,
     ...Number.isNaN(time) ? [] : [formatTime(time, columns.at[0])],
     ...MARK_LABELS.flatMap(([mark, word]) => (columns.marks[at] & mark) === 0 ? [] : [word]),
   ];

@@ -7,9 +7,12 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Message } from "../../../../core/message.ts";
 import { forkTimeline } from "../../fork/fork_timeline.ts";
 import { buildTimeline } from "../../timeline/build_timeline.ts";
-import { MARKS, type Timeline } from "../../timeline/timeline.ts";
+import { MARKS, type Timeline, type TimelineError } from "../../timeline/timeline.ts";
 import { decodeAnyMessage } from "../../message_log/any_message.ts";
-import type { LogReport } from "../../message_log/report.ts";
+import type { NodeNames } from "../../message_log/log_event.ts";
+import { type LogReport, stepAtLine } from "../../message_log/report.ts";
+import { foreignLogOf } from "../../open/read_recordings.ts";
+import { buildLoggedTimeline, type LoggedTimeline } from "../../timeline/logged_timeline.ts";
 import { eventsOf } from "../events.ts";
 import { ForkedView } from "../forked_view.ts";
 import { type StepDetails, stepDetails } from "../step_details.ts";
@@ -22,6 +25,12 @@ import { describeFiles, sourcesOf } from "./sources.ts";
 const timelines: Timeline[] = [];
 let live = false;
 let report: LogReport | undefined;
+/** For another implementation's log: its timeline, and the reducer's run of the same messages, which forks start from. */
+let foreign: {
+  readonly timeline: LoggedTimeline;
+  readonly names: NodeNames;
+  readonly illustrate: () => Promise<E.Either<TimelineError, Timeline>>;
+} | null = null;
 let localFiles: readonly File[] = [];
 
 /** The worker's global scope, or the port that `client.ts` attaches when this script runs in the page. */
@@ -41,7 +50,8 @@ async function handleRequest(request: Request): Promise<WorkerResponse> {
       case "moment": {
         const { branch, number, entries } = request;
         const moment = stepDetails(timelines[branch], number, entries);
-        return { type: "moment", moment: report?.isIllustration ? withoutLosses(moment) : moment };
+        const shown = foreign !== null && branch === 0 ? asLogged(moment, foreign.timeline) : moment;
+        return { type: "moment", moment: withNames(report?.isIllustration ? withoutLosses(shown) : shown) };
       }
       case "search":
         return search(request);
@@ -50,7 +60,7 @@ async function handleRequest(request: Request): Promise<WorkerResponse> {
         return { type: "found", number: timelines[branch].find(node, run, step), problem: null };
       }
       case "fork":
-        return fork(request);
+        return await fork(request);
     }
   } catch (error) {
     return { type: "failed", message: error instanceof Error ? error.message : String(error) };
@@ -100,6 +110,10 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
   try {
     const sources = await sourcesOf(served.sources, read, share, localFiles);
     report = sources[0]?.report;
+    const log = foreignLogOf(sources);
+    foreign = log &&
+      { timeline: buildLoggedTimeline(log.story), names: log.story.names, illustrate: () => buildTimeline(sources) };
+    if (foreign !== null) return E.right(foreign.timeline);
     const built = await buildTimeline(sources, { verify: !served.live && share === 1 });
     return E.isLeft(built) ? E.left(built.left.message) : built;
   } catch (error) {
@@ -163,20 +177,27 @@ function search({ backwards, branch, from, text }: Extract<Request, { readonly t
     : { type: "found", number: found.right, problem: null };
 }
 
-function fork({ branch, fork: { at, drop, insert } }: Extract<Request, { readonly type: "fork" }>): WorkerResponse {
+async function fork(
+  { branch, fork: { at, drop, insert } }: Extract<Request, { readonly type: "fork" }>,
+): Promise<WorkerResponse> {
   const inserted: { readonly node: number; readonly message: Message }[] = [];
   for (const { node, message } of insert) {
     const decoded = decodeAnyMessage(message);
     if (E.isLeft(decoded)) return { type: "failed", message: `Invalid message: ${decoded.left}` };
     inserted.push({ node, message: decoded.right });
   }
+  const logged = branch === 0 ? foreign : null;
+  const built = logged === null ? E.right(timelines[branch]) : await logged.illustrate();
+  if (E.isLeft(built)) return { type: "failed", message: built.left.message };
+  const base = built.right;
+  const stepOf = (number: number): number =>
+    logged === null || number === 0 ? number : stepAtLine(base, logged.timeline.lineOf(number));
+  const dropped = drop.map(stepOf);
+  const from = Math.min(stepOf(at), ...dropped.map((number) => number - 1));
   const number = timelines.length;
-  timelines[number] = new ForkedView(
-    timelines[branch],
-    forkTimeline(timelines[branch], { at, drop, insert: inserted }),
-  );
+  timelines[number] = new ForkedView(base, forkTimeline(base, { at: from, drop: dropped, insert: inserted }));
   const name = drop.length > 0 ? `without step ${drop[0]}` : `changed after step ${at}`;
-  return { type: "opened", branch: toBranch(number, name, at + 1), live, complete: true };
+  return { type: "opened", branch: toBranch(number, name, from + 1), live, complete: true };
 }
 
 function toBranch(branch: number, name: string, differsFrom: number, isWhole = true): Branch {
@@ -186,8 +207,13 @@ function toBranch(branch: number, name: string, differsFrom: number, isWhole = t
   const spans = runs.filter(({ first }) => first > 0)
     .map(({ end, first, last, node }) => ({ lane: nodes.indexOf(node), first, last, end }));
   return {
-    ...{ branch, name, nodes, length, columns, runs: spans, events: eventsOf(timeline), differsFrom },
-    safety: branch === 0 && report !== undefined ? linkSafetyReport(timeline, report) : null,
+    ...{ branch, name, nodes, length, columns, runs: spans, differsFrom },
+    events: eventsOf(timeline).map((event) => ({ ...event, text: inText(event.text) })),
+    names: nodes.map((id) => inText(String(id))),
+    source: foreign !== null && branch === 0 ? "log" : report?.isIllustration ? "illustration" : "reducer",
+    safety: branch === 0 && report !== undefined
+      ? linkSafetyReport(report, foreign?.timeline.stepAt ?? ((_, line) => stepAtLine(timeline, line)))
+      : null,
     ...isWhole && branch === 0 && !report?.isIllustration ? diagnoseTimeline(timeline) : NO_DIAGNOSIS,
   };
 }
@@ -197,6 +223,29 @@ function withoutLosses(moment: StepDetails): StepDetails {
   return {
     ...moment,
     deliveries: moment.deliveries.map((sent) => sent.received === null ? { ...sent, fate: "unknown" } : sent),
+  };
+}
+
+/** Leaves out what only a reducer's state has. */
+function asLogged(moment: StepDetails, timeline: LoggedTimeline): StepDetails {
+  if (moment.number === 0) return moment;
+  const changes = moment.changes.filter((change) => /^(?:role|term|vote|leader|commit index)\b/.test(change));
+  return { ...moment, input: timeline.describeInput(moment.number), changes, effects: [] };
+}
+
+function inText(text: string): string {
+  return foreign?.names.inText(text) ?? text;
+}
+
+function withNames(moment: StepDetails): StepDetails {
+  const { changes, deliveries, effects, input, reason } = moment;
+  return {
+    ...moment,
+    input: inText(input),
+    reason: reason && inText(reason),
+    changes: changes.map(inText),
+    effects: effects.map(inText),
+    deliveries: deliveries.map((sent) => ({ ...sent, what: inText(sent.what) })),
   };
 }
 

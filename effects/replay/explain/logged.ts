@@ -1,0 +1,245 @@
+/**
+ * Explains another implementation's log. Every sentence states what a line shows. A log has no timers and no lost
+ * messages, so nothing is said about them, and no reducer is consulted.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import type { Entry, NodeId } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import { nodesInWords } from "../../runtime/words.ts";
+import type { CheckedGroup } from "../message_log/check_log.ts";
+import { type LogEvent, peerMessageOf } from "../message_log/log_event.ts";
+import type { LogStory } from "../message_log/read_log.ts";
+import { addressed, many, position } from "../timeline/describe.ts";
+import { describeStatus, type LoggedTimeline } from "../timeline/logged_timeline.ts";
+import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
+import type { TimeRange } from "./format_time.ts";
+import { formatStepTime, Narrator, type Sentence } from "./sentence.ts";
+
+/** Limits the sentences of one term. */
+const MAX_FACTS = 40;
+
+/** A statement and the line that first, or last, supports it. */
+interface Fact {
+  readonly depth: number;
+  readonly text: string;
+  readonly line: number;
+}
+
+/** The facts of one term by topic, in the order in which the topics came up. */
+class TermFacts {
+  readonly facts = new Map<string, Fact>();
+  readonly #highest = new Map<string, number>();
+  /** The vote requests that were answered, as `candidate voter`. */
+  readonly answered = new Set<string>();
+  hasLeader = false;
+  hasCampaign = false;
+
+  /** Keeps the first statement on a topic. */
+  note(topic: string, line: number, text: string, depth = 1): void {
+    if (!this.facts.has(topic)) this.facts.set(topic, { depth, text, line });
+  }
+
+  /** Keeps the statement with the highest value. */
+  raise(topic: string, value: number, line: number, text: string): void {
+    if (value <= (this.#highest.get(topic) ?? 0)) return;
+    this.#highest.set(topic, value);
+    this.facts.delete(topic);
+    this.note(topic, line, text);
+  }
+}
+
+/** The terms of a group in ascending order. `range` selects events by time. */
+export function loggedTerms({ events }: CheckedGroup, range: TimeRange | null = null): ReadonlyMap<number, TermFacts> {
+  const terms = new Map<number, TermFacts>();
+  const factsOf = (term: number): TermFacts => {
+    const known = terms.get(term) ?? new TermFacts();
+    terms.set(term, known);
+    return known;
+  };
+  /** The term of the latest vote request on each link. */
+  const requests = new Map<string, number>();
+  const nodeTerms = new Map<NodeId, number>();
+  for (const event of events) {
+    const { at, happened, line, node } = event;
+    if (range !== null && (at === null || at < range.from || at > range.to)) continue;
+    const message = "sent" in happened ? happened.sent : peerMessageOf(event);
+    if (message !== null) {
+      const { from, to, type } = message;
+      if (type === "RequestVote" || type === "RequestPreVote") requests.set(`${type} ${from} ${to}`, message.term);
+      // A vote belongs to its request's term, but the response may carry an earlier one, or a refusal a later one.
+      const asked = requests.get(`${type.replace("Response", "")} ${to} ${from}`) ?? 0;
+      const isOpen = terms.get(message.term)?.facts.has(`RequestVote ${to} ${from}`);
+      const term = "granted" in message && !isOpen ? asked || message.term : message.term;
+      if (term > 0) noteMessage(factsOf(term), message, line, "message" in happened);
+    } else if ("status" in happened) {
+      const { isStart, role, reason, term = nodeTerms.get(node) ?? 0 } = happened.status;
+      nodeTerms.set(node, term);
+      if (role === "leader") noteLeader(factsOf(term), node, line);
+      else if (role === "candidate") noteCampaign(factsOf(term), node, line, "");
+      else if ((isStart && term > 0) || reason !== undefined || (isStart && terms.size > 0)) {
+        const text = `Node ${node} reports that ${describeStatus(happened.status)}`;
+        factsOf(isStart ? [...terms.keys()].reduce((a, b) => Math.max(a, b), term) : term).note(text, line, text, 0);
+      }
+    }
+  }
+  return new Map([...terms].filter(([, { facts }]) => facts.size > 0).sort(([a], [b]) => a - b));
+}
+
+function noteCampaign(facts: TermFacts, node: NodeId, line: number, details: string): void {
+  facts.hasCampaign = true;
+  facts.note(`campaign ${node}`, line, `Node ${node} campaigns${details}`, 0);
+}
+
+function noteLeader(facts: TermFacts, node: NodeId, line: number): void {
+  facts.hasLeader = true;
+  facts.note(`leader ${node}`, line, `Node ${node} acts as leader`, 0);
+}
+
+function noteMessage(facts: TermFacts, message: PeerMessage, line: number, isDelivered: boolean): void {
+  const { from, to, type } = message;
+  const topic = `${type} ${from} ${to}`;
+  switch (type) {
+    case "RequestPreVote":
+      facts.note(
+        `preVote ${from}`,
+        line,
+        `Node ${from} asks for pre-votes, with last entry ${position(message.last)}`,
+        0,
+      );
+      return;
+    case "RequestVote":
+      noteCampaign(facts, from, line, `, with last entry ${position(message.last)}`);
+      if (!isDelivered || facts.answered.has(`${from} ${to}`)) return;
+      return facts.note(topic, line, `The request of node ${from} reaches node ${to}, and the log shows no answer`);
+    case "RequestVoteResponse":
+    case "RequestPreVoteResponse": {
+      const vote = type === "RequestVoteResponse" ? "vote" : "pre-vote";
+      const text = `Node ${from} ${message.granted ? "grants" : "refuses"} node ${to} its ${vote}`;
+      if (type === "RequestVoteResponse") {
+        facts.answered.add(`${to} ${from}`);
+        facts.facts.delete(`RequestVote ${to} ${from}`);
+      }
+      return facts.note(text, line, text);
+    }
+    case "Append":
+    case "Heartbeat": {
+      noteLeader(facts, from, line);
+      const last = type === "Append" ? message.entries.at(-1)?.index ?? 0 : 0;
+      facts.raise(`last ${from}`, last, line, `Leader ${from} sends entries up to index ${last}`);
+      return facts.raise(
+        `commit ${from}`,
+        message.commit,
+        line,
+        `Leader ${from} announces commit index ${message.commit}`,
+      );
+    }
+    case "InstallSnapshot": {
+      noteLeader(facts, from, line);
+      const { index } = message.snapshot;
+      return facts.raise(topic, index, line, `Leader ${from} sends node ${to} a snapshot at index ${index}`);
+    }
+    case "AppendResponse":
+      if (O.isSome(message.hint)) {
+        return facts.note(`rejects ${from} ${to}`, line, `Node ${from} rejects an append of node ${to}`);
+      }
+      return facts.raise(topic, message.index, line, `Node ${from} acknowledges up to index ${message.index}`);
+    case "TimeoutNow":
+      return facts.note(topic, line, `Node ${from} transfers leadership to node ${to}`, 0);
+  }
+}
+
+/** Narrates the last `max` of these terms. */
+export function explainLoggedTerms(
+  { describeLine }: LogStory,
+  terms: ReadonlyMap<number, TermFacts>,
+  max: number,
+): readonly Sentence[] {
+  const narrator = new Narrator();
+  if (terms.size > max) narrator.say(0, `The last ${max} of ${terms.size} terms follow; --term shows any other.`);
+  for (const [term, { facts, hasCampaign, hasLeader }] of [...terms].slice(-max)) {
+    narrator.say(0, `Term ${term}`);
+    for (const { depth, line, text } of [...facts.values()].slice(0, MAX_FACTS)) {
+      narrator.say(1 + depth, `${text} (${describeLine(line)}).`);
+    }
+    if (facts.size > MAX_FACTS) narrator.say(1, `And ${many(facts.size - MAX_FACTS, "more event")}.`);
+    if (hasCampaign && !hasLeader) narrator.say(1, "No node acts as leader of this term in the log.");
+  }
+  return narrator.sentences;
+}
+
+/** The first append of each entry that `isWanted` accepts, in order. */
+export function loggedEntries({ events }: CheckedGroup, isWanted: (entry: Entry) => boolean): readonly Entry[] {
+  const found = new Map<string, Entry>();
+  for (const entry of events.flatMap(entriesOf)) {
+    if (!found.has(position(entry)) && isWanted(entry)) found.set(position(entry), entry);
+  }
+  return [...found.values()];
+}
+
+function entriesOf(event: LogEvent): readonly Entry[] {
+  const message = peerMessageOf(event);
+  return message?.type === "Append" ? message.entries : [];
+}
+
+/** Follows an entry from its first append until a leader that sent it announces its commit, or another entry appears. */
+export function explainLoggedEntry(
+  { describeLine }: LogStory,
+  { events }: CheckedGroup,
+  entry: Entry,
+  options: DescribeOptions,
+): readonly Sentence[] {
+  const facts = new TermFacts();
+  /** The terms whose leader is known to hold the entry. */
+  const holders = new Set<number>();
+  for (const event of events) {
+    const message = peerMessageOf(event);
+    if (message === null) continue;
+    const [{ from, term, to }, { line }] = [message, event];
+    const carried = message.type === "Append"
+      ? [message.prev, ...message.entries].find(({ index }) => index === entry.index)
+      : undefined;
+    if (carried?.term === entry.term) holders.add(term);
+    if (carried !== undefined && "data" in carried) {
+      if (carried.term === entry.term) {
+        facts.note(`sent ${to}`, line, `Leader ${from} of term ${term} sends it to node ${to}`);
+      } else if (holders.size > 0) {
+        facts.note(`other ${term}`, line, `Leader ${from} of term ${term} sends ${position(carried)} in its place`);
+      }
+    }
+    if (!holders.has(term)) continue;
+    if (message.type === "AppendResponse" && O.isNone(message.hint) && message.index >= entry.index) {
+      facts.note(`ack ${from}`, line, `Node ${from} acknowledges it`);
+    } else if ("commit" in message && message.commit >= entry.index) {
+      facts.note("commit", line, `Leader ${from} of term ${term} announces that it is committed`);
+    }
+  }
+  const narrator = new Narrator();
+  narrator.say(0, `Entry ${position(entry)}: ${describeEntry(entry, options)}.`);
+  for (const { line, text } of facts.facts.values()) narrator.say(1, `${text} (${describeLine(line)}).`);
+  if (!facts.facts.has("commit")) narrator.say(1, "No leader that sent it announces its commit in the log.");
+  return narrator.sentences;
+}
+
+export function explainLoggedStep(timeline: LoggedTimeline, number: number): readonly Sentence[] {
+  const narrator = new Narrator();
+  const { cause, deliveries, node } = timeline.step(number);
+  narrator.say(
+    0,
+    `Step ${number}${formatStepTime(timeline, number)}, node ${node}: ${timeline.describeInput(number)}.`,
+    [number],
+  );
+  if (cause !== null) narrator.say(1, `It was probably sent after step ${cause}.`, [cause]);
+  for (const { message, received } of deliveries) {
+    if ("to" in message) {
+      narrator.say(1, `Then it sends ${addressed(message)}: received in step ${received}.`, [received]);
+    }
+  }
+  narrator.say(1, `As far as the log shows, ${timeline.describeState(number)}.`);
+  return narrator.sentences;
+}
+
+export function describeGroup({ nodes, test }: CheckedGroup): string {
+  return test === null ? nodesInWords(nodes) : `${nodesInWords(nodes)} in ${test.name}`;
+}
