@@ -118,7 +118,7 @@ export interface Rejected extends Tagged<"Rejected"> {
 /** A node's role (Figure 4). */
 export type RoleName = "follower" | "preCandidate" | "candidate" | "leader";
 
-/** Why a node's role, term or leader changed. */
+/** Why a node's role, term or leader changed. `Barred` means that a fact from the host rules out its campaign. */
 export type RoleChangeReason =
   | { readonly type: "ElectionTimeout" }
   | { readonly type: "CampaignRequested" }
@@ -129,6 +129,7 @@ export type RoleChangeReason =
   | { readonly type: "HigherTerm"; readonly from: NodeId; readonly message: MessageType }
   | { readonly type: "LeaderFound"; readonly leader: NodeId }
   | { readonly type: "LeaderForgotten" }
+  | { readonly type: "Barred" }
   | { readonly type: "QuorumInactive" }
   | { readonly type: "RemovedFromConfiguration" };
 

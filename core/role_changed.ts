@@ -47,10 +47,8 @@ function reasonToFollow(before: Node, message: Message, lead: Option<NodeId>): R
     return { type: "HigherTerm", from: message.from, message: message.type };
   }
   if (O.isSome(lead)) return { type: "LeaderFound", leader: lead.value };
-  if (message.type === "ForgetLeader" || (message.type === "Tick" && before.role === "follower")) {
-    return { type: "LeaderForgotten" };
-  }
-  if (message.type === "Tick" || message.type === "CheckQuorum") return { type: "QuorumInactive" };
+  if (message.type === "ForgetLeader") return { type: "LeaderForgotten" };
   if (message.type === "ApplyConfChange") return { type: "RemovedFromConfiguration" };
-  return { type: "ElectionLost" };
+  if (before.role === "leader") return { type: "QuorumInactive" };
+  return "from" in message ? { type: "ElectionLost" } : { type: "Barred" };
 }

@@ -153,7 +153,9 @@ describe("A corrupt node", () => {
 
   it("withdraws a campaign, even as the only voter", () => {
     const alone = after(createCluster(1, { raft: NODE_OPTIONS }).node(1), { type: "Campaign" });
-    assertEquals([alone.role, after(alone, status({ corrupt: true })).role], ["preCandidate", "follower"]);
+    assertEquals(step(alone, status({ corrupt: true }))[1], [
+      { type: "RoleChanged", from: "preCandidate", to: "follower", term: 0, lead: O.none, reason: { type: "Barred" } },
+    ]);
   });
 });
 
@@ -173,7 +175,7 @@ describe("A node that lost entries", () => {
       previous: { index: 1, term: 1 },
       entries,
     });
-    assert(write.type === "Persist" && write.sync);
+    assert(write.type === "Persist" && write.sync, JSON.stringify(write));
     assertEquals([recovered.election.lost, after(recovered, ...write.then).election.lost], [O.some(lost), O.none]);
     const stale = step(recovered, { type: "EntriesRecovered", previous: { index: 1, term: 1 }, entries });
     assertEquals(stale, [recovered, []]);

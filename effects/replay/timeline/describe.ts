@@ -232,7 +232,9 @@ export function describeReason(reason: RoleChangeReason): string {
     case "LeaderFound":
       return `it has heard from leader ${reason.leader}`;
     case "LeaderForgotten":
-      return "its host asked it to forget its leader, or its election timer expired and it must not lead";
+      return "its host asked it to forget its leader";
+    case "Barred":
+      return "it must not campaign: its state is corrupt, its log is incomplete, or it is waiting for a restored node";
     case "QuorumInactive":
       return "no majority has answered it for an election timeout";
     case "RemovedFromConfiguration":

@@ -23,6 +23,7 @@ export const ROLE_CHANGE_REASON: UnionCodec<RoleChangeReason> = union<RoleChange
     LeaderForgotten: 8,
     QuorumInactive: 9,
     RemovedFromConfiguration: 10,
+    Barred: 11,
   }),
   {
     ElectionTimeout: {},
@@ -36,6 +37,7 @@ export const ROLE_CHANGE_REASON: UnionCodec<RoleChangeReason> = union<RoleChange
     LeaderForgotten: {},
     QuorumInactive: {},
     RemovedFromConfiguration: {},
+    Barred: {},
   },
 );
 

@@ -6,6 +6,9 @@ import { describeNoVote } from "../../../effects/replay/timeline/describe.ts";
 import { readNode, writeNode } from "../../../effects/runtime/wire/node.ts";
 import { decode } from "../../../effects/runtime/wire/reader.ts";
 import { encode } from "../../../effects/runtime/wire/writer.ts";
+import { explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
+import { stepDetails } from "../../../effects/replay/viewer/step_details.ts";
+import { singleNodeTimeline } from "../stories/single_node.ts";
 import { right } from "../../either.ts";
 
 const led = () => createCluster(3, { raft: NODE_OPTIONS }).elect(1).tick();
@@ -39,4 +42,17 @@ Deno.test("the options and state of the election rules survive the binary and th
     node: Node,
   ) => [node.options, node.election, node.role === "leader" && [node.own.lease, node.own.succession]];
   for (const copy of [binary, json]) assertEquals(rulesOf(copy), rulesOf(leader));
+});
+
+Deno.test("explain and the viewer give the reason from a recording", async () => {
+  const timeline = await singleNodeTimeline([
+    { type: "EntriesLost", last: { index: 40, term: 7 } },
+    { type: "RequestVote", from: 2, to: 1, term: 9, last: { index: 30, term: 7 }, transfer: false },
+  ]);
+  const why = "because it lost log entries up to 40/7 to corruption";
+  assertStringIncludes(
+    linesOfSentences(explainStep(timeline, timeline.length)).join(" "),
+    `ignores the request, ${why}`,
+  );
+  assertStringIncludes(stepDetails(timeline, timeline.length, 0).effects[0], `ignore the request, ${why}`);
 });

@@ -160,6 +160,7 @@ export const ROLE_CHANGE_REASONS: { readonly [K in RoleChangeReason["type"]]: Ex
     LeaderForgotten: { type: "LeaderForgotten" },
     QuorumInactive: { type: "QuorumInactive" },
     RemovedFromConfiguration: { type: "RemovedFromConfiguration" },
+    Barred: { type: "Barred" },
   };
 
 /** Every reason of a refusal. */

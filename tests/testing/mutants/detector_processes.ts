@@ -32,7 +32,7 @@ async function runDetector(detector: Detector, copy: SourceCopy): Promise<Found>
       "--no-check",
       "--cached-only",
       copy.at("tests/testing/mutants/run_detector.ts"),
-      JSON.stringify(detector),
+      JSON.stringify(detector, (_, value) => value === Infinity ? undefined : value), // no limit is the default
     ],
     cwd: copy.folder,
     signal: AbortSignal.timeout(TIMEOUT_MS),

@@ -79,6 +79,7 @@ function roleReasonText(reason: RoleChangeReason): string {
     case "ElectionLost":
     case "LeaderFound":
     case "LeaderForgotten":
+    case "Barred":
     case "QuorumInactive":
     case "RemovedFromConfiguration":
       return reason.type;
