@@ -14,7 +14,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { createHash } from "node:crypto";
 import { type Cancel, type Clock, systemClock, wait } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
-import { CHANGES_VERSION } from "../node/cluster_record.ts";
+import { CHANGES_VERSION, RECORD_VERSION } from "../node/cluster_record.ts";
 import type { MemberStatus, ProposeError, RaftNode, WhyRejected } from "../node/raft_node.ts";
 import { requestLimitsOf } from "../node/settings.ts";
 import { reasonOf } from "../problem.ts";
@@ -42,7 +42,7 @@ export type ReplicateOptions<State> = (MemberOptions | DiscoveringMemberOptions)
   /**
    * Converts a state that was stored by the lower `appVersion` `from`, or by raftfold before it had this option (0). It
    * must be pure. The result is stored once, when every process runs the new `appVersion`. Until then this process reads
-   * a converted view, and its actions wait, unless `migrate` returns its argument.
+   * a converted view.
    */
   // deno-lint-ignore no-explicit-any
   readonly migrate?: (state: any, from: number) => State;
@@ -298,9 +298,9 @@ export class Store {
     }
     if (this.#legacyOutcomes.size > 0) return wait(ROLLOUT_POLL_MS, this.#clock);
     if (this.#requests.size === 0 && !this.#needsUpgrade()) return;
-    if (this.#version() < this.#appVersion && this.state !== machine.state && machine.state !== undefined) {
-      const isBehind = ({ appVersion = 0 }): boolean => appVersion < this.#appVersion;
-      return this.#waitForRollout(`run appVersion ${this.#appVersion}, so that the state can be migrated`, isBehind);
+    if (this.#isAhead()) {
+      const isBehind = ({ appVersion = 0 }: MemberStatus): boolean => appVersion < this.#appVersion;
+      return this.#waitForRollout(`run appVersion ${this.#appVersion}`, isBehind);
     }
     if (machine.version > this.#appVersion) {
       const versions = `The state has appVersion ${machine.version}, but this process runs ${this.#appVersion}`;
@@ -359,7 +359,7 @@ export class Store {
   async #commitBatch(): Promise<void> {
     const { machine } = this;
     const began = this.#clock.now();
-    const [header, from, version] = [this.#newHeader(), machine.state, this.#version()];
+    const [header, from, version] = [this.#newHeader(), machine.state, this.#appVersion];
     const draft: Draft = { state: from, patches: [], states: [], length: 0, keys: new Map(), outcomes: new Map() };
     let initial = "";
     if (machine.revision === 0) {
@@ -465,14 +465,12 @@ export class Store {
     if (this.machine.tokens.get(writer) !== token) { for (const request of waiting) request.isSent = false; }
   }
 
-  /** The `appVersion` of the state after a commit from this process. It rises only when every member has followed. */
-  #version(): number {
-    const { state, version } = this.machine;
-    if (version >= this.#appVersion) return version;
-    const reached = this.#node.status().appVersion ?? 0;
-    if (reached >= this.#appVersion) return this.#appVersion;
-    if (state !== undefined) return version;
-    return this.#options.migrate === undefined ? reached : this.#appVersion;
+  /** Whether a member still runs a lower `appVersion`. Its reducer could undo what this one writes. */
+  #isAhead(): boolean {
+    if (this.machine.version >= this.#appVersion) return false;
+    const { appVersion = 0, clusterVersion = 0 } = this.#node.status();
+    // A custom transport may not report versions.
+    return clusterVersion >= RECORD_VERSION && appVersion < this.#appVersion;
   }
 
   /** Applies `migrate` to a state of an older shape. The result is stored only by a commit. */
@@ -493,13 +491,15 @@ export class Store {
   /** Whether a commit is due even without an action, to store a migration or to replace legacy actions. */
   #needsUpgrade(): boolean {
     const { revision, state, version } = this.machine;
-    return state !== undefined && (revision === 0 || this.#version() > version);
+    return state !== undefined && (revision === 0 || version < this.#appVersion) && !this.#isAhead();
   }
 
   async #upgradeWhenIdle(): Promise<void> {
     const { signal } = this.#stopped;
     while (!signal.aborted && (this.machine.revision === 0 || this.machine.version < this.#appVersion)) {
-      if (this.#needsUpgrade() && !this.#isClosing) this.#writing ??= this.#write();
+      // The write loop also checks the replay of legacy actions.
+      const isDue = this.#needsUpgrade() || this.machine.distrust !== null;
+      if (isDue && !this.#isClosing) this.#writing ??= this.#write();
       await wait(UPGRADE_POLL_MS, this.#clock, signal);
     }
     this.#migrated = null;
@@ -518,8 +518,7 @@ export class Store {
 
   /** While a member cannot read commits, proposes the actions that its release can handle correctly. */
   #sendLegacyActions(): void {
-    const isAhead = this.#appVersion > (this.#node.status().appVersion ?? 0);
-    if (isAhead || (this.machine.state !== undefined && this.state !== this.machine.state)) return;
+    if (this.#isAhead() || (this.machine.state !== undefined && this.state !== this.machine.state)) return;
     for (const request of this.#requests) {
       if (!request.isSent && request.key === undefined && request.result === undefined) void this.#sendLegacy(request);
     }
@@ -561,7 +560,7 @@ export class Store {
     await this.#attached;
     const { applied, appVersion: stored = 0 } = this.#node.status();
     if (applied < this.#replayEnd) this.#replayError ??= error;
-    if (stored >= this.#appVersion) return;
+    if (!this.#isAhead()) return;
     this.machine.distrust ??= `The reducer of appVersion ${this.#appVersion} rejects an action that appVersion ` +
       `${stored} logged with an older release of raftfold (${error.message}). The data is unchanged. Upgrade raftfold ` +
       "with the previous reducer first. If that reducer rejected the action too, pass `skipEntries: []`.";

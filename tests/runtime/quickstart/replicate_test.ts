@@ -232,6 +232,17 @@ describe("a new release of a replicate program", () => {
     assertEquals(await readAll(), [24, 24, 24]);
   });
 
+  it("with a higher appVersion, writes nothing that an older reducer could undo", async () => {
+    const { clock, deploy, readAll, run, stores } = await deployment();
+    await deploy(2, {}, (sum, by) => sum % 100 + by);
+    await deploy(1, { appVersion: 1 });
+    const held = stores[0].dispatch(100);
+    await clock.advance(3_000);
+    await run(stores[1].dispatch(1));
+    for (const id of [2, 3]) await deploy(id, { appVersion: 1 });
+    assertEquals([await run(held), await readAll()], [108, [108, 108, 108]]);
+  });
+
   it("migrates once, when the last process has been upgraded", async () => {
     const { deploy, readAll, run, stores } = await deployment();
     const cents = { appVersion: 2, migrate: (dollars: number, from: number) => from < 2 ? 100 * dollars : NaN };
