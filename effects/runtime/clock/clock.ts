@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { setImmediate } from "node:timers";
 
 // ---- Timer ----
 // Clock functions that work in every runtime, including browsers.
@@ -61,7 +60,8 @@ export function dateOf(clock: Pick<Clock, "now" | "date">): number {
 export const systemClock: Clock = {
   now,
   after,
-  soon: (callback) => void setImmediate(callback),
+  // Importing it from node:timers would keep this module out of the viewer.
+  soon: (callback) => void globalThis.setImmediate(callback),
   date: () => Date.now(),
 };
 
