@@ -8,7 +8,18 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { Hint, LogEvent, LogGroup, NodeStatus, RefusalReason, Remark } from "../message_log/log_event.ts";
 import { isFromPeer } from "../run/message_origin.ts";
 import { isNewer } from "../safety/leader_logs.ts";
-import { entryOf, hasFailed, hint, isDefaultLog, isFromLeader, majorityOf, nodesIn, type Quote } from "./hint.ts";
+import {
+  entryOf,
+  hasFailed,
+  hint,
+  isDefaultLog,
+  isFromLeader,
+  majorityOf,
+  NO_ANSWER_CAUSE,
+  NO_QUORUM_CAUSE,
+  nodesIn,
+  type Quote,
+} from "./hint.ts";
 
 /** What a peer does with a candidate's requests. Lines are 0 if there is none. */
 interface Voter {
@@ -103,6 +114,7 @@ class Elections {
   /** The longest outage of a default log that began and ended with a leader. */
   longestOutage: Outage | null = null;
   readonly #group: LogGroup;
+  #leader: NodeId = 0;
   #leaderTerm = 0;
   /** The last line on which the latest leader got a response from a follower. */
   #leaderActiveLine = 0;
@@ -129,7 +141,7 @@ class Elections {
   #takeStatus(node: NodeId, { leader, role, term = 0, voters }: NodeStatus, line: number): void {
     if (voters !== undefined && voters.length > 0) this.#voters = voters;
     if (role === "leader" || leader) {
-      this.#noteLeader(term, line);
+      this.#noteLeader(leader || node, term, line);
       this.outage.candidacies.delete(node);
       this.outage.stepDown = null;
     } else if (role === "candidate" || role === "preCandidate") {
@@ -141,7 +153,8 @@ class Elections {
   }
 
   #takeRemark(node: NodeId, remark: Remark, line: number): void {
-    if (remark.type === "lostQuorum") this.outage.stepDown = { node, line };
+    // A leader that was cut off may step down after its successor is elected.
+    if (remark.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
     if (remark.type === "refusedVote") {
       const voter = this.#voter(this.#countRound(remark.peer, `refused by ${node}`, 0, line), node);
       Object.assign(voter, { sent: 0, delivered: 0, failed: 0, answer: { line, term: 0, verdict: remark.why } });
@@ -157,7 +170,7 @@ class Elections {
   #takeMessage(message: PeerMessage, isDelivered: boolean, line: number): void {
     const { from, term, to } = message;
     if (isFromLeader(message)) {
-      this.#noteLeader(term, line);
+      this.#noteLeader(from, term, line);
       if (message.type !== "Heartbeat") {
         const last = message.type === "Append" ? message.entries.at(-1) ?? message.prev : message.snapshot;
         this.#noteLog(to, last);
@@ -203,11 +216,13 @@ class Elections {
 
   #inferReason({ last, node, term }: Candidacy, voter: NodeId, answerTerm: number, type: string): keyof typeof REASONS {
     const group = this.#group;
-    if (isDefaultLog(group) || type !== "RequestVoteResponse" || last === null || answerTerm > term) return "refused";
-    if ([...this.outage.terms.get(term)?.keys() ?? []].some((id) => id !== node)) return "refused";
+    // Under message loss, a rival's campaign or a voter's newer entry may not show in the log.
+    if (!hasFailed(group) || isDefaultLog(group) || type !== "RequestVoteResponse") return "refused";
+    const hasRival = [...this.outage.terms.get(term)?.keys() ?? []].some((id) => id !== node);
     const held = this.#logs.get(voter);
-    if (held !== undefined) return isNewer(held, last) ? "refused" : "unexplained";
-    return "refused";
+    return hasRival || answerTerm > term || last === null || held === undefined || isNewer(held, last)
+      ? "refused"
+      : "unexplained";
   }
 
   #noteLog(node: NodeId, last: EntryId): void {
@@ -215,8 +230,10 @@ class Elections {
     if (known === undefined || isNewer(last, known)) this.#logs.set(node, last);
   }
 
-  #noteLeader(term: number, line: number): void {
+  #noteLeader(node: NodeId, term: number, line: number): void {
+    if (term === this.#leaderTerm) this.#leader = node;
     if (term <= this.#leaderTerm) return;
+    this.#leader = node;
     const ended = this.outage;
     ended.endLine = line;
     const minRounds = this.longestOutage === null ? 3 : roundsOf(this.longestOutage);
@@ -259,12 +276,11 @@ class Elections {
 
   diagnose(outage: Outage): readonly Hint[] {
     const group = this.#group;
+    // A node that is cut off campaigns in vain while the others work.
+    const isLeaderless = ({ roundLines }: Candidacy): boolean =>
+      outage.endLine > 0 || this.#leaderActiveLine < roundLines[0];
     const losing = [...outage.candidacies.values()]
-      .filter(({ node, roundLines }) =>
-        !group.played.has(node) || isDefaultLog(group)
-          ? outage.endLine > 0 || this.#leaderActiveLine < roundLines[0]
-          : false
-      )
+      .filter((one) => isLeaderless(one) && (isDefaultLog(group) || !group.played.has(one.node)))
       .sort((a, b) => b.rounds - a.rounds);
     const hints = [
       ...losing.flatMap((candidacy) => this.#unclaimedWin(candidacy)).slice(0, 1),
@@ -300,7 +316,10 @@ class Elections {
     const answers = [...candidacies.values()].flatMap(({ voters }) => [...voters.values()].map(({ answer }) => answer));
     // Nodes that cannot reach each other also campaign in the same terms.
     const isContested = answers.some((answer) => answer?.verdict === "refused" || answer?.verdict === "voted");
-    if (!isContested || split.length < 3 || 3 * split.length < 2 * terms.size) return [];
+    if (
+      !isContested || split.length < (hasFailed(group) || isDefaultLog(group) ? 3 : 6) ||
+      3 * split.length < 2 * terms.size
+    ) return [];
     return [hint(
       "split-votes",
       `${split.length} terms have several candidates and no winner`,
@@ -338,7 +357,7 @@ class Elections {
     const unexplained = refusing.find(({ reason }) => reason === "unexplained");
     const isSuspicious = hasFailed(group) && (deaf.length > 0 || unexplained !== undefined);
     const isCutOff = isDefaultLog(group) && blocks(peers.filter(({ failed }) => failed > 0).length) && peers.length > 1;
-    const minRounds = isSuspicious || isCutOff ? 1 : hasFailed(group) || isDefaultLog(group) ? 2 : 4;
+    const minRounds = isSuspicious || isCutOff ? 1 : hasFailed(group) || isDefaultLog(group) ? 2 : 6;
     const opposed = deaf.length + silent.length + refusing.length;
     if (rounds < minRounds || (isDefaultLog(group) ? opposed === 0 && rounds < 3 : !blocks(opposed))) return [];
 
@@ -352,7 +371,7 @@ class Elections {
       ...refusing.slice(0, 4).map(({ id, reason }) => `${nodesIn(group, id)} refuses${REASONS[reason][0]}`),
     ];
     const [kind, cause] = deaf.length > 0
-      ? ["unanswered-requests", "The handler sends no response, addresses it wrongly, or the link drops one direction."]
+      ? ["unanswered-requests", `${NO_ANSWER_CAUSE} etcd also ignores vote requests while it has a leader.`]
       : refusing.length > 0 && (silent.length === 0 || !blocks(silent.length))
       ? ["votes-refused", REASONS[(unexplained ?? refusing[0]).reason][1]]
       : silent.length > 0
@@ -380,6 +399,3 @@ class Elections {
     )];
   }
 }
-
-export const NO_QUORUM_CAUSE: string =
-  "A majority of the voters must be running and reachable. Check that those nodes are up, and their peer addresses, firewalls and certificates.";

@@ -1,5 +1,5 @@
 /**
- * The helpers that all hints share.
+ * The helpers and texts that several hints share.
  *
  * @module
  */
@@ -12,6 +12,15 @@ import type { Hint, LogGroup } from "../message_log/log_event.ts";
 export type Quote = readonly [line: number, note: string];
 
 const MAX_QUOTES = 6;
+
+export const NO_QUORUM_CAUSE: string =
+  "A majority of the voters must be running and reachable. Check that those nodes " +
+  "are up, and check their peer addresses, firewalls and certificates.";
+export const NO_ANSWER_CAUSE =
+  "The handler sends no response or addresses it wrongly, or the link drops one direction.";
+export const LOST_DATA_CAUSE: string =
+  "The data directory was wiped or replaced, or writes were not fsynced. Raft cannot repair such a member under its " +
+  "old id: it must be removed from the cluster and added again as a new member.";
 
 export function hint(kind: string, message: string, quotes: readonly Quote[], cause: string): Hint {
   const notes = new Map(quotes.filter(([line]) => line > 0).slice(0, MAX_QUOTES).reverse());

@@ -5,11 +5,7 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Hint, LogGroup } from "../message_log/log_event.ts";
-import { hint, nodesIn, type Quote } from "./hint.ts";
-
-export const LOST_DATA_CAUSE: string =
-  "The data directory was wiped or replaced, or writes were not fsynced. Raft cannot repair such a member under its " +
-  "old id: remove it from the cluster and add it again as a new member.";
+import { hint, LOST_DATA_CAUSE, nodesIn, type Quote } from "./hint.ts";
 
 export function findLostDataHints(group: LogGroup): readonly Hint[] {
   /** The line on which each node last showed a term in which it took part in an election or followed a leader. */

@@ -8,9 +8,19 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../../core/message.ts";
 import type { Hint, LogEvent, LogGroup } from "../message_log/log_event.ts";
 import { isFromPeer } from "../run/message_origin.ts";
-import { NO_QUORUM_CAUSE } from "./elections.ts";
-import { entryOf, hasFailed, hint, isDefaultLog, isFromLeader, majorityOf, nodesIn, type Quote } from "./hint.ts";
-import { LOST_DATA_CAUSE } from "./lost_data.ts";
+import {
+  entryOf,
+  hasFailed,
+  hint,
+  isDefaultLog,
+  isFromLeader,
+  LOST_DATA_CAUSE,
+  majorityOf,
+  NO_ANSWER_CAUSE,
+  NO_QUORUM_CAUSE,
+  nodesIn,
+  type Quote,
+} from "./hint.ts";
 
 /** The number of times in a row that something happened, with its first and last line. */
 class Streak {
@@ -42,7 +52,12 @@ class Follower {
   /** Whether the follower lagged when the latest heartbeat or empty append reached it. */
   wasLagging = false;
   lastResponseLine = 0;
+  /** The leader's messages since the last response, and the heartbeats among them. */
   readonly unanswered = new Streak();
+  readonly unansweredBeats = new Streak();
+  /** Appends with entries since the last append response, and the heartbeats that were answered after the first. */
+  readonly unansweredAppends = new Streak();
+  answeredBeats = 0;
   readonly failedCalls = new Streak();
   /** Positive responses while the follower lags and gets no entries. */
   readonly idle = new Streak();
@@ -78,6 +93,7 @@ class Leader {
   readonly #firstLine: number;
   readonly #followers = new Map<NodeId, Follower>();
   #hasSteppedDown = false;
+  #sendsHeartbeats = false;
   /** The highest index that the leader's appends show, and the first line that shows it. */
   #lastIndex = 0;
   #lastIndexLine = 0;
@@ -120,6 +136,11 @@ class Leader {
       const follower = this.#follower(from);
       if (term < this.term && follower.unanswered.count === 0) return;
       follower.unanswered.reset();
+      follower.unansweredBeats.reset();
+      follower.answeredBeats = type === "HeartbeatResponse" && follower.unansweredAppends.count > 0
+        ? follower.answeredBeats + 1
+        : 0;
+      if (type === "AppendResponse") follower.unansweredAppends.reset();
       follower.failedCalls.reset();
       follower.lastResponseLine = line;
       if (this.#commit < this.#lastIndex) follower.sinceProgress.add(line);
@@ -130,6 +151,9 @@ class Leader {
 
   #takeRequest(message: Append | Heartbeat | InstallSnapshot, follower: Follower, line: number): void {
     follower.unanswered.add(line);
+    if (message.type === "Heartbeat") follower.unansweredBeats.add(line);
+    if (message.type === "Append" && message.entries.length > 0) follower.unansweredAppends.add(line);
+    this.#sendsHeartbeats ||= message.type === "Heartbeat";
     if (message.type === "InstallSnapshot") {
       if (message.snapshot.index <= follower.reached) follower.snapshots.add(line);
       if (message.snapshot.term === this.term) this.#ownIndex = Math.min(this.#ownIndex, message.snapshot.index);
@@ -251,12 +275,22 @@ class Leader {
         "After a rejection the leader must lower the next index and retry.",
       )];
     }
-    if (unanswered.count >= this.#min(3, 12)) {
+    if (follower.answeredBeats >= this.#min(3, 12)) {
+      const { first, last } = follower.unansweredAppends;
+      return [hint(
+        "unanswered-requests",
+        `${node} answers the heartbeats of ${leader}, but not its appends`,
+        [[first, "the first unanswered append"], [last, "the last one"]],
+        NO_ANSWER_CAUSE,
+      )];
+    }
+    // Appends come in bursts, so only heartbeats show that time passes.
+    if ((this.#sendsHeartbeats ? follower.unansweredBeats : unanswered).count >= this.#min(3, 12)) {
       return [hint(
         "unanswered-requests",
         `${node} receives ${unanswered.count} messages in a row from ${leader}, but no answer arrives`,
         [[unanswered.first, "the first unanswered message"], [unanswered.last, "the last one"]],
-        "The handler sends no response, addresses it wrongly, or the link drops one direction.",
+        NO_ANSWER_CAUSE,
       )];
     }
     if (failedCalls.count >= (isDefaultLog(this.#group) ? 5 : 20)) {

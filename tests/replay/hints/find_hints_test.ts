@@ -48,11 +48,11 @@ const HEALTHY: Lines = [...elect(1, 1), ...replicate(2, 1), ...replicate(3, 1), 
 describe("hints about elections", () => {
   it("name split votes, unless a leader follows", () => {
     const split = repeat(
-      4,
+      6,
       (term) => [[1, 2], [2, 1]].flatMap(([a, b]) => exchange("RequestVote", a, b, term, "", "reject:true")),
     );
     assertEquals(hintsIn(split), ["split-votes"]);
-    assertEquals(hintsIn([...split, ...elect(1, 5), ...heartbeats(1, 2, 0, 1, 5)]), []);
+    assertEquals(hintsIn([...split, ...elect(1, 7), ...heartbeats(1, 2, 0, 1, 7)]), []);
   });
 
   it("name campaigns despite heartbeats, but not those after the leader is cut off", () => {
@@ -76,7 +76,7 @@ describe("hints about elections", () => {
 
   it("name vote requests that arrive and get no answer", () => {
     const asks = (term: number): Lines => ["to:1 from:1", ...[2, 3].map((id) => message("RequestVote", 1, id, term))];
-    assertEquals(hintsIn(repeat(4, asks)), ["unanswered-requests"]);
+    assertEquals(hintsIn(repeat(6, asks)), ["unanswered-requests"]);
     assertEquals(hintsIn(asks(1)), []);
     assertEquals(hintsIn(inTest("FAIL", asks(1))), ["unanswered-requests"]);
   });
@@ -153,6 +153,9 @@ describe("hints about replication", () => {
     const snapshot = message("Snapshot", 1, 3, 1, "snapshot:<metadata:<index:1 term:1 > >");
     assertEquals(hintsIn([...HEALTHY, ...repeat(9, () => [snapshot])]), ["snapshot-repeated"]);
     assertEquals(hintsIn([...HEALTHY, ...repeat(12, () => [message("Heartbeat", 1, 3, 1)])]), ["unanswered-requests"]);
+    const ignored = [...HEALTHY, replicate(3, 2)[0], ...heartbeats(12, 3, 1)];
+    assertEquals(hintsIn(ignored), ["unanswered-requests"]);
+    assertEquals(hintsIn([...HEALTHY, ...repeat(20, (i) => replicate(3, i + 1, 1).slice(0, 1))]), []);
     const proposal = message("Propose", 1, 1, 0, 'entries:<data:"a" >');
     assertEquals(hintsIn(inTest("FAIL", [...HEALTHY, proposal, ...heartbeats(1, 2, 1)])), ["proposal-not-sent"]);
     assertEquals(hintsIn(inTest("FAIL", HEALTHY)), []);
@@ -177,6 +180,13 @@ describe("hints from default logs", () => {
 
   it("say nothing about a first member that waits for the others", () => {
     assertEquals(hintsIn([starts[0], ...preVotes, starts[1], ...etcdElection("a", "b", 3)]), []);
+  });
+
+  it("say nothing about a leader that steps down after its successor is elected", () => {
+    assertEquals(
+      hintsIn([...cluster, ...etcdElection("c", "b", 3), "a stepped down to follower since quorum is not active"]),
+      [],
+    );
   });
 
   it("give the voter's reason", () => {
