@@ -35,9 +35,11 @@ export const replayCommand = command({
   name: "replay",
   summary: "replay message logs or recordings and check them against Raft",
   description:
-    "Checks a message log of raftfold, TinyKV or etcd against Raft's safety rules, and names the line that breaks one. " +
-    "The format is detected, and unrelated lines in Go logs are skipped. For recordings (serve --record), compares every " +
-    "step with the recorded outcome. Without files, replays tests/recordings. Exits with 1 for a violation or difference.",
+    "Checks a message log against Raft's safety rules, names the line that breaks one, and gives hints about why there " +
+    "is no leader or no progress. It reads the logs of raftfold, TinyKV, etcd, raft-rs and hashicorp/raft, and any RPCs " +
+    "with the Raft paper's fields. The format is detected, and unrelated lines are skipped. For recordings (serve " +
+    "--record), compares every step with the recorded outcome. Without files, replays tests/recordings. Exits with 1 " +
+    "for a violation or difference.",
   examples: [
     "deno task replay",
     "deno task replay log.jsonl",

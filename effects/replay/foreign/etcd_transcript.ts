@@ -14,7 +14,7 @@ import { unescape } from "./struct_text.ts";
 
 const MESSAGE = /\b(\w{1,16})->(\w{1,16}) (Msg\w{1,40}) Term:(\d+) Log:(\d+)\/(\d+)/;
 const DETAILS = /^(?: Rejected(?: \(Hint: (\d+)\))?)?(?: Commit:(\d+))?(?: Vote:\d+)?/;
-const ENTRY = /\b(\d{1,15})\/(\d{1,15}) (Entry\w{1,20})(?: "((?:[^"\\]|\\.)*)")?/g;
+const ENTRY = /\b(\d{1,15})\/(\d{1,15}) (Entry\w{1,20})(?: "([^"\\]*(?:\\.[^"\\]*){0,100000})")?/g;
 const SNAPSHOT = /^\s*Snapshot: Index:(\d+) Term:(\d+)/;
 
 /** A message whose entries or snapshot continue on the next lines. */

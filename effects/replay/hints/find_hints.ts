@@ -14,12 +14,20 @@ import { findReplicationHints } from "./replication.ts";
 
 const MAX_HINTS = 4;
 
+/** Most hints argue from a missing message, which could be on an unreadable line. */
+const MAX_UNREADABLE_SHARE = 0.02;
+
 /** Returns the hints for one group, most important first. */
 export function findHints(group: LogGroup): readonly Hint[] {
+  // A node without lines of its own may get messages that the log does not show, as when the log is one node's.
+  const logged = new Set(group.events.map(({ node }) => node));
+  const played = new Set([...group.played, ...group.nodes.filter((node) => !logged.has(node))]);
   // The lines of merged files are not in event order, so the finders get positions as line numbers.
-  const ordered = { ...group, events: group.events.map((event, i) => ({ ...event, line: i + 1 })) };
+  const events = group.events.map((event, i) => ({ ...event, line: i + 1 }));
+  const unreadable = events.filter(({ happened }) => "marker" in happened && happened.marker === "unreadable");
+  if (unreadable.length > Math.max(1, MAX_UNREADABLE_SHARE * events.length)) return [];
   return [findLostDataHints, findLeaderChangeHints, findElectionHints, findReplicationHints]
-    .flatMap((find) => find(ordered))
+    .flatMap((find) => find({ ...group, events, played }))
     .slice(0, MAX_HINTS)
     .map((hint) => {
       const notes = new Map(hint.evidence.map(({ line, note }) => [group.events[line - 1].line, note]));

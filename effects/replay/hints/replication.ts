@@ -212,7 +212,9 @@ class Leader {
 
   diagnose(): readonly Hint[] {
     if (this.#hasSteppedDown) return [];
-    const followers = [...this.#followers].filter(([id]) => isDefaultLog(this.#group) || !this.#group.played.has(id));
+    const followers = [...this.#followers].filter(([id, { failedCalls }]) =>
+      failedCalls.count > 0 || !this.#group.played.has(id)
+    );
     const perFollower = followers.flatMap(([id, follower]) => this.#diagnoseFollower(id, follower));
     const firstOfEachKind = perFollower.filter(({ kind }, i) =>
       perFollower.findIndex((one) => one.kind === kind) === i

@@ -1,6 +1,6 @@
 /**
  * Message logs: the messages that a cluster's nodes received, one per line. Record them, fold them through the reducer,
- * and check them for safety violations, including logs of TinyKV and etcd.
+ * and check them for safety violations, including the logs of other implementations.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

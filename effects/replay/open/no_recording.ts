@@ -39,7 +39,7 @@ async function describeEmptyDirectory(folder: string): Promise<string> {
   }
   return `${folder}: there is no recording in this folder. It was searched ${MAX_SEARCH_DEPTH} levels down for files such as ` +
     "00000001.recording. Nodes write them with serve --record <folder>, and start records automatically " +
-    "(in <data>/<node>/recording, unless --no-view is given). Name TinyKV and etcd files directly.";
+    "(in <data>/<node>/recording, unless --no-view is given). Name the logs of other implementations directly.";
 }
 
 /** Finds directories with recordings near a path that does not exist. */

@@ -101,6 +101,15 @@ describe("hints about elections", () => {
 });
 
 describe("hints about replication", () => {
+  it("do not miss answers that the log cannot show", () => {
+    const beats = repeat(20, () => [message("Heartbeat", 1, 3, 1)]);
+    assertEquals(hintsIn(beats), []);
+    assertEquals(
+      hintsIn([...HEALTHY, ...beats.flatMap((beat) => [beat, "{MsgType:MsgHeartbeatResponse To:1 Fr"])]),
+      [],
+    );
+  });
+
   it("name a lagging follower that gets no append, and quote its lines", () => {
     const lagging = [...HEALTHY, ...replicate(2, 2), ...heartbeats(1, 2, 2), ...heartbeats(1, 3, 1)];
     const [{ evidence, kind }] = right(checkLog(inTest("FAIL", lagging))).hints;
