@@ -20,7 +20,7 @@ const hasEnv = Deno.permissions.querySync({ name: "env" }).state === "granted";
 export const isLongRun: boolean = hasEnv && Deno.env.get("RAFTFOLD_LONG") === "1";
 
 // A program that a test starts keeps the variables that the test gave it.
-if (hasEnv && /_test\.tsx?$/.test(Deno.mainModule)) {
+if (hasEnv && /(_test\.tsx?|\/suites\/\w+\.ts)$/.test(Deno.mainModule)) {
   for (const name of Object.keys(Deno.env.toObject())) if (FOREIGN_VARIABLE.test(name)) Deno.env.delete(name);
   // `fetch` sends even loopback requests to a proxy. The proxy stays set, because child processes may download packages.
   for (const name of ["NO_PROXY", "no_proxy"]) {

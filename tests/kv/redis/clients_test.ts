@@ -8,12 +8,10 @@ import * as O from "fp-ts/lib/Option.js";
 import { splitAddress } from "../../../effects/kv/redis/address.ts";
 import { type RespServer, respServer } from "../../../effects/kv/redis/mod.ts";
 import { right } from "../../either.ts";
-import { times } from "../../long.ts";
-import { testsThatNeed } from "../../permissions.ts";
+import { longTest, times } from "../../long.ts";
 import { FakeNode, rejection } from "./fake_node.ts";
 import { type ProgramResult, run, withProgram } from "./real_clients.ts";
 
-const test = testsThatNeed("read", "write", "run", "env", "net");
 const PASSWORD = "sesame";
 
 /** Runs `body` with a server that needs a password. */
@@ -118,7 +116,7 @@ for (const [depth, clients] of [[1, 20], [16, 20]]) {
   );
 }
 
-test("ioredis connects and runs commands", () =>
+longTest("ioredis connects and runs commands", () =>
   withServer(async (port, node) => {
     const { Redis } = await import("ioredis");
     const client = new Redis({ port, password: PASSWORD, connectionName: "me", db: 0, maxRetriesPerRequest: 0 });
@@ -143,7 +141,7 @@ test("ioredis connects and runs commands", () =>
     assertEquals(await client.quit(), "OK");
   }));
 
-test("ioredis resends a script after NOSCRIPT", () =>
+longTest("ioredis resends a script after NOSCRIPT", () =>
   withServer(async (port) => {
     const { Redis } = await import("ioredis");
     const client = new Redis({ port, password: PASSWORD });
@@ -155,7 +153,7 @@ test("ioredis resends a script after NOSCRIPT", () =>
     assertEquals(await client.quit(), "OK");
   }));
 
-test("ioredis and node-redis discover the nodes in cluster mode", async () => {
+longTest("ioredis and node-redis discover the nodes in cluster mode", async () => {
   const { Cluster } = await import("ioredis");
   const { createCluster } = await import("redis");
   const server: RespServer = right(respServer({
@@ -175,7 +173,7 @@ test("ioredis and node-redis discover the nodes in cluster mode", async () => {
   await server.close();
 });
 
-test("ioredis reports a wrong password", () =>
+longTest("ioredis reports a wrong password", () =>
   withServer(async (port) => {
     const { Redis } = await import("ioredis");
     const client = new Redis({
@@ -194,7 +192,7 @@ test("ioredis reports a wrong password", () =>
     assert(errors.some((message) => message.startsWith("WRONGPASS")), errors.join());
   }));
 
-test("node-redis connects and runs commands", () =>
+longTest("node-redis connects and runs commands", () =>
   withServer(async (port, node) => {
     const { createClient } = await import("redis");
     const client = createClient({ socket: { port, host: "127.0.0.1" }, password: PASSWORD, name: "me" });
@@ -223,31 +221,34 @@ test("node-redis connects and runs commands", () =>
     assertEquals(errors, []);
   }));
 
-test("ioredis and node-redis run transactions and detect changes to watched keys", () =>
-  withServer(async (port, node) => {
-    const { Redis } = await import("ioredis");
-    const { createClient } = await import("redis");
-    const io = new Redis({ port, password: PASSWORD, maxRetriesPerRequest: 0 });
-    const other = createClient({ socket: { port, host: "127.0.0.1" }, password: PASSWORD });
-    await other.connect();
-    assertEquals(await io.multi().incr("n").del("k").exec(), [[null, 1], [null, 0]]);
-    assertEquals<unknown>(await other.multi().incr("n").get("n").exec(), [2, "2"]);
-    assertEquals(node.asked.filter(({ type }) => type !== "CountKeys").map(({ type }) => type), [
-      "Run",
-      "Run",
-    ]);
-    await io.watch("n");
-    await other.incr("n");
-    assertEquals(await io.multi().set("n", "lost").exec(), null);
-    await other.watch("n");
-    await io.incr("n");
-    await assertRejects(() => other.multi().set("n", "lost").exec(), Error, "watched keys has been changed");
-    assertEquals(await io.get("n"), "4");
-    await io.quit();
-    await other.close();
-  }));
+longTest(
+  "ioredis and node-redis run transactions and detect changes to watched keys",
+  () =>
+    withServer(async (port, node) => {
+      const { Redis } = await import("ioredis");
+      const { createClient } = await import("redis");
+      const io = new Redis({ port, password: PASSWORD, maxRetriesPerRequest: 0 });
+      const other = createClient({ socket: { port, host: "127.0.0.1" }, password: PASSWORD });
+      await other.connect();
+      assertEquals(await io.multi().incr("n").del("k").exec(), [[null, 1], [null, 0]]);
+      assertEquals<unknown>(await other.multi().incr("n").get("n").exec(), [2, "2"]);
+      assertEquals(node.asked.filter(({ type }) => type !== "CountKeys").map(({ type }) => type), [
+        "Run",
+        "Run",
+      ]);
+      await io.watch("n");
+      await other.incr("n");
+      assertEquals(await io.multi().set("n", "lost").exec(), null);
+      await other.watch("n");
+      await io.incr("n");
+      await assertRejects(() => other.multi().set("n", "lost").exec(), Error, "watched keys has been changed");
+      assertEquals(await io.get("n"), "4");
+      await io.quit();
+      await other.close();
+    }),
+);
 
-test("ioredis and node-redis receive messages and expiry events", () =>
+longTest("ioredis and node-redis receive messages and expiry events", () =>
   withServer(async (port, node) => {
     const { Redis } = await import("ioredis");
     const { createClient } = await import("redis");
@@ -285,12 +286,15 @@ test("ioredis and node-redis receive messages and expiry events", () =>
     await Promise.all([io.quit(), subscriber.quit(), old.close(), newer.close()]);
   }));
 
-test("ioredis configured for another database does not write to database 0", () =>
-  withServer(async (port, node) => {
-    const { Redis } = await import("ioredis");
-    const client = new Redis({ port, password: PASSWORD, db: 1, maxRetriesPerRequest: 0 });
-    client.on("error", () => {});
-    await assertRejects(() => client.set("k", "v"), Error, "SELECT was rejected");
-    assertEquals(node.asked.filter(({ type }) => type !== "CountKeys"), []); // ioredis asks for INFO
-    client.disconnect();
-  }));
+longTest(
+  "ioredis configured for another database does not write to database 0",
+  () =>
+    withServer(async (port, node) => {
+      const { Redis } = await import("ioredis");
+      const client = new Redis({ port, password: PASSWORD, db: 1, maxRetriesPerRequest: 0 });
+      client.on("error", () => {});
+      await assertRejects(() => client.set("k", "v"), Error, "SELECT was rejected");
+      assertEquals(node.asked.filter(({ type }) => type !== "CountKeys"), []); // ioredis asks for INFO
+      client.disconnect();
+    }),
+);

@@ -8,7 +8,7 @@ import { orThrow } from "../../../effects/runtime/problem.ts";
 import { openRecordings } from "../../../effects/replay/open/open_recordings.ts";
 import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
-import { recordedRun } from "../viewer/browser.ts";
+import { recordedRun } from "../viewer/recorded_run.ts";
 import { longTest } from "../../long.ts";
 
 const test = testsThatNeed("read", "write");

@@ -4,11 +4,6 @@
  * @module
  */
 import type { Browser, Page } from "playwright-core";
-import { subject } from "../../../effects/testing/sim/batch/kv_subject.ts";
-import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";
-import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
-import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
-import type { Faults } from "../../../effects/testing/trials/faults.ts";
 import { findRecordings } from "../../../effects/replay/open/find_recordings.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import { serveViewer } from "../../../effects/replay/viewer/server.ts";
@@ -96,20 +91,4 @@ export async function serving(
   } finally {
     await server.close();
   }
-}
-
-/** Records a simulation into a temporary directory, which the caller must remove. */
-export async function recordedRun(
-  { faults = PROFILES.crash, nodes = 3, seconds = 6, seed = 4 }: {
-    readonly faults?: Faults;
-    readonly nodes?: number;
-    readonly seconds?: number;
-    readonly seed?: number;
-  } = {},
-): Promise<string> {
-  const folder = await Deno.makeTempDir();
-  const recording = new RunRecording();
-  await subject.run(makePlan(seed, { faults, seconds, nodes }), recording);
-  await recording.copyTo(folder);
-  return folder;
 }

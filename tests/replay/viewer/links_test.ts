@@ -3,7 +3,8 @@ import { assert } from "@std/assert";
 import type { Page } from "playwright-core";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
-import { inBrowser, recordedRun, serving } from "./browser.ts";
+import { inBrowser, serving } from "./browser.ts";
+import { recordedRun } from "./recorded_run.ts";
 import { press, waitForStep } from "./demo_page.ts";
 import { firstStep, timelineAt } from "./timelines.ts";
 

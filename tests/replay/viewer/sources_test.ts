@@ -6,7 +6,7 @@ import { exportCommand } from "../../../effects/cli/replay/replay_commands.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { buildPage } from "../../../effects/replay/viewer/build.ts";
 import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
-import { testsThatNeed } from "../../permissions.ts";
+import { longTest } from "../../long.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { timelineAt } from "./timelines.ts";
@@ -88,7 +88,7 @@ Deno.test(inBrowser("a run beyond the preview is shown", async (page) => {
   assert(/^[\d,]+ steps of \d nodes$/.test(what), what);
 }));
 
-testsThatNeed("read", "write", "run", "env")(
+longTest(
   "the committed viewer build matches its sources",
   () =>
     inFolder(async (folder) => {
