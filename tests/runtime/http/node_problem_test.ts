@@ -26,6 +26,7 @@ const STATUSES: Readonly<Record<WhyRejected, number>> = {
   TooManyKeys: 429,
   KeyReused: 422,
   TooLarge: 413,
+  DiskFull: 507,
   Aborted: 503,
   Replaced: 503,
   SessionExpired: 409,

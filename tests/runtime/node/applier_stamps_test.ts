@@ -33,7 +33,7 @@ describe("a timestamp that does not advance log time", () => {
       const ignore = (): void => {};
       const node = right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1]));
       const applier = new Applier<number, number, null, number>({
-        engine: { node, deliver: ignore, step: ignore, wake: ignore, stop: ignore },
+        engine: { node, deliver: ignore, step: () => [], wake: ignore, stop: ignore },
         machine,
         system: new SystemState(),
         storage: right(await memoryStorage().open()),

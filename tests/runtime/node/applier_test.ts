@@ -58,7 +58,7 @@ async function applyBacklog(machine: Counter): Promise<void> {
   const engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop"> = {
     node: right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1])),
     deliver: () => {},
-    step: () => {},
+    step: () => [],
     wake: () => {},
     stop: (reason) => {
       throw new Error(JSON.stringify(reason));

@@ -20,8 +20,8 @@ Deno.test("a partly overridden rule keeps its other settings and links", () => {
   conditions.set({ loss: 0.3 }, { from: 1, to: 2 });
   conditions.set({ loss: 0.4 }, { to: 3 });
   const of = (from: number, to: number): readonly number[] => {
-    const { loss, maxDelayMs } = conditions.of(from, to);
-    return [loss, maxDelayMs];
+    const { loss, mostDelayMs } = conditions.of(from, to);
+    return [loss, mostDelayMs];
   };
   assertEquals([of(1, 2), of(1, 3), of(1, 4), of(2, 3), of(2, 4)], [[0.3, 5], [0.4, 5], [0.2, 5], [0.4, 0], [0, 0]]);
   assertEquals(conditions.size, 4);

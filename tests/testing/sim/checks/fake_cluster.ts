@@ -247,6 +247,7 @@ function nodeOf(host: Host, cluster: FakeCluster): Node {
     events: unused,
     watch: unused,
     transferLeadership: unused,
+    setLeaderPriority: unused,
     changeMembers: unused,
     compact: unused,
     backup: unused,
