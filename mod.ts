@@ -1,6 +1,63 @@
 /**
  * Raft as a fold: the protocol is one pure function, `(state, message) => [state, outbox]`, inside an effects shell.
  *
+ * Most programs need one of the four entry points below. Each example runs in Deno, Node and Bun.
+ *
+ * ## Run a job in exactly one process
+ *
+ * {@linkcode runOnLeader} starts the job on the leader, and aborts its signal before another process can start it.
+ *
+ * ```ts ignore
+ * import { runOnLeader } from "@raftfold/raftfold";
+ *
+ * const cluster = ["127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"];
+ * const job = await runOnLeader({ id: 1, cluster }, (signal, fence) => console.log("leading", fence));
+ * await job.stopped;
+ * ```
+ *
+ * ## Replicate your own reducer
+ *
+ * {@linkcode replicate} keeps a JSON state equal in every process, and stores it on disk.
+ *
+ * ```ts ignore
+ * import { replicate } from "@raftfold/raftfold";
+ *
+ * const cluster = ["127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"];
+ * const counter = await replicate({ id: 1, cluster }, (sum: number, add: number) => sum + add, 0);
+ * console.log(await counter.dispatch(5));
+ * ```
+ *
+ * ## Replicate any state machine
+ *
+ * {@linkcode startNode} runs a {@linkcode StateMachine} with your own commands, queries and snapshots.
+ *
+ * ```ts ignore
+ * import { fileStorage, startNode, tcpTransport } from "@raftfold/raftfold";
+ *
+ * const node = await startNode({
+ *   id: 1,
+ *   cluster: { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" },
+ *   storage: fileStorage("data/1"),
+ *   transport: tcpTransport({ listen: "127.0.0.1:7001" }),
+ *   stateMachine, // yours
+ * });
+ * const reply = await node.propose(command); // an fp-ts Either
+ * ```
+ *
+ * | to                          | use                                                                  |
+ * | --------------------------- | -------------------------------------------------------------------- |
+ * | encode commands as JSON     | {@linkcode jsonCodec}                                                |
+ * | find the other nodes        | {@linkcode discoverCluster}                                          |
+ * | serve other programs        | {@linkcode clientHandler}, and `connect` from `/client`              |
+ * | back up and restore         | {@linkcode RaftNode.backup}, {@linkcode restoreBackup}               |
+ * | log                         | {@linkcode textLogger}, {@linkcode jsonLogger}                       |
+ * | test without disk or timers | {@linkcode memoryStorage}, {@linkcode memoryNetwork}, {@linkcode SimulatedClock} |
+ *
+ * ## Drive the protocol yourself
+ *
+ * {@linkcode step} is the reducer, and {@linkcode bootstrap} returns its first state. `/testing` has a pure cluster of
+ * reducers for `deno test`.
+ *
  * ```ts
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
@@ -13,14 +70,7 @@
  * assertEquals(outbox.filter((effect) => effect.type === "Persist").length, 1);
  * ```
  *
- * | to                                | start with                                                               |
- * | --------------------------------- | ------------------------------------------------------------------------ |
- * | run a job in exactly one process  | {@linkcode runOnLeader}                                                  |
- * | replicate your own reducer        | {@linkcode replicate}                                                    |
- * | replicate any state machine       | {@linkcode startNode}, {@linkcode fileStorage}, {@linkcode tcpTransport} |
- * | serve clients                     | {@linkcode clientHandler} and `@raftfold/raftfold/client`                |
- * | back up and restore               | {@linkcode RaftNode.backup}, {@linkcode restoreBackup}                   |
- * | drive or test the protocol itself | {@linkcode step} and `@raftfold/raftfold/testing`                        |
+ * Exports that are marked as internal keep working, but are not meant for new programs.
  *
  * @module
  */

@@ -49,7 +49,11 @@ export function defaultCampaign(node: Node): CampaignKind {
   return node.options.preVote ? "preVote" : "election";
 }
 
-/** Turns `node` into a candidate or pre-candidate, or returns the reason why it is not eligible. */
+/**
+ * Turns `node` into a candidate or pre-candidate, or returns the reason why it is not eligible.
+ *
+ * @category Reducer
+ */
 export function campaign(node: Node, kind: CampaignKind): Either<WhyNot, PreCandidate | Candidate> {
   return pipe(
     checkEligible(node, kind),
@@ -57,7 +61,11 @@ export function campaign(node: Node, kind: CampaignKind): Either<WhyNot, PreCand
   );
 }
 
-/** Whether `node` is a voter with no snapshot waiting to be written. */
+/**
+ * Whether `node` is a voter with no snapshot waiting to be written.
+ *
+ * @internal
+ */
 export function isPromotable(node: Node): boolean {
   return O.isNone(node.pendingSnapshot) && isVoter(node.configuration, node.id);
 }

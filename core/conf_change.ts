@@ -32,7 +32,11 @@ export interface Change {
   readonly id: NodeId;
 }
 
-/** A configuration change. With `auto` and no changes, it leaves a joint configuration. */
+/**
+ * A configuration change. With `auto` and no changes, it leaves a joint configuration.
+ *
+ * @category Reducer membership
+ */
 export interface ConfChange {
   /** Whether to use joint consensus, and how to leave it. */
   readonly transition: Transition;
@@ -42,7 +46,11 @@ export interface ConfChange {
   readonly context: Bytes;
 }
 
-/** A no-op change. A host applies it in place of a committed change to veto that change. */
+/**
+ * A no-op change. A host applies it in place of a committed change to veto that change.
+ *
+ * @category Reducer membership
+ */
 export const NO_CHANGE: ConfChange = {
   transition: "auto",
   changes: [{ type: "updateNode", id: 0 }],
@@ -68,7 +76,11 @@ export interface Changed {
   readonly fresh: readonly NodeId[];
 }
 
-/** Whether the change leaves a joint configuration. */
+/**
+ * Whether the change leaves a joint configuration.
+ *
+ * @internal
+ */
 export function leavesJoint(change: ConfChange): boolean {
   return change.transition === "auto" && change.changes.length === 0;
 }
@@ -85,6 +97,8 @@ export function leavesJoint(change: ConfChange): boolean {
  * const after = changeConfiguration(ofVoters(1, 2, 3), add4);
  * assertEquals(E.isRight(after) && after.right.configuration.voters, [1, 2, 3, 4]);
  * ```
+ *
+ * @category Reducer membership
  */
 export function changeConfiguration(
   current: ConfigurationIds,
@@ -98,7 +112,11 @@ export function changeConfiguration(
   return simple(current, change.changes);
 }
 
-/** Validates a stored configuration by rebuilding it from changes, and returns its canonical form. */
+/**
+ * Validates a stored configuration by rebuilding it from changes, and returns its canonical form.
+ *
+ * @internal
+ */
 export function restoreConfiguration(ids: ConfigurationIds): Either<ConfChangeError, Configuration> {
   if (![ids.voters, ids.votersOutgoing, ids.learners, ids.learnersNext].flat().every(isWhole)) {
     return E.left("InvalidId");

@@ -37,6 +37,8 @@ export type UnreadableConfChange = "CutShort" | "UnknownWireType" | "UnknownValu
  * const change = { transition: "auto", changes: [{ type: "addNode", id: 4 }], context: NO_BYTES } as const;
  * assertEquals(decodeConfChange(proposeConfChange(change)), E.right(change));
  * ```
+ *
+ * @category Reducer membership
  */
 export function proposeConfChange(change: ConfChange): Proposal {
   const bytes: number[] = [];
@@ -51,7 +53,11 @@ export function proposeConfChange(change: ConfChange): Proposal {
   return proposal(bytes.length === 0 ? NO_BYTES : Uint8Array.from(bytes), "confChangeV2");
 }
 
-/** Decodes an entry of type `confChange` or `confChangeV2`. */
+/**
+ * Decodes an entry of type `confChange` or `confChangeV2`.
+ *
+ * @category Reducer membership
+ */
 export function decodeConfChange(entry: Proposal): Either<UnreadableConfChange, ConfChange> {
   const fields = decodeFields(entry.data);
   if (E.isLeft(fields)) return fields;

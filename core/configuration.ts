@@ -29,7 +29,11 @@ export interface Configuration extends ConfigurationIds {
   readonly outgoing: readonly number[];
 }
 
-/** The empty configuration. */
+/**
+ * The empty configuration.
+ *
+ * @category Reducer membership
+ */
 export const NO_MEMBERS: ConfigurationIds = {
   voters: [],
   votersOutgoing: [],
@@ -38,12 +42,20 @@ export const NO_MEMBERS: ConfigurationIds = {
   autoLeave: false,
 };
 
-/** A configuration with only these voters. */
+/**
+ * A configuration with only these voters.
+ *
+ * @category Reducer membership
+ */
 export function ofVoters(...voters: readonly NodeId[]): Configuration {
   return configuration({ ...NO_MEMBERS, voters });
 }
 
-/** Converts `ids` to canonical form. */
+/**
+ * Converts `ids` to canonical form.
+ *
+ * @category Reducer membership
+ */
 export function configuration(ids: ConfigurationIds): Configuration {
   const voters = ascending(ids.voters);
   const votersOutgoing = ascending(ids.votersOutgoing);
@@ -62,32 +74,56 @@ export function configuration(ids: ConfigurationIds): Configuration {
   };
 }
 
-/** The position of `id` in `members`, or -1. */
+/**
+ * The position of `id` in `members`, or -1.
+ *
+ * @internal
+ */
 export function positionOf(configuration: Configuration, id: NodeId): number {
   return configuration.members.indexOf(id);
 }
 
-/** Whether `id` is a member that does not vote. */
+/**
+ * Whether `id` is a member that does not vote.
+ *
+ * @category Reducer membership
+ */
 export function isLearner(configuration: ConfigurationIds, id: NodeId): boolean {
   return configuration.learners.includes(id);
 }
 
-/** Whether `id` is an incoming or outgoing voter. */
+/**
+ * Whether `id` is an incoming or outgoing voter.
+ *
+ * @category Reducer membership
+ */
 export function isVoter(configuration: ConfigurationIds, id: NodeId): boolean {
   return configuration.voters.includes(id) || configuration.votersOutgoing.includes(id);
 }
 
-/** Whether the configuration is in joint consensus. */
+/**
+ * Whether the configuration is in joint consensus.
+ *
+ * @category Reducer membership
+ */
 export function isJoint(configuration: ConfigurationIds): boolean {
   return configuration.votersOutgoing.length > 0;
 }
 
-/** Whether the configuration has exactly one voter and is not joint. */
+/**
+ * Whether the configuration has exactly one voter and is not joint.
+ *
+ * @category Reducer membership
+ */
 export function isSingleton(configuration: ConfigurationIds): boolean {
   return configuration.voters.length === 1 && !isJoint(configuration);
 }
 
-/** Whether two configurations are equal, ignoring the order of IDs. */
+/**
+ * Whether two configurations are equal, ignoring the order of IDs.
+ *
+ * @internal
+ */
 export function isEquivalent(a: ConfigurationIds, b: ConfigurationIds): boolean {
   return sameIds(a.voters, b.voters) && sameIds(a.votersOutgoing, b.votersOutgoing) &&
     sameIds(a.learners, b.learners) && sameIds(a.learnersNext, b.learnersNext) && a.autoLeave === b.autoLeave;

@@ -10,17 +10,29 @@ import type { Option } from "fp-ts/lib/Option.js";
 /** A node's permanent ID: a positive integer that is never reused. */
 export type NodeId = number;
 
-/** Converts an ID to an `Option`. As in etcd, 0 means none. */
+/**
+ * Converts an ID to an `Option`. As in etcd, 0 means none.
+ *
+ * @internal
+ */
 export function idOrNone(id: NodeId): Option<NodeId> {
   return id === 0 ? O.none : O.some(id);
 }
 
-/** Whether two optional IDs are equal. */
+/**
+ * Whether two optional IDs are equal.
+ *
+ * @internal
+ */
 export function sameId(a: Option<NodeId>, b: Option<NodeId>): boolean {
   return a === b || (O.isSome(a) ? O.isSome(b) && a.value === b.value : O.isNone(b));
 }
 
-/** Whether `n` is a non-negative safe integer, as terms and indexes must be. */
+/**
+ * Whether `n` is a non-negative safe integer, as terms and indexes must be.
+ *
+ * @internal
+ */
 export function isWhole(n: number): boolean {
   return Number.isSafeInteger(n) && n >= 0;
 }
@@ -52,7 +64,11 @@ export interface Proposal {
   readonly size: number;
 }
 
-/** An entry of the replicated log. */
+/**
+ * An entry of the replicated log.
+ *
+ * @category Reducer state
+ */
 export interface Entry extends EntryId {
   /** The kind of entry. */
   readonly type: EntryType;
@@ -62,10 +78,18 @@ export interface Entry extends EntryId {
   readonly size: number;
 }
 
-/** An empty byte array. */
+/**
+ * An empty byte array.
+ *
+ * @category Reducer state
+ */
 export const NO_BYTES: Bytes = new Uint8Array(0);
 
-/** The position before the first entry of a log that was never compacted. */
+/**
+ * The position before the first entry of a log that was never compacted.
+ *
+ * @category Reducer state
+ */
 export const ORIGIN: EntryId = { index: 0, term: 0 };
 
 /**
@@ -77,36 +101,62 @@ export const ORIGIN: EntryId = { index: 0, term: 0 };
  *
  * assertEquals(proposal(new Uint8Array([1, 2, 3])).size, 5);
  * ```
+ *
+ * @category Reducer state
  */
 export function proposal(data: Bytes, type: EntryType = "normal"): Proposal {
   return { type, data, size: typeSize(type) + dataSize(data) };
 }
 
-/** Replaces a rejected configuration change in the log. */
+/**
+ * Replaces a rejected configuration change in the log.
+ *
+ * @category Reducer state
+ */
 export const EMPTY_PROPOSAL: Proposal = proposal(NO_BYTES, "empty");
 
-/** Creates the entry for `proposal` at an index and term. */
+/**
+ * Creates the entry for `proposal` at an index and term.
+ *
+ * @category Reducer state
+ */
 export function entryAt(proposal: Proposal, index: number, term: number): Entry {
   const { type, data, size } = proposal;
   return { index, term, type, data, size: size + 2 + varintSize(index) + varintSize(term) };
 }
 
-/** An empty entry list. */
+/**
+ * An empty entry list.
+ *
+ * @internal
+ */
 export const NO_ENTRIES: readonly Entry[] = [];
 
-/** Whether the entry changes the configuration when it is applied (§6). */
+/**
+ * Whether the entry changes the configuration when it is applied (§6).
+ *
+ * @category Reducer state
+ */
 export function isConfChange(entry: Proposal): boolean {
   return entry.type === "confChange" || entry.type === "confChangeV2";
 }
 
-/** Total payload bytes, as counted by `maxInflightBytes` and `maxUncommittedSize`. */
+/**
+ * Total payload bytes, as counted by `maxInflightBytes` and `maxUncommittedSize`.
+ *
+ * @internal
+ */
 export function payloadSize(entries: readonly Proposal[]): number {
   let sum = 0;
   for (let i = 0; i < entries.length; i++) sum += entries[i].data.length;
   return sum;
 }
 
-/** The number of bytes that `n` takes as a base-128 varint. */
+/**
+ * The number of bytes that `n` takes as a base-128 varint.
+ *
+ * @internal
+ */
 export function varintSize(n: number): number {
   if (n < 128) return 1;
   if (n < 16_384) return 2;

@@ -29,10 +29,18 @@ export interface Inflights {
   readonly back: Inflight | null;
 }
 
-/** An empty window. */
+/**
+ * An empty window.
+ *
+ * @internal
+ */
 export const NO_INFLIGHTS: Inflights = { count: 0, bytes: 0, front: null, back: null };
 
-/** Adds a message whose last entry is at `index`. */
+/**
+ * Adds a message whose last entry is at `index`.
+ *
+ * @internal
+ */
 export function addInflight(inflights: Inflights, index: number, bytes: number): Inflights {
   const { count, bytes: sum, front, back } = inflights;
   const inflight: Inflight = { index, bytes, next: front === null ? null : back };
@@ -41,7 +49,11 @@ export function addInflight(inflights: Inflights, index: number, bytes: number):
     : { count: count + 1, bytes: sum + bytes, front, back: inflight };
 }
 
-/** Removes the messages whose last index is at most `to`. */
+/**
+ * Removes the messages whose last index is at most `to`.
+ *
+ * @internal
+ */
 export function freeInflights(inflights: Inflights, to: number): Inflights {
   let { count, bytes, front, back } = inflights;
   if (front === null || front.index > to) return inflights;
@@ -57,7 +69,11 @@ export function freeInflights(inflights: Inflights, to: number): Inflights {
   return front === null ? NO_INFLIGHTS : { count, bytes, front, back };
 }
 
-/** The index and bytes of every message, oldest first. */
+/**
+ * The index and bytes of every message, oldest first.
+ *
+ * @internal
+ */
 export function listInflights(inflights: Inflights): readonly (readonly [index: number, bytes: number])[] {
   const list: [number, number][] = [];
   for (let i = inflights.front; i !== null; i = i.next) list.push([i.index, i.bytes]);

@@ -53,6 +53,8 @@ export function agePromise(election: ElectionState, { promiseMs = 0 }: Options, 
 /**
  * For how many milliseconds after the last `TimeElapsed` no other node can be elected, or 0 if the node holds no lease.
  * With a `share` below 1, only that part of each promise counts.
+ *
+ * @category Reducer
  */
 export function leaseMs(node: Node, share = 1): number {
   if (node.role !== "leader" || !makesPromises(node.options)) return 0;

@@ -30,6 +30,8 @@ interface Chunks {
 /**
  * An immutable log: the entries from `first` to `last`, after a snapshot. It uses `private` instead of `#` fields so
  * that deep equality checks see the entries.
+ *
+ * @category Reducer state
  */
 export class Log {
   private constructor(

@@ -383,7 +383,11 @@ export type HostMessage =
   | MessageIgnored
   | Fact;
 
-/** The input of the reducer. */
+/**
+ * The input of the reducer.
+ *
+ * @category Reducer messages
+ */
 export type Message = PeerMessage | HostMessage;
 
 /** The `type` of a message. */

@@ -153,7 +153,11 @@ export interface Successor {
 /** Why a leader transfers leadership without a request. */
 export type WhyTransfer = "LeaderImpaired" | "LeaseRevoked" | "HigherPriority";
 
-/** The complete, immutable state of a Raft node. */
+/**
+ * The complete, immutable state of a Raft node.
+ *
+ * @category Reducer state
+ */
 export type Node = Follower | PreCandidate | Candidate | Leader;
 
 /** The responses in a campaign, in arrival order. Only a voter's first response counts. */

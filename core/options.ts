@@ -13,7 +13,11 @@ import type { Either } from "fp-ts/lib/Either.js";
  */
 export type ReadOnlyOption = "safe" | "leaseBased";
 
-/** Options that are fixed while a node runs. For sizes, `Infinity` means no limit. */
+/**
+ * Options that are fixed while a node runs. For sizes, `Infinity` means no limit.
+ *
+ * @category Reducer
+ */
 export interface Options {
   /**
    * The minimum election timeout in ticks. Also the quorum check interval, the lease duration and the leadership
@@ -84,7 +88,11 @@ export interface OptionsError {
   readonly message: string;
 }
 
-/** The defaults: an election timeout of 10 ticks, a heartbeat every tick, no size limits and no extensions. */
+/**
+ * The defaults: an election timeout of 10 ticks, a heartbeat every tick, no size limits and no extensions.
+ *
+ * @category Reducer
+ */
 export const DEFAULT_OPTIONS: Required<Options> = {
   electionTick: 10,
   heartbeatTick: 1,
@@ -109,6 +117,8 @@ export const DEFAULT_OPTIONS: Required<Options> = {
 /**
  * The rules that `startNode` runs with, at its default of 100 ms per tick. Proposal forwarding is off because a running
  * node forwards proposals itself, in order to learn their outcome. It also limits sizes according to its memory.
+ *
+ * @category Reducer
  */
 export const NODE_OPTIONS: Required<Options> = {
   ...DEFAULT_OPTIONS,
@@ -135,6 +145,8 @@ export const NODE_OPTIONS: Required<Options> = {
  * assertEquals(E.isRight(options({ electionTick: 20 })), true);
  * assertEquals(E.isLeft(options({ electionTick: 1 })), true);
  * ```
+ *
+ * @category Reducer
  */
 export function options(settings: Partial<Options> = {}): Either<OptionsError, Options> {
   const all: Options = { ...DEFAULT_OPTIONS, ...settings };

@@ -189,7 +189,11 @@ export interface Fault extends Tagged<"Fault"> {
   readonly reason: FaultReason;
 }
 
-/** An action or notification for the host. */
+/**
+ * An action or notification for the host.
+ *
+ * @category Reducer effects
+ */
 export type Effect =
   | Persist
   | Send
@@ -204,8 +208,16 @@ export type Effect =
   | Refused
   | Fault;
 
-/** The effects of one step, in execution order. */
+/**
+ * The effects of one step, in execution order.
+ *
+ * @category Reducer effects
+ */
 export type Outbox = readonly Effect[];
 
-/** An empty outbox. */
+/**
+ * An empty outbox.
+ *
+ * @internal
+ */
 export const NO_EFFECTS: Outbox = [];

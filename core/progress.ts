@@ -55,12 +55,20 @@ export interface SnapshotProgress extends Peer {
 /** A leader's replication progress for one peer. */
 export type Progress = Probe | Replicate | SnapshotProgress;
 
-/** A peer's initial progress under a new leader. */
+/**
+ * A peer's initial progress under a new leader.
+ *
+ * @internal
+ */
 export function unknownProgress(next: number): Probe {
   return { state: "probe", match: 0, next, sentCommit: 0, recentActive: false, paused: false };
 }
 
-/** The leader's own progress when its term begins. */
+/**
+ * The leader's own progress when its term begins.
+ *
+ * @internal
+ */
 export function ownProgress(match: number): Replicate {
   return {
     state: "replicate",
@@ -73,12 +81,20 @@ export function ownProgress(match: number): Replicate {
   };
 }
 
-/** A new member's progress. It starts as active so that the next quorum check does not fail because of it. */
+/**
+ * A new member's progress. It starts as active so that the next quorum check does not fail because of it.
+ *
+ * @internal
+ */
 export function newMemberProgress(lastIndex: number): Probe {
   return { ...unknownProgress(Math.max(lastIndex, 1)), recentActive: true };
 }
 
-/** Returns to probing, from after the match index or the pending snapshot. */
+/**
+ * Returns to probing, from after the match index or the pending snapshot.
+ *
+ * @internal
+ */
 export function becomeProbe(progress: Progress): Probe {
   const { match, recentActive } = progress;
   const next = progress.state === "snapshot" ? Math.max(match, progress.pendingSnapshot) + 1 : match + 1;
@@ -86,28 +102,48 @@ export function becomeProbe(progress: Progress): Probe {
   return { state: "probe", match, next, sentCommit, recentActive, paused: false };
 }
 
-/** Records that a snapshot at `index` was sent. */
+/**
+ * Records that a snapshot at `index` was sent.
+ *
+ * @internal
+ */
 export function becomeSnapshot(progress: Progress, index: number): SnapshotProgress {
   const { match, recentActive } = progress;
   return { state: "snapshot", match, next: index + 1, sentCommit: index, recentActive, pendingSnapshot: index };
 }
 
-/** Whether the window of unacknowledged messages is full. */
+/**
+ * Whether the window of unacknowledged messages is full.
+ *
+ * @internal
+ */
 export function isFull(inflights: Inflights, options: Options): boolean {
   return inflights.count >= options.maxInflightMsgs || inflights.bytes >= options.maxInflightBytes;
 }
 
-/** Whether sending `commit` could advance the peer's commit index. */
+/**
+ * Whether sending `commit` could advance the peer's commit index.
+ *
+ * @internal
+ */
 export function canBumpCommit(progress: Progress, commit: number): boolean {
   return commit > progress.sentCommit && progress.sentCommit < progress.next - 1;
 }
 
-/** Whether an acknowledgement of `index` advances the match index or ends probing. */
+/**
+ * Whether an acknowledgement of `index` advances the match index or ends probing.
+ *
+ * @internal
+ */
 export function advances(progress: Progress, index: number): boolean {
   return index > progress.match || (index === progress.match && progress.state === "probe");
 }
 
-/** Records an acknowledgement for which {@linkcode advances} is true. `first` is the leader's first log index. */
+/**
+ * Records an acknowledgement for which {@linkcode advances} is true. `first` is the leader's first log index.
+ *
+ * @internal
+ */
 export function acknowledged(progress: Progress, index: number, first: number): Progress {
   const { next, sentCommit } = progress;
   switch (progress.state) {
@@ -126,7 +162,11 @@ export function acknowledged(progress: Progress, index: number, first: number): 
   }
 }
 
-/** Lowers `next` towards `hint` after a rejection at `index`. Returns `progress` itself for a stale rejection. */
+/**
+ * Lowers `next` towards `hint` after a rejection at `index`. Returns `progress` itself for a stale rejection.
+ *
+ * @internal
+ */
 export function rejected(progress: Progress, index: number, hint: number): Progress {
   const { match, next } = progress;
   if (progress.state === "replicate") return index <= match ? progress : becomeProbe(progress);
@@ -138,7 +178,11 @@ export function rejected(progress: Progress, index: number, hint: number): Progr
     : { ...progress, next: lowered, sentCommit };
 }
 
-/** Records a sent `Append` with `count` entries, `bytes` of payload and the commit index `commit`. */
+/**
+ * Records a sent `Append` with `count` entries, `bytes` of payload and the commit index `commit`.
+ *
+ * @internal
+ */
 export function sentAppend(
   progress: Probe | Replicate,
   count: number,
@@ -162,22 +206,38 @@ export function sentAppend(
   };
 }
 
-/** Records the commit index last sent to the peer. */
+/**
+ * Records the commit index last sent to the peer.
+ *
+ * @internal
+ */
 export function sentCommit(progress: Progress, commit: number): Progress {
   return progress.sentCommit === commit ? progress : { ...progress, sentCommit: commit };
 }
 
-/** Marks the peer as recently active. */
+/**
+ * Marks the peer as recently active.
+ *
+ * @internal
+ */
 export function active(progress: Progress): Progress {
   return progress.recentActive ? progress : { ...progress, recentActive: true };
 }
 
-/** Clears `recentActive` for the next quorum check. */
+/**
+ * Clears `recentActive` for the next quorum check.
+ *
+ * @internal
+ */
 export function inactive(progress: Progress): Progress {
   return progress.recentActive ? { ...progress, recentActive: false } : progress;
 }
 
-/** Unpauses the peer after a heartbeat response, so that replication continues even if earlier `Append`s were lost. */
+/**
+ * Unpauses the peer after a heartbeat response, so that replication continues even if earlier `Append`s were lost.
+ *
+ * @internal
+ */
 export function resumed(progress: Progress): Progress {
   const live = active(progress);
   return live.state !== "snapshot" && live.paused ? { ...live, paused: false } : live;
@@ -187,6 +247,8 @@ export function resumed(progress: Progress): Progress {
  * Returns another peer's progress object if it equals the one at `position`, otherwise that one.
  *
  * @deprecated The reducer no longer shares progress objects between peers.
+ *
+ * @internal
  */
 export function sharedProgress(all: readonly Progress[], position: number): Progress {
   const progress = all[position];

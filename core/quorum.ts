@@ -5,10 +5,18 @@
  */
 import type { Configuration } from "./configuration.ts";
 
-/** The state of an election. It is `pending` while the missing votes can still change the outcome. */
+/**
+ * The state of an election. It is `pending` while the missing votes can still change the outcome.
+ *
+ * @internal
+ */
 export type VoteResult = "won" | "lost" | "pending";
 
-/** A member's progress, as counted towards a quorum. */
+/**
+ * A member's progress, as counted towards a quorum.
+ *
+ * @internal
+ */
 export interface Reached {
   /** The highest log index or read position that the member has acknowledged. */
   readonly match: number;
@@ -20,6 +28,8 @@ export interface Reached {
  *
  * @param reached Each member's progress, in the order of `configuration.members`.
  * @param min A known lower bound for the result.
+ *
+ * @internal
  */
 export function quorumMatch(configuration: Configuration, reached: readonly Reached[], min = 0): number {
   const incoming = majorityMatch(configuration.incoming, reached, min);
@@ -32,6 +42,8 @@ export function quorumMatch(configuration: Configuration, reached: readonly Reac
  * The outcome of the votes so far. An empty voter set counts as won.
  *
  * @param votes The vote of the member at each position; `undefined` where it has not voted.
+ *
+ * @internal
  */
 export function voteResult(
   configuration: Configuration,
@@ -43,7 +55,11 @@ export function voteResult(
   return incoming === "lost" || outgoing === "lost" ? "lost" : "pending";
 }
 
-/** Votes needed to win among `count` voters. */
+/**
+ * Votes needed to win among `count` voters.
+ *
+ * @category Reducer
+ */
 export function majority(count: number): number {
   return (count >> 1) + 1;
 }

@@ -53,7 +53,11 @@ export type StartError =
   | { readonly type: "CommitOutOfRange"; readonly commit: number; readonly first: number; readonly last: number }
   | { readonly type: "AppliedOutOfRange"; readonly applied: number; readonly first: number; readonly last: number };
 
-/** Creates a follower from stored state. The outbox applies any committed entries that are not yet applied. */
+/**
+ * Creates a follower from stored state. The outbox applies any committed entries that are not yet applied.
+ *
+ * @category Reducer
+ */
 export function start(settings: Settings, durable: Durable): Either<StartError, Step> {
   const { id, options } = settings;
   const { hardState, log, snapshot } = durable;
@@ -110,6 +114,8 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
  * const node = bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]);
  * assertEquals(E.isRight(node) && node.right.configuration.voters, [1, 2, 3]);
  * ```
+ *
+ * @category Reducer
  */
 export function bootstrap(settings: Settings, voters: readonly NodeId[]): Either<StartError, Node> {
   const nothing: Durable = {

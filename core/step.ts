@@ -38,6 +38,8 @@ export type Step = readonly [node: Node, outbox: Outbox];
  *   assertEquals(outbox.map((effect) => effect.type), ["Persist", "RoleChanged"]); // votes are requested after the write
  * }
  * ```
+ *
+ * @category Reducer
  */
 export function step(before: Node, message: Message): Step {
   return deriveEffects(before, message, dispatch(before, message));

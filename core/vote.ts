@@ -60,7 +60,11 @@ export function stepRequestPreVote(node: Node, request: RequestPreVote): Handled
   return unlessIgnored(node, request, (voter) => respond(voter, request, E.isRight(checkVote(voter, request))));
 }
 
-/** The reason why `step(node, request)` grants no vote, or none if it grants one. */
+/**
+ * The reason why `step(node, request)` grants no vote, or none if it grants one.
+ *
+ * @category Reducer
+ */
 export function whyNoVote(node: Node, request: RequestVote | RequestPreVote): Option<WhyNoVote> {
   if (request.term !== 0 && request.term < node.term) return O.some({ type: "StaleTerm", term: node.term });
   return pipe(
@@ -116,7 +120,11 @@ function whyLoyal(node: Node, request: Request): Option<WhyIgnored> {
   return isPromised(node) ? O.some({ type: "Promised" }) : O.none;
 }
 
-/** Records a vote for the sender of `request` and resets the election timer, or returns the reason for refusing. */
+/**
+ * Records a vote for the sender of `request` and resets the election timer, or returns the reason for refusing.
+ *
+ * @category Reducer
+ */
 export function grantVote(node: Node, request: RequestVote): Either<WhyRefused, Node> {
   return pipe(
     checkVote(node, request),
@@ -124,7 +132,11 @@ export function grantVote(node: Node, request: RequestVote): Either<WhyRefused, 
   );
 }
 
-/** "If votedFor is null or candidateId, and candidate's log is at least as up-to-date as receiver's log" (Figure 2). */
+/**
+ * "If votedFor is null or candidateId, and candidate's log is at least as up-to-date as receiver's log" (Figure 2).
+ *
+ * @category Reducer
+ */
 export function checkVote(node: Node, request: RequestVote | RequestPreVote): Either<WhyRefused, null> {
   return pipe(
     priorCommitment(node, request),
@@ -137,7 +149,11 @@ export function recordVote(votes: Votes, from: NodeId, granted: boolean): Votes 
   return votes.some((vote) => vote.from === from) ? votes : [...votes, { from, granted }];
 }
 
-/** The outcome of an election, or none while it is undecided (§5.2, §6). Votes of non-members are ignored. */
+/**
+ * The outcome of an election, or none while it is undecided (§5.2, §6). Votes of non-members are ignored.
+ *
+ * @category Reducer
+ */
 export function tally(votes: Votes, configuration: Configuration): Option<"won" | "lost"> {
   const byMember = configuration.members.map((id) => votes.find(({ from }) => from === id)?.granted);
   return decided(voteResult(configuration, byMember));

@@ -15,13 +15,10 @@ export {
   type Recorder,
 } from "./runtime/node/settings.ts";
 export { digestOf } from "./runtime/node/digest.ts";
-export type { CommandMerging } from "./runtime/node/state_machine.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/discovery.ts";
 export * from "./runtime/quickstart/mod.ts";
 export * from "./runtime/node/state_machine.ts";
-export type { ClientAddresses } from "./runtime/node/raft_node.ts";
 export { jsonCodec } from "./runtime/node/json_codec.ts";
-export * from "./runtime/node/raft_node.ts";
 export * from "./runtime/node/raft_node.ts";
 export { fileStorage, type FileStorageOptions } from "./runtime/storage/file_storage.ts";
 export * from "./runtime/transport/mod.ts";

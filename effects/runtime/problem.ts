@@ -35,7 +35,11 @@ export function describePlace({ file, at, unit }: Place): string {
   return unit === "line" ? `${file}:${at}` : `${file} at byte ${at}`;
 }
 
-/** An expected failure. The message says what went wrong, where, and what to do. */
+/**
+ * An expected failure. The message says what went wrong, where, and what to do.
+ *
+ * @category Errors
+ */
 export class Problem extends Error {
   /** The machine-readable kind of problem. Each subclass has its own. */
   override name: string = "Problem";

@@ -4,7 +4,11 @@
  * @module
  */
 
-/** A field in which the reducer's result differs from the recording. */
+/**
+ * A field in which the reducer's result differs from the recording.
+ *
+ * @internal
+ */
 export interface Difference {
   /** Its path, named as in the recording: `set.progress.3.match`, `send[0]`. */
   readonly field: string;

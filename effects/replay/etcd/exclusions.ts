@@ -14,7 +14,11 @@ import type { RecordedMessage } from "./recorded_message.ts";
 import { hasForeignField } from "./foreign_fields.ts";
 import type { RunCache } from "./run_cache.ts";
 
-/** The name of a rule that excludes a transition from the conformance check. */
+/**
+ * The name of a rule that excludes a transition from the conformance check.
+ *
+ * @internal
+ */
 export type RuleName = "ForeignTerm" | "ForeignMember" | "ForeignReport" | "StateSetByHand";
 
 /** An exclusion rule, valid for one kind of run. */

@@ -23,7 +23,11 @@ import {
 import { RunCache } from "./run_cache.ts";
 import { type LineResult, type StepFunction, TrackedNode } from "./tracked_node.ts";
 
-/** Options for {@linkcode judgeFile}. */
+/**
+ * Options for {@linkcode judgeFile}.
+ *
+ * @internal
+ */
 export interface JudgeFileOptions {
   /** The reducer to check. Default: `step`. */
   readonly step?: StepFunction | undefined;
@@ -33,7 +37,11 @@ export interface JudgeFileOptions {
   readonly tell?: (report: Report) => Promise<void>;
 }
 
-/** Checks a reducer against the etcd-io/raft recording at `path`. Throws {@linkcode BadInput} for an invalid file. */
+/**
+ * Checks a reducer against the etcd-io/raft recording at `path`. Throws {@linkcode BadInput} for an invalid file.
+ *
+ * @internal
+ */
 export async function judgeFile(path: string, { count, step, tell }: JudgeFileOptions = {}): Promise<Report> {
   const judge = new Judge(path, step);
   for await (const lines of readLines(path, count)) {
@@ -43,7 +51,11 @@ export async function judgeFile(path: string, { count, step, tell }: JudgeFileOp
   return judge.finish();
 }
 
-/** Checks a reducer against an etcd-io/raft recording, line by line. */
+/**
+ * Checks a reducer against an etcd-io/raft recording, line by line.
+ *
+ * @internal
+ */
 export class Judge {
   /** The results so far. */
   readonly report: Report = emptyReport();

@@ -8,7 +8,11 @@ import { Base64, Count, exactly } from "../../runtime/input/json.ts";
 import { RecordedConfChange, RecordedConfig, RecordedMessage, RecordedSnapshot } from "./recorded_message.ts";
 import { RecordedDelta, type RecordedRole, RecordedState } from "./recorded_state.ts";
 
-/** How a recorded run was produced. This determines which exclusion rules apply. */
+/**
+ * How a recorded run was produced. This determines which exclusion rules apply.
+ *
+ * @internal
+ */
 export type RunKind = "example" | "suite" | "random" | "fuzz";
 
 /** Starts a new run with its own nodes. */

@@ -8,7 +8,11 @@ import type { Difference } from "./difference.ts";
 import { MAX_EXCLUDED_SHARE, type RuleName } from "./exclusions.ts";
 import type { RunKind } from "./recorded.ts";
 
-/** Counts of checked lines by outcome. */
+/**
+ * Counts of checked lines by outcome.
+ *
+ * @internal
+ */
 export interface Tally {
   /** All checked lines. */
   total: number;
@@ -20,7 +24,11 @@ export interface Tally {
   disagree: number;
 }
 
-/** A line on which the reducer and the recording differ. */
+/**
+ * A line on which the reducer and the recording differ.
+ *
+ * @internal
+ */
 export interface Disagreement {
   /** The name of the file. */
   readonly file: string;
@@ -38,7 +46,11 @@ export interface Disagreement {
   readonly differences: readonly Difference[];
 }
 
-/** Counts of the events in the recorded runs. */
+/**
+ * Counts of the events in the recorded runs.
+ *
+ * @internal
+ */
 export interface Summary {
   /** Recorded runs. */
   runs: number;
@@ -60,7 +72,11 @@ export interface Summary {
   readonly followings: Map<RoleChanged["reason"]["type"], number>;
 }
 
-/** The results of a conformance check, updated in place for each line. */
+/**
+ * The results of a conformance check, updated in place for each line.
+ *
+ * @internal
+ */
 export interface Report {
   /** The tally of transition lines. */
   readonly transitions: Tally;

@@ -35,7 +35,11 @@ export type LineResult =
   | { readonly type: "excluded"; readonly rule: Rule }
   | { readonly type: "disagree"; readonly differences: Differences["list"] };
 
-/** A reducer to check: the core's `step` or another version of it. */
+/**
+ * A reducer to check: the core's `step` or another version of it.
+ *
+ * @internal
+ */
 export type StepFunction = (node: Node, message: Message) => Step;
 
 /** One node under comparison. */

@@ -38,6 +38,8 @@ export interface Backup {
  * ```ts ignore
  * const backup = openBackup(systemDisk("backups"), "monday.backup", systemClock);
  * ```
+ *
+ * @category Backups
  */
 export function openBackup(disk: Disk, path: string, clock: Clock): Either<Problem, Backup> {
   const cannotOpen = ({ message }: Problem): Problem => new BadInput(`Cannot open ${path}: ${message}`);

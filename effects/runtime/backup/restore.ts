@@ -44,6 +44,8 @@ export interface RestoreOptions {
  * ```ts ignore
  * const restored = await restoreBackup(backup, fileStorage("data/1"), { id: 1, members, random: systemRandom })();
  * ```
+ *
+ * @category Backups
  */
 export function restoreBackup(
   backup: Backup,

@@ -48,6 +48,8 @@ export type ClientHandler = (request: Request, connection?: unknown) => Promise<
  * ```ts ignore
  * Deno.serve({ hostname: "127.0.0.1", port: 8001 }, clientHandler(node, { codec }));
  * ```
+ *
+ * @category Serving clients
  */
 export function clientHandler<Command, Reply, Query, Answer>(
   node: ServedNode<Command, Reply, Query, Answer>,

@@ -33,7 +33,11 @@ export function after(ms: number, callback: () => void): () => void {
 /** Cancels a timer. Does nothing if the timer has fired or was already canceled. */
 export type Cancel = () => void;
 
-/** A source of time. Tests and simulations use `SimulatedClock`. */
+/**
+ * A source of time. Tests and simulations use `SimulatedClock`.
+ *
+ * @category Custom components
+ */
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary origin. */
   now(): number;
@@ -56,7 +60,11 @@ export function dateOf(clock: Pick<Clock, "now" | "date">): number {
   return Math.min(Math.max(0, Math.floor(clock.date?.() ?? clock.now()) || 0), MAX_DATE);
 }
 
-/** The operating system's clock and timers. */
+/**
+ * The operating system's clock and timers.
+ *
+ * @category Custom components
+ */
 export const systemClock: Clock = {
   now,
   after,

@@ -18,7 +18,11 @@ interface Timer {
 /** The date at which every simulation starts, in Unix milliseconds. */
 const START_DATE = 1_700_000_000_000;
 
-/** A clock for tests and simulations. */
+/**
+ * A clock for tests and simulations.
+ *
+ * @category Testing
+ */
 export class SimulatedClock implements Clock {
   #now = 0;
   #order = 0;

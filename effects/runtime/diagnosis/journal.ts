@@ -21,7 +21,11 @@ const POLLED_CONDITIONS: readonly Noticed["type"][] = ["Unreachable", "NoLeader"
 const MAX_ENTRIES_PER_TYPE = 50;
 const RETENTION_MS = 12 * 3_600_000;
 
-/** The dependencies of a journal. */
+/**
+ * The dependencies of a journal.
+ *
+ * @internal
+ */
 export interface JournalParts {
   /** The clock of the node. */
   readonly clock: Pick<Clock, "now" | "date">;
@@ -38,7 +42,11 @@ interface OpenEntry {
   readonly isLogged: boolean;
 }
 
-/** The journal of one node. */
+/**
+ * The journal of one node.
+ *
+ * @internal
+ */
 export class Journal {
   /** The node's election timeout and heartbeat interval, against which its observations are interpreted. */
   timing?: { readonly electionMs: number; readonly heartbeatMs: number };

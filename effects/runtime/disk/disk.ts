@@ -8,7 +8,11 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { Problem } from "../problem.ts";
 
-/** A file system. Paths are relative to the disk's root and use `/` as the separator. */
+/**
+ * A file system. Paths are relative to the disk's root and use `/` as the separator.
+ *
+ * @category Custom components
+ */
 export interface Disk {
   /** Durably creates the directory `folder` and any missing parents. */
   makeFolder(folder: string): void;
@@ -52,7 +56,11 @@ export interface DiskFile {
   close(): void;
 }
 
-/** A file operation that failed. */
+/**
+ * A file operation that failed.
+ *
+ * @category Custom components
+ */
 export class DiskError extends Problem {
   /** The name of the error. */
   override name = "DiskError";

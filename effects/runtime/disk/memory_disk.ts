@@ -55,7 +55,11 @@ export interface MemoryDisk extends Disk {
   resize(capacity: number): void;
 }
 
-/** Creates an empty in-memory disk. */
+/**
+ * Creates an empty in-memory disk.
+ *
+ * @category Testing
+ */
 export function memoryDisk(options: MemoryDiskOptions = {}): MemoryDisk {
   return wrappable(new Memory(new MemoryNames(), options));
 }

@@ -17,7 +17,11 @@ import { withSpareFiles } from "./spare_files.ts";
 const OWNER_FOLDER = 0o700;
 const OWNER_FILE = 0o600;
 
-/** Returns the file system under `root`. The path `""` is `root` itself, so `makeFolder("")` creates it. */
+/**
+ * Returns the file system under `root`. The path `""` is `root` itself, so `makeFolder("")` creates it.
+ *
+ * @category Custom components
+ */
 export function systemDisk(root: string): Disk {
   const at = (path: string): string => path === "" ? root : `${root}/${path}`;
   return {
@@ -35,7 +39,11 @@ export function systemDisk(root: string): Disk {
   };
 }
 
-/** An alias of {@linkcode systemDisk}. It works in every runtime. */
+/**
+ * An alias of {@linkcode systemDisk}. It works in every runtime.
+ *
+ * @internal
+ */
 export const denoDisk: (root: string) => Disk = systemDisk;
 
 /** An invalid file descriptor, on which every operation fails. */

@@ -7,7 +7,11 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { Problem } from "../problem.ts";
 
-/** An invalid option, argument or input file. */
+/**
+ * An invalid option, argument or input file.
+ *
+ * @category Errors
+ */
 export class BadInput extends Problem {
   /** Always `"BadInput"`. */
   override name = "BadInput";

@@ -4,7 +4,11 @@
  * @module
  */
 
-/** A counter that a file reader updates as it reads. */
+/**
+ * A counter that a file reader updates as it reads.
+ *
+ * @internal
+ */
 export interface ReadCount {
   /** The bytes read so far, before decompression. */
   bytes: number;

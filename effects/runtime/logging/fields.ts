@@ -17,6 +17,8 @@ import type { LogFields, Logger, LogLevel } from "./logger.ts";
  * withFields(jsonLogger((line) => lines.push(line)), { node: 1 }).log("info", "Elected.", { term: 7 });
  * assertEquals(lines, ['{"level":"info","message":"Elected.","node":1,"term":7}']);
  * ```
+ *
+ * @category Logging and tracing
  */
 export function withFields(logger: Logger, fields: LogFields): Logger {
   return {

@@ -21,6 +21,8 @@ type JsonValue = string | number | boolean | null;
  * jsonLogger((line) => lines.push(line)).log("warn", "The disk is slow.", { ms: 120 });
  * assertEquals(lines, ['{"level":"warn","message":"The disk is slow.","ms":120}']);
  * ```
+ *
+ * @category Logging and tracing
  */
 export function jsonLogger(write: WriteLine, options: WriterOptions = {}): Logger {
   const { level: min = "info", wall } = options;

@@ -10,7 +10,11 @@ export type LogLevel = "debug" | "info" | "warn" | "error";
 /** The structured data of an event. Never put secrets or user data here. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null>>;
 
-/** Receives log events. It must not throw or block. */
+/**
+ * Receives log events. It must not throw or block.
+ *
+ * @category Logging and tracing
+ */
 export interface Logger {
   /**
    * Logs one event. `message` is constant for each kind of event, with variable data in `fields`. The exception is
@@ -19,5 +23,9 @@ export interface Logger {
   log(level: LogLevel, message: string, fields?: LogFields): void;
 }
 
-/** Discards all events, including the reason why a node stopped. */
+/**
+ * Discards all events, including the reason why a node stopped.
+ *
+ * @category Logging and tracing
+ */
 export const silentLogger: Logger = { log: () => {} };

@@ -27,6 +27,8 @@ interface LastLogged {
 /**
  * Logs equal events at most once per `everyMs`. The next logged event reports the number suppressed in its `repeats`
  * field.
+ *
+ * @category Logging and tracing
  */
 export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
   const { clock, everyMs, key = levelAndMessage } = options;

@@ -25,6 +25,8 @@ export interface TextOptions extends WriterOptions {
  * textLogger((line) => lines.push(line)).log("warn", "The disk is slow.", { ms: 120, path: "data/1 a" });
  * assertEquals(lines, ['warn  The disk is slow. ms=120 path="data/1 a"']);
  * ```
+ *
+ * @category Logging and tracing
  */
 export function textLogger(write: WriteLine, options: TextOptions = {}): Logger {
   const { level: min = "info", wall, colors = false } = options;

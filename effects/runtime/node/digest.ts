@@ -9,6 +9,8 @@ import { checksum } from "../wire/checksum.ts";
 /**
  * Hashes a stream of chunks. If equal states always produce the same snapshot chunks, a state machine can implement
  * `digest()` as `digestOf(this.snapshot())`. The hash detects accidents and is not cryptographic.
+ *
+ * @category State machines
  */
 export async function digestOf(chunks: AsyncIterable<Bytes>): Promise<string> {
   let hash = 0;

@@ -107,6 +107,8 @@ const DEFAULT_SHARED_EXPECT = 3;
  * });
  * const node = await startNode({ ...discovered, stateMachine });
  * ```
+ *
+ * @category Running a node
  */
 export function discoverCluster(options: DiscoveryOptions): Promise<DiscoveredSettings> {
   return place(options, null);

@@ -24,7 +24,11 @@ export type WhyNotStarted =
   | { readonly type: "StateMachine"; readonly message: string }
   | { readonly type: "Transport"; readonly message: string };
 
-/** A node failed to start. Everything that it opened has been closed. */
+/**
+ * A node failed to start. Everything that it opened has been closed.
+ *
+ * @category Running a node
+ */
 export class StartFailure extends Problem {
   /** The error name. */
   override name = "StartFailure";

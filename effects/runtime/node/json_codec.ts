@@ -20,6 +20,8 @@ import type { Codec } from "./state_machine.ts";
  * const codec = jsonCodec(t.type({ add: t.number }));
  * assertEquals(codec.decode(codec.encode({ add: 1 })), E.right({ add: 1 }));
  * ```
+ *
+ * @category State machines
  */
 export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
   const [encoder, decoder] = [new TextEncoder(), new TextDecoder("utf-8", { fatal: true })];

@@ -71,7 +71,11 @@ export type ProposalTimeout = Tagged<"Timeout"> & {
   readonly index?: number;
 };
 
-/** Why a proposal returned no reply. */
+/**
+ * Why a proposal returned no reply.
+ *
+ * @category Running a node
+ */
 export type ProposeError = ProposalRejected | ProposalUnknown | ProposalTimeout;
 
 /** Why a read failed. Reads are always safe to retry. */
@@ -110,7 +114,11 @@ export interface MemberChanges {
   readonly force?: boolean;
 }
 
-/** A client session, which retries commands and applies each at most once. */
+/**
+ * A client session, which retries commands and applies each at most once.
+ *
+ * @category Running a node
+ */
 export interface Session<Command, Reply> {
   /** The index of the log entry that opened the session. It changes if an idle session expires and is reopened. */
   readonly id: number;
@@ -174,7 +182,11 @@ export interface MemberStatus {
   readonly clients?: ClientAddresses;
 }
 
-/** A node's current state. */
+/**
+ * A node's current state.
+ *
+ * @category Running a node
+ */
 export interface Status {
   /** The cluster's name: 16 hex digits derived from the initial members. Restore and recovery change the last eight. */
   readonly cluster: string;
@@ -265,7 +277,11 @@ export type StopReason =
   | { readonly type: "StateMachineFailed"; readonly message: string }
   | { readonly type: "Failed"; readonly message: string };
 
-/** A running node. */
+/**
+ * A running node.
+ *
+ * @category Running a node
+ */
 export interface RaftNode<Command, Reply, Query, Answer> {
   /** The node's id. */
   readonly id: NodeId;
@@ -390,7 +406,11 @@ export interface MissedCommands extends Tagged<"Missed">, WatchEpoch {
   readonly index: number;
 }
 
-/** An event from `watch`. `TimePassed` can have `expired`, as `Applied` does. */
+/**
+ * An event from `watch`. `TimePassed` can have `expired`, as `Applied` does.
+ *
+ * @category Running a node
+ */
 export type WatchEvent<Command, Reply> =
   | AppliedCommand<Command, Reply>
   | TimePassed & { readonly expired?: Reply }

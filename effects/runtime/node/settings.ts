@@ -22,7 +22,11 @@ import { containerMemory, memoryShares, MIN_MEMORY_BYTES } from "./memory_budget
 import type { ClientAddresses } from "./raft_node.ts";
 import type { StateMachine } from "./state_machine.ts";
 
-/** The options of `startNode`. */
+/**
+ * The options of `startNode`.
+ *
+ * @category Running a node
+ */
 export interface NodeSettings<Command, Reply, Query, Answer> {
   /** The node's id: a positive integer that no other node of the cluster ever uses. */
   readonly id: NodeId;
@@ -262,7 +266,11 @@ export interface CompactionLimits {
   readonly keep: number;
 }
 
-/** The default compaction thresholds. */
+/**
+ * The default compaction thresholds.
+ *
+ * @category Running a node
+ */
 export const COMPACTION_LIMITS: CompactionLimits = { entries: 100_000, bytes: 256 * 1024 * 1024, keep: 10_000 };
 
 /** Receives latencies in milliseconds, for example to fill histograms. */

@@ -60,6 +60,8 @@ import { openToRestore } from "./disk_space.ts";
  * const sum = await node.propose(5); // E.right(5), or on the left why there is no reply
  * await node.close();
  * ```
+ *
+ * @category Running a node
  */
 export async function startNode<Command, Reply, Query, Answer>(
   settings: NodeSettings<Command, Reply, Query, Answer>,

@@ -10,7 +10,11 @@ import type { SystemRecord } from "../session/system_record.ts";
 
 export type { SystemRecord };
 
-/** Converts values to and from bytes. */
+/**
+ * Converts values to and from bytes.
+ *
+ * @category State machines
+ */
 export interface Codec<A> {
   /** Encodes `value`. */
   encode(value: A): Bytes;
@@ -25,7 +29,11 @@ export interface Codec<A> {
   readonly mediaType?: string;
 }
 
-/** Committed commands, in order. */
+/**
+ * Committed commands, in order.
+ *
+ * @category State machines
+ */
 export interface Batch<Command, Reply> {
   /** The commands to apply. Empty if only the index, the time or system records have changed. */
   readonly commands: readonly Command[];
@@ -76,6 +84,8 @@ export interface Batch<Command, Reply> {
  *
  * assertEquals(counter().apply({ commands: [2, 3], index: 1, records: () => [] }), [2, 5]);
  * ```
+ *
+ * @category State machines
  */
 export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown> extends WatchHooks<Reply> {
   /** Encodes commands for the log, and replies for the session cache and for clients. */
@@ -137,6 +147,8 @@ export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown>
 /**
  * Thrown by a state machine that finds its stored state corrupt. The node stops serving that state, fetches a snapshot
  * from a peer and passes it to `restore`.
+ *
+ * @category State machines
  */
 export class StateCorruption extends Problem {
   /** The name of the error. */

@@ -24,7 +24,11 @@ import { fileStorage } from "../storage/file_storage.ts";
 import type { Address } from "../storage/storage.ts";
 import { tcpTransport, type TcpTransportOptions } from "../transport/tcp/tcp_transport.ts";
 
-/** Options of `runOnLeader` and `replicate`. The other settings of `startNode`, `tls` and `insecure` are passed on. */
+/**
+ * Options of `runOnLeader` and `replicate`. The other settings of `startNode`, `tls` and `insecure` are passed on.
+ *
+ * @category Start here
+ */
 export interface MemberOptions
   extends
     Partial<Omit<NodeSettings<never, never, never, never>, "id" | "cluster" | "stateMachine">>,
@@ -44,7 +48,11 @@ export interface MemberOptions
   readonly closeOnSignal?: boolean;
 }
 
-/** Options for a process that gets its id from discovery. It needs `address` or `listen`. */
+/**
+ * Options for a process that gets its id from discovery. It needs `address` or `listen`.
+ *
+ * @category Start here
+ */
 export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cluster"> {
   /** Leave it out. */
   readonly id?: undefined;
@@ -57,7 +65,11 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
   readonly expect?: number;
 }
 
-/** This process's membership in a cluster. Declare it with `await using`, or call `close`. */
+/**
+ * This process's membership in a cluster. Declare it with `await using`, or call `close`.
+ *
+ * @category Start here
+ */
 export interface ClusterMember {
   /** The underlying node, for status, membership changes and backups. */
   readonly node: Omit<RaftNode<never, unknown, never, unknown>, "propose" | "read" | "openSession" | "watch" | "close">;

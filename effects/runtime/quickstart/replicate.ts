@@ -10,7 +10,11 @@ import { type ClusterMember, invalidSetting, Member, startMember } from "./membe
 import { type DispatchOptions, type ReplicateOptions, Store } from "./store.ts";
 import type { StoreRequestOptions } from "./store_request.ts";
 
-/** State that several processes share. Every process can dispatch and read. States are deeply frozen. */
+/**
+ * State that several processes share. Every process can dispatch and read. States are deeply frozen.
+ *
+ * @category Start here
+ */
 export interface ReplicatedStore<State, Action> extends ClusterMember {
   /**
    * Like the other form, but resolves with what `result` selects from the states after and before the action, such as a
@@ -53,6 +57,8 @@ const ENTRIES_PER_SNAPSHOT = 2_000;
  * await using counter = await replicate({ id: 1, cluster }, (sum: number, add: number) => sum + add, 0);
  * console.log(await counter.dispatch(5));
  * ```
+ *
+ * @category Start here
  */
 export async function replicate<State, Action>(
   options: ReplicateOptions<NoInfer<State>>,

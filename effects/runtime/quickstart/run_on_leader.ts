@@ -24,6 +24,8 @@ import {
  * Work for the leader. It must stop when `signal` aborts, which happens before another process can take over. `fence` is
  * a 53-bit integer that increases with every new leader, even if the cluster is recreated: a resource that rejects lower
  * values is safe even from a paused former leader.
+ *
+ * @category Start here
  */
 export type LeaderJob = (signal: AbortSignal, fence: number) => unknown;
 
@@ -47,6 +49,8 @@ const SHUTDOWN_GRACE_MS = 5_000;
  * await using job = await runOnLeader({ id: 1, cluster }, (signal, fence) => sendInvoices(signal, fence));
  * await job.stopped;
  * ```
+ *
+ * @category Start here
  */
 export async function runOnLeader(
   options: MemberOptions | DiscoveringMemberOptions,

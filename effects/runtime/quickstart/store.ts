@@ -37,7 +37,11 @@ import {
 } from "./store_request.ts";
 import { Turns } from "./turns.ts";
 
-/** Options of `replicate`. */
+/**
+ * Options of `replicate`.
+ *
+ * @category Start here
+ */
 export type ReplicateOptions<State> = (MemberOptions | DiscoveringMemberOptions) & {
   /**
    * Converts a state that was stored by the lower `appVersion` `from`, or by raftfold before it had this option (0). It
@@ -48,7 +52,11 @@ export type ReplicateOptions<State> = (MemberOptions | DiscoveringMemberOptions)
   readonly migrate?: (state: any, from: number) => State;
 };
 
-/** Options of `dispatch`. */
+/**
+ * Options of `dispatch`.
+ *
+ * @category Start here
+ */
 export interface DispatchOptions extends StoreRequestOptions {
   /**
    * A string of 1 to 128 characters, such as a request's `Idempotency-Key` header. Repeating an applied action with its

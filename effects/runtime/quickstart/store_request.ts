@@ -12,7 +12,11 @@ import type { ProposeError, RequestOptions, WhyRejected } from "../node/raft_nod
 import { Problem, reasonOf } from "../problem.ts";
 import { NotJson } from "./frozen_json.ts";
 
-/** A failed `dispatch` or `read`. If the reducer threw, `cause` is its exception. */
+/**
+ * A failed `dispatch` or `read`. If the reducer threw, `cause` is its exception.
+ *
+ * @category Start here
+ */
 export class StoreError extends Problem {
   /** Always `"StoreError"`. */
   override name = "StoreError";
@@ -27,7 +31,11 @@ export class StoreError extends Problem {
   }
 }
 
-/** Options of `dispatch` and `read`. */
+/**
+ * Options of `dispatch` and `read`.
+ *
+ * @category Start here
+ */
 export interface StoreRequestOptions {
   /** The deadline in milliseconds, including the wait for a leader. Default: `requestTimeoutMs`, or else 30,000. */
   readonly timeoutMs?: number;

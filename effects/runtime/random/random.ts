@@ -13,7 +13,11 @@ export interface Random {
   bytes(length: number): Bytes;
 }
 
-/** The runtime's random number generators. */
+/**
+ * The runtime's random number generators.
+ *
+ * @category Custom components
+ */
 export const systemRandom: Random = {
   next: () => Math.random(),
   bytes: (length) => crypto.getRandomValues(new Uint8Array(length)),
@@ -24,7 +28,11 @@ export function randomName(random: Random, length = 8): string {
   return Array.from(random.bytes(length), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-/** A deterministic generator (mulberry32) for tests and simulations. Do not use it for secrets. */
+/**
+ * A deterministic generator (mulberry32) for tests and simulations. Do not use it for secrets.
+ *
+ * @category Custom components
+ */
 export function seededRandom(seed: number): Random {
   let state = seed >>> 0;
   const next = (): number => {

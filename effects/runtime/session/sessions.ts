@@ -40,7 +40,11 @@ export interface SessionLimits {
   readonly replyBytes?: number;
 }
 
-/** The default limits: 1,000,000 entries and 10,000 sessions. */
+/**
+ * The default limits: 1,000,000 entries and 10,000 sessions.
+ *
+ * @category Running a node
+ */
 export const SESSION_LIMITS: SessionLimits = { entries: 1_000_000, sessions: 10_000 };
 
 /** HTTP clients retry for up to 40 seconds, whatever the nodes' request timeout. */

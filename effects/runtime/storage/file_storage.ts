@@ -47,6 +47,8 @@ export interface FileStorageOptions {
  * const second = await storage.open();
  * assertEquals(E.isRight(second) && O.isSome(second.right.found.hardState), true);
  * ```
+ *
+ * @category Running a node
  */
 export function fileStorage(folder: string, options: FileStorageOptions = {}): Storage {
   const { disk, segmentBytes = 1 << 24, recordBytes = 1 << 20, clock = systemClock } = options;

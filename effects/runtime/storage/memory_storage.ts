@@ -7,7 +7,11 @@ import { memoryDisk } from "../disk/memory_disk.ts";
 import { fileStorage } from "./file_storage.ts";
 import type { Storage } from "./storage.ts";
 
-/** Returns a storage that keeps its data in memory. It can be closed and reopened, by one node at a time. */
+/**
+ * Returns a storage that keeps its data in memory. It can be closed and reopened, by one node at a time.
+ *
+ * @category Testing
+ */
 export function memoryStorage(): Storage {
   return fileStorage("memory", { disk: memoryDisk() });
 }

@@ -81,7 +81,11 @@ export interface RepairOptions {
   hasPeers(found: Pick<Found, "identity" | "peers">): boolean;
 }
 
-/** Persistent storage for a node's log, hard state and snapshots. */
+/**
+ * Persistent storage for a node's log, hard state and snapshots.
+ *
+ * @category Custom components
+ */
 export interface Storage {
   /** Opens the storage and locks it against other processes. Without `repair`, any corruption is an error. */
   open(repair?: RepairOptions): Promise<Either<StorageError, OpenStorage>>;
@@ -177,7 +181,11 @@ export interface SnapshotFile {
   close(): void;
 }
 
-/** An I/O error or corruption in a storage. */
+/**
+ * An I/O error or corruption in a storage.
+ *
+ * @category Custom components
+ */
 export class StorageFailure extends Problem {
   /** The name of the error. */
   override name = "StorageFailure";

@@ -29,7 +29,11 @@ export interface ProposalTrace {
   failed(reason: string): void;
 }
 
-/** Traces a node's proposals. */
+/**
+ * Traces a node's proposals.
+ *
+ * @category Logging and tracing
+ */
 export interface NodeTracer {
   /** Starts a trace as a child of the active span. Returns undefined if it is not sampled. */
   proposal(): ProposalTrace | undefined;

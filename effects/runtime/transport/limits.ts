@@ -43,7 +43,11 @@ export interface TransportLimits {
   readonly chunkBytes: number;
 }
 
-/** The default limits of the TCP transport. */
+/**
+ * The default limits of the TCP transport.
+ *
+ * @category Running a node
+ */
 export const DEFAULT_LIMITS: TransportLimits = {
   frameBytes: 64 * 1024 * 1024,
   helloBytes: 4096,

@@ -100,7 +100,11 @@ export interface TransportError {
 /** Why a request was definitely not sent. */
 export type WhyUnsent = "NoConnection" | "QueueFull" | "TooLarge";
 
-/** Connects a node to its peers. */
+/**
+ * Connects a node to its peers.
+ *
+ * @category Custom components
+ */
 export interface Transport {
   /** Starts listening. */
   open(local: LocalNode, handler: TransportHandler): Promise<Either<TransportError, OpenTransport>>;

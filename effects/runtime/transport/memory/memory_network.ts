@@ -42,6 +42,8 @@ export type { MemoryNetwork };
  * network.cut(1, 2);
  * assertEquals(typeof transport.open, "function");
  * ```
+ *
+ * @category Testing
  */
 export function memoryNetwork(
   clock: Clock,

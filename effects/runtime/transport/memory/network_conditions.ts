@@ -30,7 +30,11 @@ export interface LinkConditions {
   readonly snapshotBreaks: number;
 }
 
-/** No latency and no faults. */
+/**
+ * No latency and no faults.
+ *
+ * @internal
+ */
 export const GOOD_CONDITIONS: LinkConditions = {
   leastDelayMs: 0,
   mostDelayMs: 0,
@@ -52,7 +56,11 @@ export interface NetworkFaults {
   overtaken: number;
 }
 
-/** @deprecated Use {@linkcode NetworkFaults}. */
+/**
+ * @deprecated Use {@linkcode NetworkFaults}.
+ *
+ * @internal
+ */
 export interface Mishaps extends NetworkFaults {}
 
 /** Selects links by sender and receiver. */

@@ -55,6 +55,8 @@ export interface TcpTransportOptions {
  * ```ts ignore
  * tcpTransport({ listen: "10.0.0.1:7001", tls: { ca: "ca.pem", cert: "node-1.pem", key: "node-1.key" } });
  * ```
+ *
+ * @category Running a node
  */
 export function tcpTransport(options: TcpTransportOptions): Transport {
   return { open: (local, handler) => open(options, local, handler) };

@@ -11,7 +11,11 @@ import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { reasonOf } from "../../problem.ts";
 
-/** The DNS subject alternative name that the certificate of node `id` must contain. */
+/**
+ * The DNS subject alternative name that the certificate of node `id` must contain.
+ *
+ * @category Running a node
+ */
 export function certificateName(id: NodeId): string {
   return `node-${id}.raftfold`;
 }
