@@ -62,6 +62,8 @@ interface Outage {
   /** For each term, its candidates and the first line of each. */
   readonly terms: Map<number, Map<NodeId, number>>;
   stepDown: { readonly node: NodeId; readonly line: number } | null;
+  /** The last line on which the previous leader shows that it was still leading until then, or 0. */
+  leadingLine: number;
   /** The line on which the next leader appears, or 0. */
   endLine: number;
 }
@@ -102,11 +104,15 @@ export function findElectionHints(group: LogGroup): readonly Hint[] {
 }
 
 function newOutage(): Outage {
-  return { candidacies: new Map(), terms: new Map(), stepDown: null, endLine: 0 };
+  return { candidacies: new Map(), terms: new Map(), stepDown: null, leadingLine: 0, endLine: 0 };
 }
 
-function roundsOf({ candidacies }: Outage): number {
-  return [...candidacies.values()].reduce((max, { rounds }) => Math.max(max, rounds), 0);
+/** The most campaigns of one node, among those that were still campaigning after the previous leader was deposed. */
+function roundsOf({ candidacies, leadingLine }: Outage): number {
+  return [...candidacies.values()].reduce(
+    (max, { roundLines, rounds }) => leadingLine < roundLines[0] ? Math.max(max, rounds) : max,
+    0,
+  );
 }
 
 class Elections {
@@ -116,20 +122,24 @@ class Elections {
   readonly #group: LogGroup;
   #leader: NodeId = 0;
   #leaderTerm = 0;
+  #isLeading = false;
   /** The last line on which the latest leader got a response from a follower. */
   #leaderActiveLine = 0;
   #voters: readonly NodeId[] | null = null;
   /** An upper bound on each node's last entry. A node that is absent has shown no log. */
   readonly #logs = new Map<NodeId, EntryId>();
-  /** The nodes that show their responses: some line has one of them receiving or sending something. */
-  readonly #logged = new Set<NodeId>();
 
   constructor(group: LogGroup) {
     this.#group = group;
   }
 
   take({ happened, line, node }: LogEvent): void {
-    this.#logged.add(node);
+    // A leader that crashes logs nothing until it restarts. One that is deposed was up until then.
+    if (this.#isLeading && node === this.#leader && "status" in happened && happened.status.role !== "leader") {
+      const { isStart, role, term = 0 } = happened.status;
+      if (!isStart && role !== undefined && term > this.#leaderTerm) this.outage.leadingLine = line;
+      this.#isLeading = !isStart && role === undefined;
+    }
     if ("status" in happened) this.#takeStatus(node, happened.status, line);
     else if ("remark" in happened) this.#takeRemark(node, happened.remark, line);
     else if ("sent" in happened) this.#takeMessage(happened.sent, false, line);
@@ -234,6 +244,7 @@ class Elections {
     if (term === this.#leaderTerm) this.#leader = node;
     if (term <= this.#leaderTerm) return;
     this.#leader = node;
+    this.#isLeading = true;
     const ended = this.outage;
     ended.endLine = line;
     const minRounds = this.longestOutage === null ? 3 : roundsOf(this.longestOutage);
@@ -278,7 +289,7 @@ class Elections {
     const group = this.#group;
     // A node that is cut off campaigns in vain while the others work.
     const isLeaderless = ({ roundLines }: Candidacy): boolean =>
-      outage.endLine > 0 || this.#leaderActiveLine < roundLines[0];
+      Math.max(outage.leadingLine, outage.endLine > 0 ? 0 : this.#leaderActiveLine) < roundLines[0];
     const losing = [...outage.candidacies.values()]
       .filter((one) => isLeaderless(one) && (isDefaultLog(group) || !group.played.has(one.node)))
       .sort((a, b) => b.rounds - a.rounds);
@@ -341,9 +352,7 @@ class Elections {
       .filter((id) => id !== node).map((id) => ({ id, ...this.#voter(candidacy, id) }));
     const isQuiet = ({ answer, delivered, failed, sent }: Voter): boolean =>
       answer === null || Math.max(sent, delivered, failed) >= 2;
-    const deaf = peers.filter((peer) =>
-      isQuiet(peer) && peer.delivered >= Math.min(2, rounds) && !isDefaultLog(group) && this.#logged.has(node)
-    );
+    const deaf = peers.filter((peer) => isQuiet(peer) && peer.delivered >= Math.min(2, rounds) && !isDefaultLog(group));
     // Where sends are logged, a peer without a request is not known to have been asked.
     const silent = peers.filter((peer) =>
       isQuiet(peer) && peer.delivered === 0 && (peer.requestLine > 0 || !isDefaultLog(group))
@@ -359,7 +368,12 @@ class Elections {
     const isCutOff = isDefaultLog(group) && blocks(peers.filter(({ failed }) => failed > 0).length) && peers.length > 1;
     const minRounds = isSuspicious || isCutOff ? 1 : hasFailed(group) || isDefaultLog(group) ? 2 : 6;
     const opposed = deaf.length + silent.length + refusing.length;
-    if (rounds < minRounds || (isDefaultLog(group) ? opposed === 0 && rounds < 3 : !blocks(opposed))) return [];
+    if (
+      rounds < minRounds ||
+      (isDefaultLog(group)
+        ? opposed === 0 && (rounds < 3 || peers.some(({ answer }) => answer !== null))
+        : !blocks(opposed))
+    ) return [];
 
     const ids = (list: readonly { readonly id: NodeId }[]): string => nodesIn(group, ...list.map(({ id }) => id));
     const verb = (list: readonly unknown[], one: string, more: string): string => list.length === 1 ? one : more;

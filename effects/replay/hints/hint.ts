@@ -14,8 +14,8 @@ export type Quote = readonly [line: number, note: string];
 const MAX_QUOTES = 6;
 
 export const NO_QUORUM_CAUSE: string =
-  "A majority of the voters must be running and reachable. Check that those nodes " +
-  "are up, and check their peer addresses, firewalls and certificates.";
+  "A node can lead only while it reaches a majority of the voters. Either the others are down, or this node is cut off " +
+  "from them: check their processes, peer addresses, firewalls and certificates.";
 export const NO_ANSWER_CAUSE =
   "The handler sends no response or addresses it wrongly, or the link drops one direction.";
 export const LOST_DATA_CAUSE: string =

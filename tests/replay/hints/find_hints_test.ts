@@ -198,6 +198,11 @@ describe("hints from default logs", () => {
     );
   });
 
+  it("report no outage while the leader was up", () => {
+    const cutOff = preVotes.map((line) => line.replace(/^a/, "c").replace("to c", "to a"));
+    assertEquals(hintsIn([...cluster, ...cutOff, "a became follower at term 3", ...etcdElection("b", "a", 3)]), []);
+  });
+
   it("give the voter's reason", () => {
     const ignored =
       "b [logterm: 2, index: 9, vote: a] ignored MsgVote from c [logterm: 2, index: 9] at term 2: lease is not expired";
