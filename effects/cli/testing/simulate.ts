@@ -55,6 +55,17 @@ export function simulate(
   output: Output,
   overrides: Overrides = {},
 ): TaskEither<Problem, ExitCode> {
+  if (options.deployments) {
+    const { clients, leaseReads, nodes, profile, record, seconds, shrink } = options;
+    const isTuned = [clients, nodes, record, seconds, options.export].some((value) => value !== undefined);
+    if (isTuned || leaseReads || shrink || profile !== "chaos") {
+      return TE.left(new BadInput("--deployments accepts only --seeds, --minutes, --workers and --json."));
+    }
+    overrides = {
+      subject: new URL("../../testing/sim/deployment/run_deployment.ts", import.meta.url).href,
+      ...overrides,
+    };
+  }
   return pipe(
     TE.fromEither(historyDestinationOf(options)),
     TE.flatMap((histories) => TE.tryCatch(() => run(batchOf(options, histories), output, overrides), cannotWrite)),
@@ -92,13 +103,15 @@ async function run(batch: Batch, output: Output, overrides: Overrides): Promise<
   const report: SimulationReport = {
     seeds: describeSeeds(sums.ranges),
     profile,
+    ...batch.deployments && { deployments: true },
     workers,
     elapsedMs: Math.round(elapsedMs),
     tally: sums.tally,
     failures,
     ...missingPairs(sums.tally.coverage),
     unexpected: unexpectedPairs(sums.tally.coverage),
-    complete: profile === "chaos" && sums.tally.runs >= FULL_COVERAGE_RUNS && hasDefaultSize(plan),
+    complete: !batch.deployments && profile === "chaos" && sums.tally.runs >= FULL_COVERAGE_RUNS &&
+      hasDefaultSize(plan),
   };
   if (json) output.out(JSON.stringify(reportToJson(report)));
   else if (histories.type === "Lines") {

@@ -31,8 +31,10 @@ export async function investigateFailures(
   for (const outcome of failed) {
     const { failure, plan: { seed } } = outcome;
     const repeat = reproCommand(options, seed);
-    if (runs.length >= MAX_DETAILED_FAILURES) {
-      runs.push({ seed, failure: { ...failure, story: [] }, repeat, smallest: null });
+    const isDetailed = runs.length < MAX_DETAILED_FAILURES;
+    // A deployment has no schedule to shrink, and its story has what discovery decided.
+    if (!isDetailed || options.deployments) {
+      runs.push({ seed, failure: isDetailed ? failure : { ...failure, story: [] }, repeat, smallest: null });
       continue;
     }
     const progress = new Progress(output, SHRINK_RUNS);
@@ -51,8 +53,9 @@ export async function investigateFailures(
 
 /** The command line that runs `seed` again. */
 function reproCommand(
-  { profile, nodes, clients, seconds, leaseReads }: SimulateCommandOptions,
+  { profile, nodes, clients, seconds, leaseReads, deployments }: SimulateCommandOptions,
   seeds: number,
 ): string {
+  if (deployments) return commandLine("simulate", { seeds, deployments });
   return commandLine("simulate", { seeds, profile, nodes, clients, seconds, leaseReads });
 }

@@ -29,6 +29,7 @@ export const simulateOptions = {
     decimalNumber(PLAN_LIMITS.seconds),
   ),
   leaseReads: flag("enable lease reads (default: chosen by the seed)"),
+  deployments: flag("simulate discovery instead: stale DNS, reused addresses, rollouts and lost volumes"),
   workers: optional(
     "<n>",
     "number of parallel runs (default: one per core)",

@@ -14,6 +14,8 @@ export interface SimulationReport {
   /** The seeds, in command-line syntax. */
   readonly seeds: string;
   readonly profile: string;
+  /** Set if deployments were simulated, for which reducer steps are not counted. */
+  readonly deployments?: boolean;
   readonly workers: number;
   readonly elapsedMs: number;
   readonly tally: Tally;
@@ -36,6 +38,7 @@ export function hasPassed({ failures, missing, unexpected, complete }: Simulatio
 
 /** The report as a table, followed by the failures. */
 export function describeReport(report: SimulationReport): readonly string[] {
+  if (report.deployments) return [...summary(report), ...report.failures.flatMap(describeFailed)];
   return [
     ...summary(report),
     "",
@@ -62,7 +65,12 @@ function summary(report: SimulationReport): readonly string[] {
   const { tally, seeds, profile, workers, elapsedMs, failures } = report;
   const { answered, rejected, unknown } = tally.requests;
   const rows: readonly (readonly [string, string])[] = [
-    ["runs", `${formatCount(tally.runs)}: seeds ${seeds}, profile ${profile}, ${workers} at a time`],
+    [
+      "runs",
+      `${formatCount(tally.runs)}: seeds ${seeds}, ${
+        report.deployments ? "deployments" : `profile ${profile}`
+      }, ${workers} at a time`,
+    ],
     [
       "simulated",
       `${(tally.simulatedMs / 3_600_000).toFixed(2)} hours in ${(elapsedMs / 1000).toFixed(1)} s: ` +
@@ -79,7 +87,8 @@ function summary(report: SimulationReport): readonly string[] {
     ],
     ["failures", failures.length === 0 ? "none" : `${formatCount(failures.length)} of ${formatCount(tally.runs)} runs`],
   ];
-  return table(rows, 11);
+  const uncounted = report.deployments ? ["steps", "elections", "commits", "snapshots"] : [];
+  return table(rows.filter(([name]) => !uncounted.includes(name)), 11);
 }
 
 /** The number of messages handled, by type and role. "-" marks unreachable pairs. */

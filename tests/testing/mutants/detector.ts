@@ -27,6 +27,8 @@ export interface Simulation {
   readonly idle?: boolean;
   /** Whether clients use the Redis workload. */
   readonly scripts?: boolean;
+  /** Whether to simulate deployments with discovery, for which only the seeds matter. */
+  readonly deployments?: boolean;
   /** Whether each seed runs twice to check determinism. */
   readonly twice?: boolean;
   /** The maximum number of seeds, starting at 1. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { CLIENTS } from "./list/clients.ts";
+import { DISCOVERY } from "./list/discovery.ts";
 import { DURABILITY } from "./list/durability.ts";
 import { ELECTIONS } from "./list/elections.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
@@ -18,4 +19,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY,
   ...CLIENTS,
   ...RUNTIME,
+  ...DISCOVERY,
 ];

@@ -5,6 +5,7 @@
  */
 import { redisSubject } from "../../../effects/testing/sim/batch/kv_subject.ts";
 import { clientWorkload } from "../../../effects/testing/sim/clients/workload.ts";
+import { subject as deployments } from "../../../effects/testing/sim/deployment/run_deployment.ts";
 import { kvApp } from "../../../effects/testing/sim/kv_app.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import type { RunOutcome } from "../../../effects/testing/sim/observe/outcome.ts";
@@ -20,9 +21,16 @@ export async function runDetector(simulation: Simulation): Promise<Found> {
   const { compaction, durable, events, faults, idle, limit, plan, profile, scripts, twice } = simulation;
   const workload = idle === true ? () => nobody : clientWorkload;
   const run = async (plan: Plan): Promise<RunOutcome> =>
-    scripts ? (await redisSubject.run(plan)).outcome : await runPlan(kvApp({ durable }), plan, { workload });
+    simulation.deployments
+      ? (await deployments.run(plan)).outcome
+      : scripts
+      ? (await redisSubject.run(plan)).outcome
+      : await runPlan(kvApp({ durable }), plan, { workload });
   for (let seed = 1; seed <= limit; seed++) {
-    const drawn = makePlan(seed, { ...plan, faults: { ...PROFILES[profile], ...faults } });
+    const drawn = makePlan(seed, {
+      ...plan,
+      faults: { ...PROFILES[profile], ...faults },
+    });
     const made = { ...drawn, compaction: compaction ?? drawn.compaction, events: events ?? drawn.events };
     const { failure, hash } = await run(made);
     if (failure !== null) return { check: failure.check, sentence: failure.sentence, count: seed };

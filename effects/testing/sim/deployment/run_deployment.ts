@@ -1,0 +1,270 @@
+/**
+ * Simulates a deployment that relies on discovery, beside a neighbor that shares its IP addresses. An operator rolls it
+ * out, scales it and replaces its volumes, and a second fault strikes during each replacement.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import { SimulatedClock } from "../../../runtime/clock/simulated_clock.ts";
+import { wait } from "../../../runtime/clock/clock.ts";
+import { reasonOf } from "../../../runtime/problem.ts";
+import { type Random, seededRandom } from "../../../runtime/random/random.ts";
+import { emptyFaultCounts } from "../../trials/faults.ts";
+import type { Subject } from "../batch/subject.ts";
+import type { Failure, RunOutcome } from "../observe/outcome.ts";
+import { emptyTally } from "../observe/tally.ts";
+import { Trace } from "../observe/trace.ts";
+import type { Plan } from "../plan/plan.ts";
+import { Deployment, type Environment, type Pod } from "./deployment.ts";
+import { MAX_DNS_LAG_MS, PodNetwork } from "./pod_network.ts";
+
+/** Runs `simulate --deployments`. Of a plan, it uses only the seed. */
+export const subject: Subject = {
+  run: async (plan) => ({ outcome: await new DeploymentRun(plan).outcome(), history: () => "" }),
+};
+
+/** The time for every pod to become ready. It allows for stale answers at the leader and then at the new node. */
+const RECOVERY_MS = 8 * MAX_DNS_LAG_MS;
+
+/** How long two clusters may both serve once each can find the other. */
+const MEETING_MS = 4 * MAX_DNS_LAG_MS;
+
+class DeploymentRun {
+  readonly #plan: Plan;
+  readonly #clock = new SimulatedClock();
+  readonly #random: Random;
+  readonly #trace = new Trace(this.#clock, false);
+  readonly #network: PodNetwork;
+  readonly #own: Deployment;
+  readonly #neighbor: Deployment;
+  readonly #faults = emptyFaultCounts();
+  #failure: Failure | null = null;
+  #isOver = false;
+  /** The number of writes per 100 ms. */
+  #load = 0.1;
+
+  constructor(plan: Plan) {
+    this.#plan = plan;
+    const random = this.#random = seededRandom(plan.seed);
+    const network = this.#network = new PodNetwork(this.#clock, random);
+    const environment: Environment = {
+      ...{ clock: this.#clock, network, owners: new Map(), random },
+      tell: (sentence) => this.#trace.tell(sentence),
+      fail: (check, sentence) => this.#fail(check, sentence),
+    };
+    const style = [
+      { isShared: false, advertises: true },
+      { isShared: true, advertises: true },
+      { isShared: false, advertises: true, expect: 1 },
+      { isShared: true, advertises: false },
+      { isShared: false, advertises: false },
+    ][plan.seed % 5];
+    // The neighbor often has the same names in another namespace.
+    const service = this.#pick(["kv", "other"]);
+    this.#own = new Deployment({ ...style, namespace: "own", service: "kv" }, environment);
+    this.#neighbor = new Deployment({ ...style, namespace: "neighbor", service, expect: undefined }, environment);
+    this.#trace.tell(`The deployment is ${JSON.stringify(style)}.`);
+  }
+
+  async outcome(): Promise<RunOutcome> {
+    const clock = this.#clock;
+    const unexpected = (error: unknown): void => this.#fail("No unexpected exceptions", reasonOf(error));
+    this.#operate().catch(unexpected).finally(() => this.#isOver = true);
+    this.#useCluster().catch(unexpected);
+    await clock.runUntil(() => this.#isOver, 100 * RECOVERY_MS).catch(unexpected);
+    if (!this.#isOver) this.#fail("The run ends", "the operator is still waiting");
+    const [failure, { hash }, { requests }] = [this.#failure, this.#trace, this.#own];
+    const tally = { ...emptyTally(), runs: 1, simulatedMs: clock.now(), requests, faults: this.#faults };
+    await clock.waitFor(
+      Promise.all([this.#own, this.#neighbor].flatMap(({ pods }) => pods.map((pod) => pod.kill?.()))),
+    );
+    return { plan: this.#plan, failure, hash, tally: { ...tally, commits: this.#own.acknowledged.length } };
+  }
+
+  /** Writes through random pods, and checks both deployments all the while. */
+  async #useCluster(): Promise<void> {
+    while (!this.#isOver) {
+      await wait(100, this.#clock);
+      for (const deployment of [this.#own, this.#neighbor]) deployment.check();
+      for (let due = this.#load - this.#random.next(); due > 0; due--) void this.#own.write(this.#pick(this.#own.pods));
+    }
+  }
+
+  async #operate(): Promise<void> {
+    const own = this.#own;
+    for (const deployment of [own, this.#neighbor]) for (let i = 0; i < 3; i++) deployment.add();
+    // Pods restart while they bootstrap, so that their addresses pass from one to another.
+    for (let i = 0; i < 8; i++) {
+      const deployment = this.#pick([own, own, this.#neighbor]);
+      await this.#restart(deployment, this.#pick(deployment.pods), 2_000);
+    }
+    for (const deployment of [own, this.#neighbor]) for (const pod of deployment.pods) deployment.start(pod);
+    await this.#recover(this.#neighbor);
+    await this.#recover(own);
+    const episodes = [this.#rollOut, this.#reuseAddress, this.#replace, this.#replaceUnderLoad, this.#blackOut];
+    while (episodes.length > 0) {
+      const [episode] = episodes.splice(Math.floor(this.#random.next() * episodes.length), 1);
+      await episode.call(this);
+      await this.#recover(own);
+    }
+    await this.#recover(this.#neighbor);
+    for (const { name, node } of own.pods) {
+      const expected = [...own.acknowledged];
+      const read = await node?.read(null, { timeoutMs: 20_000 });
+      const values = new Set(read !== undefined && E.isRight(read) ? read.right : []);
+      const lost = expected.find((value) => !values.has(value));
+      if (lost !== undefined) this.#fail("Lasting Writes", `${name} lacks the acknowledged write ${lost}`);
+    }
+  }
+
+  // ---- Episodes ----
+
+  /** Restarts each pod once the previous one is ready. One may come back without its volume. */
+  async #rollOut(): Promise<void> {
+    const own = this.#own;
+    const unlucky = this.#pick([...own.pods, null, null]);
+    this.#trace.tell("A rollout begins.");
+    for (const pod of own.pods.toReversed()) {
+      await this.#restart(own, pod, 2_000, pod === unlucky);
+      await this.#recover(own);
+    }
+  }
+
+  /** A member is rescheduled with its data, and meanwhile an empty pod gets its address, or the reverse. */
+  async #reuseAddress(): Promise<void> {
+    const [own, neighbor] = [this.#own, this.#neighbor];
+    const [moved, stranger] = [this.#pick(own.pods), this.#pick(neighbor.pods)];
+    const canGrow = own.pods.length < 5 && (own.configuration.advertises || own.configuration.isShared);
+    await own.stop(moved);
+    this.#faults.crashes++;
+    if (this.#random.next() < 0.5) await this.#restart(neighbor, stranger, 0, this.#random.next() < 0.5);
+    if (canGrow) own.start(own.add());
+    await this.#sleep(this.#random.next() * MAX_DNS_LAG_MS);
+    own.start(moved);
+    await this.#recover(neighbor);
+  }
+
+  /** A volume is lost, and something else fails before the replacement is ready. */
+  async #replace(): Promise<void> {
+    const own = this.#own;
+    const pod = this.#pick(own.pods);
+    const other = own.pods.find((one) => one !== pod && one.node?.status().role === "leader") ??
+      this.#pick(own.pods.filter((one) => one !== pod));
+    await this.#restart(own, pod, 2_000, true);
+    const secondFault = this.#pick([
+      () => this.#restart(own, other, 3_000),
+      () => this.#restart(own, pod, 1_000),
+      () => this.#restart(own, pod, 1_000, true),
+      () => void (this.#network.outageUntil = this.#clock.now() + 10_000),
+    ]);
+    await this.#sleep(this.#random.next() * 1_500);
+    await secondFault();
+  }
+
+  /** The new member is far away, so under load it always lacks the entries of a round trip. */
+  async #replaceUnderLoad(): Promise<void> {
+    const own = this.#own;
+    if (!own.configuration.advertises) return;
+    const learners = () => own.pods.flatMap(({ node }) => node?.status().configuration.learners ?? []);
+    const highest = Math.max(...own.pods.flatMap(({ node }) => node?.status().members.map(({ id }) => id) ?? []));
+    const setDelay = (ms: number): void => {
+      for (const where of [{ from: highest + 1 }, { to: highest + 1 }]) {
+        this.#network.conditions.set({ leastDelayMs: ms, mostDelayMs: ms }, where);
+      }
+    };
+    setDelay(150);
+    this.#faults.slowLinks++;
+    await this.#restart(own, this.#pick(own.pods.slice(1)), 0, true);
+    for (let i = 0; i < 400 && !learners().includes(highest + 1); i++) await this.#sleep(100);
+    this.#load = 50;
+    const learner = () => own.pods.find(({ node }) => node?.id === highest + 1)?.node;
+    for (let served = 0, tries = 0; tries < 8 && learners().includes(highest + 1); tries++) {
+      const barrier = await learner()?.barrier({ timeoutMs: 800 });
+      if (barrier !== undefined && E.isRight(barrier) && ++served === 5) {
+        this.#fail("A learner that keeps up is promoted", `node ${highest + 1} serves reads but does not vote`);
+      }
+      await this.#sleep(700);
+    }
+    this.#load = 0.1;
+    setDelay(1);
+  }
+
+  /** Every pod stops, and the neighbor takes their addresses. The first loses its volume and starts before the others. */
+  async #blackOut(): Promise<void> {
+    const own = this.#own;
+    this.#faults.blackouts++;
+    for (const pod of own.pods) await own.stop(pod, { wipe: pod === own.pods[0] });
+    const strangers = this.#neighbor.pods.slice(1);
+    for (const pod of strangers) await this.#neighbor.stop(pod);
+    this.#network.reverseReleased();
+    for (const pod of strangers) this.#neighbor.start(pod);
+    for (const pod of own.pods) {
+      own.start(pod);
+      await this.#sleep(this.#random.next() * (pod === own.pods[0] ? MAX_DNS_LAG_MS : 2_000));
+    }
+    await this.#recover(this.#neighbor);
+  }
+
+  async #restart(deployment: Deployment, pod: Pod, maxDownMs: number, wipe = false): Promise<void> {
+    this.#faults[wipe ? "wipedDisks" : "crashes"]++;
+    await deployment.stop(pod, { wipe });
+    await this.#sleep(this.#random.next() * maxDownMs);
+    deployment.start(pod);
+  }
+
+  /** Waits until the pods are exactly the voters, and meanwhile does what the nodes' messages ask for. */
+  async #recover(deployment: Deployment): Promise<void> {
+    const { configuration: { advertises, namespace }, pods } = deployment;
+    const goneSince = new Map<number, number>();
+    for (let began = this.#clock.now();; await this.#sleep(1_000)) {
+      const elapsedMs = this.#clock.now() - began;
+      const ready = await Promise.all(pods.map((pod) => deployment.isReady(pod)));
+      const member = pods[ready.indexOf(true)]?.node;
+      const gone = member?.status().members.map(({ id }) => id).filter((id) =>
+        !pods.some(({ node }) => node?.id === id)
+      );
+      if (ready.every(Boolean) && gone?.length === 0) return;
+      for (const pod of pods.filter(({ isSuperseded }) => isSuperseded)) {
+        await this.#restart(deployment, pod, 0, true);
+        began = this.#clock.now();
+      }
+      // Without configured names, a node cannot prove that it replaces a member, so the operator removes that member.
+      for (const id of advertises ? [] : gone ?? []) {
+        const since = goneSince.get(id) ?? this.#clock.now();
+        goneSince.set(id, since);
+        if (this.#clock.now() - since < 2 * MAX_DNS_LAG_MS) continue;
+        this.#trace.tell(`The operator removes node ${id} in ${namespace}.`);
+        await member?.changeMembers({ remove: [id] });
+      }
+      if (elapsedMs > MEETING_MS) {
+        const serving = new Set(
+          (await Promise.all(pods.map((pod) => deployment.write(pod)))).flatMap((id) => id ?? []),
+        );
+        if (serving.size > 1) {
+          this.#fail("Clusters that have met do not both serve", `${[...serving].join(" and ")} do`);
+        }
+      }
+      if (elapsedMs > RECOVERY_MS) {
+        const states = pods.map(({ name, node }, i) =>
+          `${name} (${ready[i] ? "ready" : `id ${node?.id ?? "unknown"}`})`
+        );
+        this.#fail("The cluster recovers", `in ${namespace}: ${states.join(", ")}`);
+      }
+    }
+  }
+
+  /** Never resolves once the run is over, which ends the operator's work. */
+  async #sleep(ms: number): Promise<void> {
+    await wait(ms, this.#clock);
+    if (this.#isOver) await new Promise(() => {});
+  }
+
+  #pick<A>(options: readonly A[]): A {
+    return options[Math.floor(this.#random.next() * options.length)];
+  }
+
+  #fail(check: string, sentence: string): void {
+    if (!this.#isOver) this.#failure = { check, sentence, at: this.#clock.now(), story: this.#trace.lines };
+    this.#isOver = true;
+  }
+}

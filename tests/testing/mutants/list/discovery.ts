@@ -1,0 +1,76 @@
+/**
+ * Mutants that revert the safeguards of discovery.
+ *
+ * @module
+ */
+import type { Simulation } from "../detector.ts";
+import type { Mutant } from "../mutant.ts";
+
+const CLIENT = "effects/runtime/node/discovery.ts";
+const SERVER = "effects/runtime/node/discovery_server.ts";
+
+const DEPLOYMENTS: Simulation = { by: "simulator", profile: "calm", deployments: true, limit: 60 };
+
+export const DISCOVERY: readonly Mutant[] = [
+  {
+    name: "shared-name-is-one-node",
+    area: "shell",
+    file: CLIENT,
+    find: "const DEFAULT_SHARED_EXPECT = 3;",
+    replace: "const DEFAULT_SHARED_EXPECT = 1;",
+    description: "A node that finds only itself under the name of all nodes bootstraps a cluster of its own.",
+    detector: DEPLOYMENTS,
+    expected: ["A deployment forms one cluster"],
+  },
+  {
+    name: "joins-any-cluster-that-answers",
+    area: "shell",
+    file: CLIENT,
+    find: "isListedCluster(cluster, peers, this.#options.address)",
+    replace: "true",
+    also: [{ file: SERVER, find: "shared !== undefined && !isSeedMember &&", replace: "false &&" }],
+    description: "An empty node follows a stale DNS answer into another cluster.",
+    detector: DEPLOYMENTS,
+    expected: ["Nodes join only their own cluster", "The cluster recovers"],
+  },
+  {
+    name: "stale-name-replaces-a-member",
+    area: "shell",
+    file: SERVER,
+    find: "return isProven ?",
+    replace: "return true ?",
+    description: "A silent member is removed because its name or IP address leads to an empty node.",
+    detector: DEPLOYMENTS,
+    expected: ["No member with data is removed"],
+  },
+  {
+    name: "second-cluster-keeps-serving",
+    area: "shell",
+    file: SERVER,
+    find: "if (why === null ||",
+    replace: "if (true ||",
+    description: "A sole founder that lost its volume serves an empty cluster beside the original.",
+    detector: DEPLOYMENTS,
+    expected: ["Clusters that have met do not both serve"],
+  },
+  {
+    name: "distant-learner-is-never-promoted",
+    area: "shell",
+    file: "effects/runtime/node/membership.ts",
+    find: "this.#commits.at(0)?.index ?? commit",
+    replace: "commit",
+    description: "Under load, a distant learner never comes within a fixed number of entries.",
+    detector: DEPLOYMENTS,
+    expected: ["A learner that keeps up is promoted"],
+  },
+  {
+    name: "restart-announces-an-old-address",
+    area: "shell",
+    file: "effects/runtime/node/start_node.ts",
+    find: "discovery.address ?? formerAddress",
+    replace: "settings.address ?? formerAddress",
+    description: "A member that goes by its IP address keeps announcing the one that it had before a restart.",
+    detector: DEPLOYMENTS,
+    expected: ["The cluster recovers"],
+  },
+];

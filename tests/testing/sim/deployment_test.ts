@@ -1,0 +1,25 @@
+import { assertEquals, assertGreater, assertMatch } from "@std/assert";
+import { simulateCommand } from "../../../effects/cli/testing/testing_commands.ts";
+import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { subject } from "../../../effects/testing/sim/deployment/run_deployment.ts";
+import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
+import { CALM } from "../../../effects/testing/trials/faults.ts";
+import { longTest } from "../../long.ts";
+
+longTest("every style of deployment survives a lying resolver, and a seed repeats its run", async () => {
+  const run = async (seed: number) => (await subject.run(makePlan(seed, { faults: CALM }))).outcome;
+  const hashes: string[] = [];
+  for (const seed of [5, 6, 7, 8, 9, 5]) {
+    const { failure, hash, tally } = await run(seed);
+    assertEquals(failure, null);
+    assertGreater(tally.requests.answered, 0);
+    hashes.push(hash);
+  }
+  assertEquals(hashes.at(-1), hashes[0]);
+});
+
+Deno.test("simulate --deployments rejects the options that it would ignore", async () => {
+  const output = new CapturedOutput();
+  assertEquals(await simulateCommand.run({ deployments: true, nodes: "5" }, output), 2);
+  assertMatch(output.errors.join(), /accepts only --seeds/);
+});
