@@ -63,7 +63,7 @@ export function doctor(
     TE.map((answers): ExitCode => {
       const findings = diagnoseCollected(answers);
       output.out(json ? asJson(findings, answers) : asText(findings, answers));
-      return findings.length + describeForeign(answers).length === 0 ? 0 : 1;
+      return [...findings, ...describeForeign(answers), ...describeDiscovering(answers)].length === 0 ? 0 : 1;
     }),
   );
 }
@@ -88,11 +88,11 @@ function checkAddress(text: string): Either<Problem, void> {
   return pipe(parseAddress(text), E.bimap((why) => new BadInput(`Invalid address ${text}: ${why}.`), () => undefined));
 }
 
-/** Requires at least one report. */
+/** Requires that at least one node answered. */
 function checkReports(answers: CollectedReports): Either<Problem, CollectedReports> {
   const { reports, unanswered } = answers;
   const tried = unanswered.map(({ address, why }) => `${address} (${why})`).join(", ");
-  if (reports.length === 0) {
+  if (reports.length === 0 && !unanswered.some(({ isDiscovering }) => isDiscovering)) {
     const advice = unanswered.some(({ isRefused }) => isRefused)
       ? TOKEN_ADVICE
       : "If none is running, read their logs or run explain on their recordings.";
@@ -121,16 +121,20 @@ function asText(findings: readonly Finding[], answers: CollectedReports): string
   const { reports, unanswered } = answers;
   const shown = sortByImportance(findings);
   const more = findings.length - shown.length;
-  const problems = [...describeForeign(answers), ...shown.map(describeFinding)];
+  const problems = [...describeForeign(answers), ...shown.map(describeFinding), ...describeDiscovering(answers)];
   const lines = [
     ...problems.length === 0 ? ["No problem was found."] : problems,
     ...adviseCollected(findings, answers).map((step) => `Next: ${step}`),
     "",
     ...more === 0 ? [] : [`${more} more, older or less severe: see --json.`],
-    describeScope(reports),
+    reports.length === 0 ? "No member of a cluster answered." : describeScope(reports),
     ...describeMissing(reports, unanswered),
   ];
   return lines.map(escapeControls).join("\n");
+}
+
+function describeDiscovering({ unanswered }: CollectedReports): readonly string[] {
+  return unanswered.filter(({ isDiscovering }) => isDiscovering).map(({ address, why }) => `At ${address}: ${why}`);
 }
 
 /** Ongoing findings first, then those with consequences, then the most recent. */
@@ -155,7 +159,7 @@ function describeScope(reports: readonly NodeReport[]): string {
 }
 
 function describeMissing(reports: readonly NodeReport[], unanswered: readonly MissingReport[]): readonly string[] {
-  const silent = unanswered.map(({ address, id, why }) =>
+  const silent = unanswered.filter(({ isDiscovering }) => !isDiscovering).map(({ address, id, why }) =>
     `No report from ${id === null ? "the node" : `node ${id}`} at ${address}: ${why}.`
   );
   const known = new Set([...removedIn(reports), ...reports.map(({ id }) => id), ...unanswered.map(({ id }) => id)]);

@@ -165,7 +165,7 @@ function describePlan({ id, commit, last, lastTerm, removed }: RecoveryPlan): re
     `Node ${id} becomes the only member of its cluster.`,
     removed.length === 0
       ? "No other member is removed."
-      : `Removed permanently: ${nodesInWords(removed)}. They must never be started again.`,
+      : `Removed permanently: ${nodesInWords(removed)}. Their data directories must never be used again.`,
     `Lost: anything the others committed after index ${last}, term ${lastTerm}, where this node's log ends.`,
     uncommitted === 0
       ? "All of this node's entries are known to be committed."
@@ -179,7 +179,8 @@ function nextSteps({ id, data, store }: RecoverOptions, identity: Option<Identit
   const first = O.isSome(identity) ? formatMembers(identity.value.members) : "";
   const serve = `deno run -A effects/cli.ts serve --cluster ${first}`;
   return [
-    `Start node ${id} with the same initial members as before:`,
+    `With --discover, start node ${id} with its usual options. Nodes with empty data directories then join by themselves.`,
+    `Otherwise start node ${id} with the same initial members as before:`,
     `  ${serve} --id ${id} --data ${data}${store === "memory" ? " --store memory" : ""} --resp HOST:PORT`,
     "Then add other nodes, each with an unused id, --join and an empty data directory:",
     `  ${serve} --id NEW --join --listen HOST:PORT --data DIR, and RAFT MEMBER ADD NEW HOST:PORT`,

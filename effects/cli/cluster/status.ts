@@ -8,6 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { systemClock } from "../../runtime/clock/clock.ts";
+import { discoveryMessageIn } from "../../runtime/diagnosis/fetch_reports.ts";
 import { readAtMost } from "../../runtime/http/read_at_most.ts";
 import { refused } from "../../runtime/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
@@ -31,6 +32,12 @@ const LOCAL_NODES = ["127.0.0.1:6480", "127.0.0.1:6481", "127.0.0.1:6482"];
 const TIMEOUT_MS = 8_000;
 const MAX_RESPONSE_BYTES = 1 << 20;
 
+/** The overview of a node that waits in discovery. */
+const NO_CLUSTER: ClusterStatus = {
+  ...{ health: "unavailable", problems: [], notes: [], members: [], failureTolerance: null },
+  ...{ cluster: "", leader: null, term: 0, commit: 0, observer: 0 },
+};
+
 const HTTP_STATUS_HINTS: Readonly<Record<number, string>> = {
   401: `missing or wrong token; use --token-file or ${TOKEN_VARIABLE}`,
   403: "this host name is not allowed; see serve --allow-host",
@@ -48,7 +55,8 @@ export function status({ json, nodes, tokenFile }: StatusOptions, output: Output
     for (const url of urls.right) {
       const answer = await fetchStatus(url, authorizationHeaders(token.right));
       if (E.isLeft(answer)) failures.push(`${url} (${answer.left})`);
-      else overview = answer.right;
+      // A member says more than a node that has not joined yet.
+      else if (overview === undefined || answer.right.members.length > 0) overview = answer.right;
       // An unavailable node may be on the minority side of a partition, so the next one is asked too.
       if (overview !== undefined && overview.health !== "unavailable") break;
     }
@@ -74,6 +82,8 @@ async function fetchStatus(url: string, headers: HeadersInit): Promise<Either<st
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MAX_RESPONSE_BYTES);
+    const waiting = response.status === 503 ? discoveryMessageIn(body) : null;
+    if (waiting !== null) return E.right({ ...NO_CLUSTER, problems: [waiting] });
     if (!response.ok) return E.left(HTTP_STATUS_HINTS[response.status] ?? `HTTP status ${response.status}`);
     const value: unknown = JSON.parse(new TextDecoder().decode(O.toUndefined(body)));
     return ClusterStatus.is(value) ? E.right(value) : notStatus;

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { readdir } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -16,6 +16,8 @@ import { linesOfSentences } from "../../replay/explain/sentence.ts";
 import type { TimeRange } from "../../replay/explain/format_time.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
 import { foreignLogOf, reportsOf } from "../../replay/open/read_recordings.ts";
+import { classifyPath } from "../../replay/open/find_recordings.ts";
+import { clustersBelow } from "../../replay/open/search_folder.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
@@ -90,10 +92,17 @@ function explainRecordings(
 
 /** A node that waits in discovery has recorded nothing, which must not hide what the other nodes recorded. */
 async function withoutEmptyDirectories(paths: readonly string[], output: Output): Promise<readonly string[]> {
-  const entries = await Promise.all(paths.map((path) => readdir(path).catch(() => null)));
-  const empty = paths.filter((_, i) => entries[i]?.length === 0);
+  const empty: string[] = [];
+  for (const path of paths) {
+    const isDirectory = (await stat(path).catch(() => null))?.isDirectory();
+    if (isDirectory && (await clustersBelow(path)).length === 0 && await classifyPath(path) === "other") {
+      empty.push(path);
+    }
+  }
   if (empty.length === paths.length) return paths;
-  for (const path of empty) output.err(`Skipped ${path}: it is empty. A node records nothing until it has an id.`);
+  for (const path of empty) {
+    output.err(`Skipped ${path}: it holds no recording. A node records nothing until it has an id.`);
+  }
   return paths.filter((path) => !empty.includes(path));
 }
 

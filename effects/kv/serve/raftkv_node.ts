@@ -38,6 +38,7 @@ import { announcedAddresses, withConfiguredHost } from "./announced_addresses.ts
 import { ClientLimit } from "./client_limit.ts";
 import { logLimitIn, segmentBytesOf } from "./log_limit.ts";
 import { NodeHistograms } from "./node_histograms.ts";
+import { whileServingReason } from "./waiting_server.ts";
 import { openFiles } from "./open_files.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
 import { tokenFile } from "../../runtime/http/token_file.ts";
@@ -91,7 +92,11 @@ type KvNodeSettings = NodeSettings<KvCommand, KvReply, KvQuery, KvAnswer>;
 type PlacedNode = FixedPlacement & Pick<KvNodeSettings, "acceptJoins" | "address" | "seeds" | "storage" | "transport">;
 
 /** Creates the storage and transport, and waits for discovery if the node has no fixed id. */
-export async function place(settings: RaftKvSettings, { logger, signal }: NodeContext): Promise<PlacedNode> {
+export async function place(
+  settings: RaftKvSettings,
+  { logger, signal }: NodeContext,
+  onWait?: (reason: string) => void,
+): Promise<PlacedNode> {
   const { advertise, compactBytes, data, insecure, listen, placement, tls } = settings;
   const local = {
     address: advertise ?? (isDialable(listen) ? listen : undefined),
@@ -99,7 +104,7 @@ export async function place(settings: RaftKvSettings, { logger, signal }: NodeCo
     transport: tcpTransport({ listen, advertise, tls, insecure, signal }),
   };
   if ("id" in placement) return { ...local, ...placement };
-  const discovered = await discoverCluster({ ...local, ...placement, logger, signal });
+  const discovered = await discoverCluster({ ...local, ...placement, logger, onWait, signal });
   // A restart must not replace the recorded DNS name with the listen address.
   const isListed = discovered.address !== undefined && placement.peers.includes(discovered.address);
   return { ...discovered, address: advertise ?? (isListed ? discovered.address : undefined) };
@@ -172,7 +177,16 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
           compactBytes: settings.compactBytes ?? Math.min(shares.log, logLimitIn(settings.data) ?? Infinity),
         }),
     ),
-    TE.bindW("placed", ({ settings }) => attempt(() => place(settings, context))),
+    TE.bindW(
+      "placed",
+      ({ settings, token }) =>
+        attempt(() =>
+          whileServingReason(
+            { clock, listen: settings.http, logger, token },
+            (onWait) => place(settings, context, onWait),
+          )
+        ),
+    ),
     TE.bindW("tracer", ({ placed }) => TE.fromTask(() => tracerOf(placed))),
     TE.bindW("bound", () => TE.right<never, BoundAddresses>({ http: O.none, resp: O.none })),
     TE.bindW("node", ({ bound, placed, settings, ...parts }) => {

@@ -40,7 +40,9 @@ function membershipsIn({ timeline }: RecordedCluster): ReadonlyMap<NodeId, reado
     if ((marks[i] & MARKS.configuration) === 0 && !starts.has(i + 1)) continue;
     const node = timeline.after(i + 1);
     const { members } = node.configuration;
-    if (node.applied < applied || members.length === 0) continue;
+    // A step that applies a change does not count its entry as applied yet, so it outranks a restart at the same index.
+    const isOutdated = starts.has(i + 1) ? node.applied <= applied : node.applied < applied;
+    if (isOutdated || members.length === 0) continue;
     for (const [id, own] of spans) {
       if (!members.includes(id) && own[own.length - 1].to === Infinity) own[own.length - 1].to = at[i];
     }

@@ -94,7 +94,9 @@ function silencesOf({ heard, received, sent }: Link, timeoutMs: number): readonl
 }
 
 /** Silences of members whose recordings are missing. */
-export function* unrecordedSilences({ leaderAt, span, steps, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
+export function* unrecordedSilences(
+  { leaderAt, span, steps, timeline, timeoutMs, uptimes }: RecordedCluster,
+): Iterable<Fact> {
   const { columns: { at }, nodes } = timeline;
   const { sent, to: receiver, waits } = steps.messages;
   for (const node of new Set(steps.from)) {
@@ -106,7 +108,8 @@ export function* unrecordedSilences({ leaderAt, span, steps, timeline, timeoutMs
       if (from < span.from || Math.min(to, span.to) - from < (to === Infinity ? SHUTDOWN_MS : timeoutMs)) continue;
       const leader = leaderAt(from + timeoutMs / 2) === node;
       if (leader || requests.filter((time) => time >= from && time < to).length >= MIN_UNANSWERED) {
-        yield fact({ type: "Unheard", node, leader, by: nodes, isRecorded: false }, { from, to });
+        const by = nodes.filter((id) => (uptimes.get(id)?.[0].from ?? Infinity) < Math.min(to, from + timeoutMs));
+        yield fact({ type: "Unheard", node, leader, by, isRecorded: false }, { from, to });
       }
     }
   }

@@ -89,7 +89,8 @@ export class SendIndex {
     const receipts = this.#receipts;
     for (let key = 0; key < this.#keys; key++) {
       const [from, first] = [sends.begins[key], receipts.begins[key]];
-      const [sent, received] = [sends.begins[key + 1] - from, receipts.begins[key + 1] - first];
+      const sent = sends.begins[key + 1] - from;
+      let received = receipts.begins[key + 1] - first;
       if (sent === 0 || received === 0) continue;
       const track = trackOfItem(steps, receipts.items[first]);
       const local = (receipt: number): number => receipts.items[first + receipt] - steps[track];
@@ -100,6 +101,12 @@ export class SendIndex {
         ? (message: number, receipt: number): number => local(receipt) - sentAt(message) - 0.5
         : (message: number, receipt: number): number => times[track][local(receipt)] - times[sender][sentAt(message)];
       const early = sender === track ? 0 : slack;
+      // A receiver that restarted has missed messages. If its recording also ends later than the sender's, the last
+      // receipts would take the place of the missed ones, and every message between them would seem delayed.
+      if (sender !== track && this.#tracks[track].runs.length > 1 && this.#tracks[sender].runs.at(-1)?.end === "cut") {
+        const end = times[sender][this.#tracks[sender].length - 1];
+        while (received > 1 && times[track][local(received - 1)] > end + slack) received--;
+      }
       if (sent === received) {
         for (let i = 0, last = -1; i < sent; i++) {
           if (delay(i, i) >= -early) last = i;

@@ -65,7 +65,12 @@ export function diagnose(evidence: Evidence): readonly Finding[] {
   for (const root of roots) {
     const [own, elections] = [symptomsOf.get(root) ?? [], electionsOf.get(root) ?? []];
     if (isSignificant(root, evidence) || elections.length > 0) {
-      findings.push(toFinding(root, [...summarizeElections(elections), ...summarizeSymptoms(own, faults, evidence)]));
+      findings.push(
+        toFinding(withExplanation(root, roots), [
+          ...summarizeElections(elections),
+          ...summarizeSymptoms(own, faults, evidence),
+        ]),
+      );
     } else unexplained.push(...own);
   }
   for (const symptom of mergeFacts(unexplained, evidence)) {
@@ -82,6 +87,16 @@ export function diagnose(evidence: Evidence): readonly Finding[] {
 
 function toFinding({ cause, from, to }: Fact, effects: readonly Consequence[]): Finding {
   return { cause, from, to: to === Infinity ? null : to, effects };
+}
+
+/** A member is silent for a while before an empty node appears in its place. */
+function withExplanation(root: Incident, roots: readonly Incident[]): Fact {
+  const { cause } = root;
+  if (cause.type !== "Unheard") return root;
+  const isEmpty = roots.some((other) =>
+    other.cause.type === "Empty" && other.cause.node === cause.node && overlaps(other, root)
+  );
+  return isEmpty ? { ...root, cause: { ...cause, isExplained: true } } : root;
 }
 
 /** Filters out the brief delays that every busy machine has. */

@@ -36,6 +36,8 @@ export interface MissingReport {
   readonly silence: NoReportReason | null;
   /** Whether the token was missing or wrong. */
   readonly isRefused: boolean;
+  /** Set if the node runs but waits in discovery. `why` is then its own explanation. */
+  readonly isDiscovering?: boolean;
 }
 
 export interface CollectedReports {
@@ -104,6 +106,8 @@ async function fetchReport(
     const response = await ask(`http://${address}/diagnosis`, signal);
     const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MAX_REPORT_BYTES);
     if (response.status === 401) return failed("missing or wrong token", { isRefused: true });
+    const waiting = response.status === 503 ? discoveryMessageIn(body) : null;
+    if (waiting !== null) return failed(waiting, { isDiscovering: true, silence: "empty" });
     if (response.status === 404) return failed("no /diagnosis route: an old version, or not a node");
     if (response.status !== 200 || O.isNone(body)) return failed(`HTTP status ${response.status}`);
     return pipe(decodeReport(JSON.parse(new TextDecoder().decode(body.value))), E.mapLeft(because));
@@ -118,6 +122,13 @@ async function fetchReport(
       ? failed("connected, but no response", { silence: "mute" })
       : failed("connection timed out", { silence: "lost" });
   }
+}
+
+/** The explanation in the body of a 503 response, if it comes from a node that waits in discovery. */
+export function discoveryMessageIn(body: O.Option<Uint8Array>): string | null {
+  const parsed = E.tryCatch((): unknown => JSON.parse(new TextDecoder().decode(O.toUndefined(body))), reasonOf);
+  const { discovering, message } = Object(Object(E.isRight(parsed) ? parsed.right : null).error);
+  return discovering === true && typeof message === "string" ? message : null;
 }
 
 /** Diagnoses the cluster from its members' answers. */

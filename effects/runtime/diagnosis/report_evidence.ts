@@ -13,8 +13,9 @@ import { emptyNodeIn, localCause, type Noticed } from "./observation.ts";
 import { enclosingSpan, intersect, maxOf, overlaps } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
-/** Why a member sent no report: its port refused the connection, it accepted but did not reply, or connecting timed out. */
-export type NoReportReason = "refused" | "mute" | "lost";
+/** Why a member sent no report: its port refused the connection, it accepted but did not reply, connecting timed out, or
+ * a node without an id answered. */
+export type NoReportReason = "refused" | "mute" | "lost" | "empty";
 
 /** An observation of the node `by`, with its times converted to the median clock. */
 type NodeObservation<T = Noticed["type"]> = Extract<Noticed, { type: T }> & Omit<Fact, "cause"> & {
@@ -190,9 +191,11 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
 }
 
 /** A node knows whether it crashed, and its peers know since when it was gone. */
-function restartFacts({ entries, leaderAt }: Context): readonly Fact[] {
+function restartFacts({ entries, leaderAt, removed }: Context): readonly Fact[] {
   const own = select(entries, "Started");
-  const starts = [...own.map((one) => ({ ...one, peer: one.by })), ...select(entries, "PeerStarted")];
+  const starts = [...own.map((one) => ({ ...one, peer: one.by })), ...select(entries, "PeerStarted")].filter((
+    { peer },
+  ) => !removed.includes(peer));
   return Array.from(groupBy(starts, ({ peer, start }) => `${peer} ${start}`).values(), ([started]) => {
     const { peer: node, start, to } = started;
     const missed = select(entries, "Unreachable").filter((one) =>
@@ -216,7 +219,7 @@ function silentMemberFacts(
   { entries, leaderAt, reports }: Context,
 ): readonly Fact[] {
   const missed = select(entries, "Unreachable").filter(({ peer, to }) => peer === node && to === Infinity);
-  if (silence === "lost" || missed.length < (silence === "mute" ? 1 : reports.length)) return [];
+  if (silence === "lost" || silence === "empty" || missed.length < (silence === "mute" ? 1 : reports.length)) return [];
   const span = enclosingSpan(missed);
   return [fact({ type: silence === "mute" ? "StoodStill" : "Down", node, leader: leaderAt(span.from) === node }, span)];
 }

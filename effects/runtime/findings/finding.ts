@@ -48,6 +48,8 @@ export type Cause =
     readonly isRecorded: boolean;
     /** Set if the silence ended with the node's removal from the cluster. */
     readonly isRemoved?: boolean;
+    /** Set if another finding names the cause. */
+    readonly isExplained?: boolean;
     readonly times?: number;
   }
   /** A node was started without some of what it had stored. */

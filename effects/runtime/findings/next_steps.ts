@@ -67,10 +67,12 @@ export function nextSteps(
       : step(
         lost,
         (nodes) =>
-          `If the current data of ${nodes} is gone for good, run \`RAFT MEMBER REMOVE\` with each id, and add an empty ` +
+          `If the current data of ${nodes} is gone for good, run ${
+            lost.map((id) => `\`RAFT MEMBER REMOVE ${id}\``).join(" and ")
+          }, and add an empty ` +
           "node under a new id; with discovery it joins by itself. Otherwise start the node with its own volume.",
       ),
-    ...step(failed, (nodes) => `Fix the error that stopped ${nodes}, then restart the process.`),
+    ...step(failed, (nodes) => `Remove the cause named in the message of ${nodes}, then restart the process.`),
     ...step(down, (nodes) =>
       `Start ${nodes}. ` +
       (isMinority(running) && !isMinority(survivors)

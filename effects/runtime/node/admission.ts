@@ -517,7 +517,7 @@ export class LocalState {
 
   constructor(parts: LocalStateParts) {
     this.#parts = parts;
-    this.#metadata = parts.start.metadata;
+    this.#metadata = { ...parts.start.metadata, stoppedAt: null };
   }
 
   get metadata(): NodeMetadata {

@@ -19,11 +19,12 @@ import { type Random, randomName, systemRandom } from "../random/random.ts";
 import type { Address, Identity, Incarnation, OpenStorage, Storage } from "../storage/storage.ts";
 import { UNASSIGNED_ID } from "../transport/tcp/handshake.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../transport/transport.ts";
-import { RECORD_VERSION } from "./cluster_record.ts";
+import { parseJson, RECORD_VERSION } from "./cluster_record.ts";
 import {
   encodeAnswer,
   isListedCluster,
   isStatic,
+  PROBE_REQUEST,
   probeAll,
   type ProbeAnswer,
   type ProbeRequest,
@@ -59,6 +60,8 @@ export interface DiscoveryOptions {
   readonly signal?: AbortSignal;
   /** Receives progress reports. By default, only a wait of more than 30 seconds is reported, on stderr. */
   readonly logger?: Logger;
+  /** Called with the reason for waiting after each round of probes, about four times a second. */
+  readonly onWait?: (reason: string) => void;
   /** The source of time. Defaults to the system clock. */
   readonly clock?: Clock;
   /** The source of randomness. Defaults to the system's. */
@@ -205,7 +208,7 @@ async function assignIdentity(
   const opened = await options.transport.open({
     ...{ id: UNASSIGNED_ID, cluster: clusterOf(search.answer.founders), incarnation, address: O.none, clock, random },
     logger: silentLogger,
-    probed: () => encodeAnswer(search.answer),
+    probed: (payload) => search.probed(payload),
   }, REFUSE_ALL);
   if (E.isLeft(opened)) throw new StartFailure({ type: "Transport", message: opened.left.message });
   const transport = opened.right;
@@ -259,6 +262,7 @@ async function assignIdentity(
           "nodes. If their data is lost too, restore a backup, or empty all data directories to start afresh.";
         throw new StartFailure({ type: "Identity", message });
       }
+      options.onWait?.(step);
       const isOverdue = clock.now() - reported.at >= REPORT_INTERVAL_MS;
       if (step !== reported.reason || isOverdue) {
         reported = { reason: step, at: clock.now() };
@@ -337,9 +341,11 @@ class Search {
   /** The addresses of that cluster's nodes, which alone receive the request. */
   #members: readonly Address[] = [];
   #leaders: readonly Address[] = [];
+  /** The nodes that the listed addresses led to in the last round. */
+  #found: readonly Incarnation[] = [];
   /**
    * The nodes that this one has proposed as founders under a shared name. Any of them may have acted on the proposal,
-   * so it is still needed after the name has stopped resolving to it.
+   * so it must answer once more, even if the name has stopped resolving to it.
    */
   readonly #proposed = new Map<Incarnation, Address>();
 
@@ -352,6 +358,11 @@ class Search {
       founders: numbered(peers.slice(0, expect)),
       incarnations: new Map(),
     };
+  }
+
+  probed(payload: string): string {
+    const prober = parseJson(PROBE_REQUEST, payload)?.incarnation ?? "";
+    return encodeAnswer({ ...this.answer, hasFoundProber: this.#found.includes(prober) });
   }
 
   async probe(transport: OpenTransport): Promise<readonly Sighting[]> {
@@ -372,12 +383,13 @@ class Search {
     const answered = sightings.filter((one): one is Answered => one.answer !== undefined);
     const address = this.#ownAddress(answered, shared);
     this.answer = { ...this.answer, address };
+    this.#found = answered.filter(({ name }) => peers.includes(name)).map(({ answer }) => answer.incarnation);
     for (const { answer: { assignedId: id, founders, hasId, incarnation, incarnations } } of answered) {
       if (id !== null) return { id, founders, incarnations: founders.has(id) ? incarnations : new Map() };
-      if (hasId) this.#proposed.delete(incarnation);
+      if (hasId || !this.#found.includes(incarnation)) this.#proposed.delete(incarnation);
     }
 
-    const clusters = clustersIn(answered);
+    const clusters = clustersIn(answered).filter((cluster) => cluster.some(({ name }) => peers.includes(name)));
     const [ours, rival] = clusters.filter((cluster) => isListedCluster(cluster, peers, this.#options.address));
     this.#leaders = ours?.flatMap(({ answer }) => answer.leader ?? []) ?? [];
     this.#members = ours === undefined || rival !== undefined
@@ -408,7 +420,7 @@ class Search {
         "it, or it must advertise an address that does";
     }
     if (this.#leaders.length === 0) {
-      return `this node is empty, and its cluster has no leader to add it. Run \`raftfold status\` on a member (${
+      return `a cluster exists, but has no leader to add this node. Run \`raftfold status\` on a member (${
         ours[0].name
       }) for the next step`;
     }
@@ -480,9 +492,7 @@ class Search {
   /** Every node that the shared name leads to, by its own address. A silent one could be a member with data. */
   #sharedFounders(sightings: readonly Sighting[], shared: Address): ReadonlyMap<Address, ProbeAnswer> | string {
     const { expect = DEFAULT_SHARED_EXPECT } = this.#options;
-    const found = sightings.filter(({ answer, name }) =>
-      name === shared || this.#proposed.has(answer?.incarnation ?? "")
-    );
+    const found = sightings.filter(({ name }) => name === shared);
     // A node that listens on one IP version only is silent at its address of the other.
     const versions = new Set(found.flatMap(({ address, answer }) => answer ? isIpv6(address) : []));
     const silent = found.find(({ address, answer }) =>
@@ -503,7 +513,7 @@ class Search {
     const nodes = new Map<Address, ProbeAnswer>();
     for (const { address, answer } of answers.values()) {
       if (answer.names?.[0] !== shared) return `${address} has a different peer list, or runs an older release`;
-      if (!answer.address) return `${address} has not found itself at ${shared} yet`;
+      if (!answer.address || !answer.hasFoundProber) return `${address} has not found this node at ${shared} yet`;
       if (nodes.has(answer.address)) return `two nodes advertise ${answer.address}`;
       nodes.set(answer.address, answer);
     }

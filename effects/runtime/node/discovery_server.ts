@@ -60,7 +60,7 @@ interface Meeting {
 
 export class DiscoveryServer {
   /** The address at which this node found itself under a shared name, if the recorded one is outdated. */
-  foundAddress: Address | undefined;
+  #foundAddress: Address | undefined;
   readonly #parts: DiscoveryServerParts;
   /** Joining nodes keep probing, so one step at a time suffices and a failed one needs no retry. */
   #isJoining = false;
@@ -101,8 +101,8 @@ export class DiscoveryServer {
       ...{ incarnation: identity.incarnation, founders: identity.members, hasId: true, sawCluster: true },
       assignedId: known?.[0] ?? null,
       incarnations: new Map(founders.map(([id, { incarnation }]) => [id, incarnation])),
-      leader: (leader === node.id ? this.#address : system.addresses.get(leader ?? 0)) ?? null,
-      address: this.#address ?? null,
+      leader: (leader === node.id ? this.address : system.addresses.get(leader ?? 0)) ?? null,
+      address: this.address ?? null,
       names: [...settings.seeds, ...system.addresses.values()],
       hasFoundProber: this.#hasFound(request?.incarnation),
       isIdTaken: claimedId === undefined ? undefined : peers.has(claimedId) || system.cluster.removed.has(claimedId),
@@ -111,9 +111,10 @@ export class DiscoveryServer {
     });
   }
 
-  get #address(): Address | undefined {
+  /** This node's address. The recorded one can change while the log is replayed. */
+  get address(): Address | undefined {
     const { identity, settings, system } = this.#parts;
-    return this.foundAddress ?? settings.address ?? system.addresses.get(identity.id);
+    return this.#foundAddress ?? settings.address ?? system.addresses.get(identity.id);
   }
 
   get #sharedName(): Address | undefined {
@@ -241,12 +242,12 @@ export class DiscoveryServer {
   #findSelf(shared: Address, sightings: readonly Sighting[]): void {
     const { identity: { id, incarnation }, network, settings } = this.#parts;
     const own = sightings.filter(({ answer }) => answer?.incarnation === incarnation).map(({ address }) => address);
-    const current = this.#address;
+    const current = this.address;
     const isOutdated = current === shared
       ? sightings.some(({ answer }) => answer !== undefined && answer.incarnation !== incarnation)
       : settings.address === undefined && (current === undefined || (isStatic(current) && !own.includes(current)));
     if (!isOutdated || own.length === 0) return;
-    this.foundAddress = own[0];
+    this.#foundAddress = own[0];
     network.announced(id, own[0]);
   }
 
@@ -255,7 +256,9 @@ export class DiscoveryServer {
     const { peers } = cluster.local.metadata;
     const expected = [...system.addresses].find(([, address]) => address === sighting.name)?.[0];
     if (!answer.hasId) {
-      if (expected !== undefined && expected !== identity.id && !network.isConnected(expected)) {
+      // A node that has just been given its id is still empty too.
+      const isOther = expected !== undefined && peers.get(expected)?.incarnation !== answer.incarnation;
+      if (isOther && expected !== identity.id && !network.isConnected(expected)) {
         journal.recordOngoing({ type: "Empty", peer: expected });
       }
       return;

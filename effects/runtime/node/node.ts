@@ -151,6 +151,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const { crashes, starts, stoppedAt } = start.metadata;
     const downMs = stoppedAt === null ? 0 : Math.max(0, journal.now - stoppedAt);
     if (starts > 1) journal.add({ type: "Started", start: starts, crashes }, downMs);
+    for (const notice of [...machine.durability?.notices ?? [], ...storage.found.notices]) {
+      const what = `it found corrupt data at startup. ${notice.replace(/\.$/, "")}`;
+      if (/corrupt/.test(notice)) journal.add({ type: "Alert", peer: identity.id, what });
+    }
     const [events, signal] = [new Events(), this.#stopping.signal];
     const context = { engine: this, settings, identity, storage, system, clock, logger, journal, events, signal };
     this.context = context;

@@ -25,7 +25,7 @@ interface SelfWatchParts extends NodeContext {
   readonly queue: Pick<WriteQueue<never, never>, "pendingCount">;
 }
 
-/** The grace period after startup in which absent members are not reported, since nodes start one by one. */
+/** The grace period after startup or a join in which absent members are not reported, since nodes start one by one. */
 const START_MS = 10_000;
 
 const MAX_LAG_SECONDS = THRESHOLDS.lagMs / 1_000;
@@ -37,6 +37,8 @@ export class SelfWatch {
   #leader: NodeId | null = null;
   /** The leader that transferred leadership to this node, and the term of the resulting election. */
   #successorOf: { readonly id: NodeId; readonly term: number } | null = null;
+  /** When this node first saw each member in its configuration. */
+  readonly #memberSince = new Map<NodeId, number>();
   readonly #sessions = new Map<NodeId, string>();
   /** Each member's message count, and when it last grew. */
   readonly #heard = new Map<NodeId, { readonly received: number; readonly at: number; readonly wasLeader: boolean }>();
@@ -109,20 +111,24 @@ export class SelfWatch {
       journal.recordOngoing({ type: "NoLeader", before: this.#leader });
     }
     this.#checkStall(now);
-    this.#checkPeers(now, isStarting);
+    this.#checkPeers(now);
     if (now - this.#secondAt < 1_000) return;
     this.#secondAt = now;
     this.#commits = node.role === "leader" ? [...this.#commits, node.commit].slice(-MAX_LAG_SECONDS) : [];
     if (node.role === "leader" && this.#commits.length === MAX_LAG_SECONDS) this.#checkLaggards(node);
   }
 
-  #checkPeers(now: number, isStarting: boolean): void {
+  #checkPeers(now: number): void {
     const { engine: { node }, journal, network, probes, settings: { electionMs } } = this.#parts;
     const counters = network.transport?.counters();
     for (const peer of node.configuration.members) {
       if (peer === node.id) continue;
       const { connected = false, received = 0, refusal } = counters?.get(peer) ?? {};
-      const empty = connected ? null : emptyNodeIn(refusal, peer);
+      const memberSince = this.#memberSince.get(peer) ?? now;
+      this.#memberSince.set(peer, memberSince);
+      const isStarting = now - memberSince < START_MS;
+      // `DiscoveryServer` reports the nodes without an id, because it can tell a new member from a stranger.
+      const empty = connected || /in discovery/.test(refusal ?? "") ? null : emptyNodeIn(refusal, peer);
       if (empty !== null) journal.recordOngoing({ type: "Empty", peer: empty });
       const before = this.#heard.get(peer);
       if (connected && received !== before?.received) {
@@ -133,7 +139,13 @@ export class SelfWatch {
       const silentMs = now - Math.max(before?.at ?? now, speaks ? this.#listensSince : 0);
       if (connected ? speaks && silentMs >= electionMs : before !== undefined || !isStarting) {
         // A former leader has been silent since its last heartbeat, not just since the election.
-        const ms = before?.wasLeader ? now - before.at : speaks ? silentMs : 0;
+        const ms = before === undefined
+          ? now - memberSince
+          : before.wasLeader
+          ? now - before.at
+          : speaks
+          ? silentMs
+          : 0;
         journal.recordOngoing(
           { type: "Unreachable", peer, connected, ...refusal !== undefined && { refusal } },
           ms,

@@ -190,10 +190,14 @@ async function writeStart(
   identity: Identity,
   { clock, electionMs, random }: { readonly clock: Clock; readonly electionMs: number; readonly random: Random },
 ): Promise<NodeMetadata> {
-  const started = withStart(loadMetadata(storage.found), randomName(random), storage.found.wasClosed ?? true);
+  const { notices, wasClosed = true } = storage.found;
+  const stored = loadMetadata(storage.found);
+  // A log that was rebuilt after corruption no longer shows how it was closed.
+  const isRebuiltAfterShutdown = stored.stoppedAt !== null && notices.some((notice) => /corrupt/.test(notice));
+  const started = withStart(stored, randomName(random), wasClosed || isRebuiltAfterShutdown);
   const founded = O.isNone(storage.found.identity) && { foundedAt: dateOf(clock) };
   const metadata = { ...started, ...founded, electionMs: Math.max(started.electionMs, electionMs) };
-  saveMetadata(storage, metadata);
+  saveMetadata(storage, { ...metadata, stoppedAt: null });
   await (O.isNone(storage.found.identity) ? storage.identify(identity) : storage.sync());
   return metadata;
 }
@@ -249,7 +253,7 @@ function run<Command, Reply, Query, Answer>(
     probed: (payload) => discovery.probed(payload),
     met: (id, address) => network.announced(id, address),
     get address() {
-      return O.fromNullable(discovery.foundAddress ?? settings.address ?? formerAddress);
+      return O.fromNullable(discovery.address ?? formerAddress);
     },
     formerAddress,
     last,

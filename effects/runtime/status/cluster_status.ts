@@ -8,7 +8,7 @@ import * as t from "io-ts";
 /** Null means unknown in every field. */
 export interface MemberOverview {
   readonly id: number;
-  /** `leader`, `follower`, `learner`, `removed`, or `voter` if it is unreachable. */
+  /** `leader`, `follower`, `learner`, `removed`, `none` for a refused empty node, or `voter` if it is unreachable. */
   readonly role: string;
   /** `up`, `stalled`, `unreachable`, or `empty` if a node without data has taken its place. */
   readonly state: string;

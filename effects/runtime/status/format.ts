@@ -21,7 +21,7 @@ export const COLUMNS: readonly (readonly [title: string, cell: (member: MemberOv
 ];
 
 export function describeTolerance({ failureTolerance: spare, members }: ClusterStatus): string {
-  const voters = members.filter(({ role }) => role !== "learner" && role !== "removed");
+  const voters = members.filter(({ role }) => !["learner", "removed", "none"].includes(role));
   if (voters.length === 0) return "This node is not a member of a cluster.";
   const up = `${voters.filter(({ state }) => state === "up").length} of ${voters.length} voters up.`;
   if (spare === null) return up;
@@ -39,15 +39,12 @@ export function statusText(status: ClusterStatus): string {
     ...status.members.map((member) => COLUMNS.map(([, cell]) => cell(member))),
   ];
   const widths = COLUMNS.map((_, column) => Math.max(...rows.map((row) => row[column].length)));
+  const table = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column])).join("  ").trimEnd());
   return [
     `${capital(status.health)}. ${describeTolerance(status)}`,
     ...status.problems.map((problem) => `  ! ${problem}`),
     ...(status.nextSteps ?? []).map((step) => `  Next: ${step}`),
-    "",
-    ...rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column])).join("  ").trimEnd()),
-    "",
-    ...status.notes,
-    describeSource(status),
+    ...status.cluster === "" ? [] : ["", ...table, "", ...status.notes, describeSource(status)],
   ].map(escapeControls).join("\n");
 }
 

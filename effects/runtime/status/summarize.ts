@@ -17,7 +17,13 @@ import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } f
 
 const MemberView = t.intersection([
   t.type({ id: t.number, address: StringOrNull, part: t.string, match: NumberOrNull, connected: t.boolean }),
-  t.partial({ lastContactMs: t.number, clockAheadMs: t.number, stalled: t.string, version: t.number }),
+  t.partial({
+    lastContactMs: t.number,
+    clockAheadMs: t.number,
+    stalled: t.string,
+    version: t.number,
+    diskFreeBytes: t.number,
+  }),
 ]);
 
 /** The fields that the overview needs of a report's `status`. Older releases do not send it. */
@@ -62,23 +68,23 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
     commit: observer.commit,
     observer: observer.id,
   };
-  if (removed.includes(observer.id)) {
+  const isRemoved = removed.includes(observer.id);
+  const isEmpty = (id: number): boolean => ongoing.some(({ cause }) => cause.type === "Empty" && cause.node === id);
+  // The members ignore such a node, so their silence says nothing about the quorum.
+  if (isRemoved || (isEmpty(observer.id) && observer.applied === 0)) {
     const self = { id: observer.id, address: null, part: "voter", match: null, connected: true };
     const own = overviewOf(observer.members.find(({ id }) => id === observer.id) ?? self, observer, observer, 0);
     return {
       ...{ ...common, health: "unavailable", failureTolerance: null, leader: null },
       problems: ongoing.map(describeFinding),
-      notes: ["A removed node knows nothing about the health of its former cluster."],
-      members: [{ ...own, role: "removed", lag: null }],
+      notes: ["This node knows nothing about the health of the cluster. Ask a member."],
+      members: [{ ...own, lag: null, ...isRemoved ? { role: "removed" } : { role: "none", state: "empty" } }],
     };
   }
   const maxSilenceMs = Math.max(MAX_SILENCE_MS, ...answers.reports.map(({ timing }) => timing?.electionMs ?? 0));
   const members = observer.members.map((member): MemberOverview => {
     const overview = overviewOf(member, current.find(({ id }) => id === member.id), observer, maxSilenceMs);
-    const isEmpty = ongoing.some(({ cause }) => cause.type === "Empty" && cause.node === member.id);
-    return isEmpty && (overview.state !== "up" || member.id === observer.id)
-      ? { ...overview, state: "empty" }
-      : overview;
+    return isEmpty(member.id) && overview.state !== "up" ? { ...overview, state: "empty" } : overview;
   });
   const isUp = (id: number): boolean => members.some((member) => member.id === id && member.state === "up");
   const { voters, votersOutgoing } = observer.configuration;
@@ -143,7 +149,7 @@ function overviewOf(
       : Math.max(0, observer.commit - own.applied),
     lastContactMs,
     clockOffsetMs: isObserver ? 0 : member.clockAheadMs ?? null,
-    freeDiskBytes: own?.freeDiskBytes ?? null,
+    freeDiskBytes: own?.freeDiskBytes ?? member.diskFreeBytes ?? null,
   };
 }
 

@@ -154,6 +154,12 @@ Deno.test("doctor advises recover only if a majority is known to be empty or sto
   assertNotMatch(await advice({ lead: 1, observations: [empty(2), empty(3)] }), /recover/);
 });
 
+Deno.test("doctor shows what an empty node waits for", async () => {
+  const error = { type: "Unhealthy", message: "The node is empty and has no id yet.", discovering: true };
+  const { code, said } = await run({ "node-1": Response.json({ error }, { status: 503 }) });
+  assertEquals([code, said.split("\n")[0]], [1, "At node-1:80: The node is empty and has no id yet."]);
+});
+
 Deno.test("control characters in a report are escaped", async () => {
   const observations = [{ type: "Stopped", why: "\x1b[2Jgone", from: NOON, to: NOON }] as const;
   const { said } = await run({ "node-1": report(1, { observations }) });

@@ -62,10 +62,11 @@ Deno.test(withNodes("recover prints what is lost, what becomes committed and the
   await fill(raftIn(world), 10, 7);
   assertEquals(await run(world), [0, [
     "Node 2 becomes the only member of its cluster.",
-    "Removed permanently: nodes 1 and 3. They must never be started again.",
+    "Removed permanently: nodes 1 and 3. Their data directories must never be used again.",
     "Lost: anything the others committed after index 10, term 5, where this node's log ends.",
     "Becoming committed: 3 entries, 8 to 10, which may not have been committed before.",
-    "Start node 2 with the same initial members as before:",
+    "With --discover, start node 2 with its usual options. Nodes with empty data directories then join by themselves.",
+    "Otherwise start node 2 with the same initial members as before:",
     `  deno run -A effects/cli.ts serve --cluster ${LIST} --id 2 --data ${world.path("2")} --resp HOST:PORT`,
     "Then add other nodes, each with an unused id, --join and an empty data directory:",
     `  deno run -A effects/cli.ts serve --cluster ${LIST} --id NEW --join --listen HOST:PORT --data DIR, and RAFT MEMBER ADD NEW HOST:PORT`,
@@ -73,7 +74,7 @@ Deno.test(withNodes("recover prints what is lost, what becomes committed and the
   const [term, ...indexes] = await stateIn(raftIn(world));
   assertEquals([term > Date.UTC(2020, 0), indexes], [true, [13, 13]]);
   const [code, out] = await run(world, { store: "memory" });
-  assertEquals([code, ...out.slice(1, 4), out[5]], [
+  assertEquals([code, ...out.slice(1, 4), out[6]], [
     0,
     "No other member is removed.",
     `Lost: anything the others committed after index 13, term ${term}, where this node's log ends.`,
@@ -244,7 +245,11 @@ for (const store of ["sqlite", "memory"]) {
       while (server.node.status().first <= applied) await server.node.compact();
       await world.stop(server);
       const [code, out, err] = await run(world, { id: "1", data: world.path("1"), store });
-      assertEquals([code, out[1]], [0, "Removed permanently: node 9. They must never be started again."], err.join());
+      assertEquals(
+        [code, out[1]],
+        [0, "Removed permanently: node 9. Their data directories must never be used again."],
+        err.join(),
+      );
       const again = await world.start(flags);
       await leaderOf([again]);
       assertEquals(await read(again, 40), values(40));

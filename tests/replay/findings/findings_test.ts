@@ -76,9 +76,9 @@ test("a transfer is reported, and a removed member is not", async () => {
 });
 
 test("a node that stopped on an error is reported with the reason", async () => {
-  const [{ cause }] = await findingsWith([{ type: "fullDisks", at, node: 2, forMs }], { seconds: 4 });
+  const [{ cause }] = await findingsWith([{ type: "failedSyncs", at, node: 2, forMs }], { seconds: 4 });
   assertEquals(
-    cause.type === "Refused" && cause.stopped && /disk is full/.test(cause.what),
+    cause.type === "Refused" && cause.stopped && /Input\/output error/.test(cause.what),
     true,
     JSON.stringify(cause),
   );
@@ -94,4 +94,11 @@ test("a one-way partition is one finding", async () => {
   const events = [{ type: "oneWayCuts", at, from: 2, to: "leader", forMs }] as const;
   const { cause } = assertSingleFinding(await findingsWith(events, { seconds: 6, seed: 2 }));
   assertEquals(cause.type, "Cut");
+});
+
+test("a node that lost its disk is missed only until its removal", async () => {
+  const findings = await findingsWith([{ type: "wipedDisks", at, node: 2, forMs }], { seconds: 8 });
+  const own = findings.filter(({ cause }) => "node" in cause && cause.node === 2);
+  assertGreater(own.length, 0);
+  assertEquals(own.filter(({ cause, to }) => to === null || !["Down", "Empty"].includes(cause.type)), []);
 });

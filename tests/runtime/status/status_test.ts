@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import manifest from "../../../deno.json" with { type: "json" };
 import { status } from "../../../effects/cli/cluster/status.ts";
@@ -61,6 +61,24 @@ describe("cluster status", { ignore: !isGranted("net", "read", "write", "env") }
     right(await kv.run(kv.nodes[0].changeMembers({ learners: new Map([[3, "n3:1"]]) })));
     assertEquals([await kv.statusCode(3, "/ready"), (await kv.overview(1)).failureTolerance], [200, 0]);
     kv.isolate(3);
+    assertEquals([await kv.statusCode(3, "/health"), await kv.statusCode(3, "/ready")], [200, 503]);
+  });
+
+  it("tells a removed node from a lost quorum", async () => {
+    await using kv = await servedKv();
+    right(await kv.run(kv.nodes[0].changeMembers({ remove: [3] })));
+    await kv.clock.advance(12_000);
+    const { nextSteps = [], problems } = await kv.overview(3);
+    assertMatch(problems.join(), /^Node 3 has run as a removed member/);
+    assertNotMatch([...problems, ...nextSteps].join(), /quorum|unreachable|recover/i);
+    assertEquals(brief(await kv.overview(1)), ["healthy", 0, "up up"]);
+  });
+
+  it("is not ready on a learner that awaits its promotion", async () => {
+    await using kv = await servedKv();
+    right(await kv.run(kv.nodes[0].changeMembers({ learners: new Map([[3, "n3:1"]]) })));
+    const status = kv.nodes[2].status();
+    kv.nodes[2].status = () => ({ ...status, members: status.members.map((one) => ({ ...one, promised: true })) });
     assertEquals([await kv.statusCode(3, "/health"), await kv.statusCode(3, "/ready")], [200, 503]);
   });
 

@@ -1,5 +1,6 @@
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
 import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
 import { silentLogger } from "../../../../effects/runtime/logging/logger.ts";
 import { discoverCluster, type DiscoveryOptions } from "../../../../effects/runtime/node/discovery.ts";
@@ -9,6 +10,7 @@ import { type Random, seededRandom } from "../../../../effects/runtime/random/ra
 import { memoryStorage } from "../../../../effects/runtime/storage/memory_storage.ts";
 import type { Storage } from "../../../../effects/runtime/storage/storage.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../../effects/runtime/transport/memory/memory_network.ts";
+import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../either.ts";
 import { isThorough } from "../../../long.ts";
 import type { CounterNode } from "../cluster.ts";
@@ -176,6 +178,62 @@ describe("discoverCluster", () => {
     deployment.launch("d", { address: "c" });
     await deployment.clock.advance(8_000);
     assertEquals(deployment.node("a").status().members.map(({ id }) => id), [1, 2, 3]);
+  });
+
+  it("keeps a member whose stale name leads to an empty node, and says how to decide", async () => {
+    await using deployment = await Deployment.running();
+    await deployment.stop("c");
+    const reasons: string[] = [];
+    // The node answers to the name "c", but nothing in its configuration says so.
+    const transport = deployment.network.transport("c");
+    deployment.launch("d", { address: "192.0.2.4:1", transport, onWait: (reason) => reasons.push(reason) });
+    await deployment.clock.advance(8_000);
+    assertEquals(deployment.node("a").status().members.map(({ id }) => id), [1, 2, 3]);
+    assertMatch(reasons.at(-1) ?? "", /RAFT MEMBER REMOVE 3/);
+    right(await deployment.clock.waitFor(deployment.node("a").changeMembers({ remove: [3] })));
+    await deployment.reaches([1, 2, 4]);
+  });
+
+  it("does not join a cluster that goes by other names", async () => {
+    await using deployment = await Deployment.running();
+    const inner = deployment.network.transport("x");
+    const transport: Transport = {
+      open: async (local, handler) => {
+        const opened = right(await inner.open(local, handler));
+        const resolve = (name: string) => Promise.resolve(E.right([name === "y" ? "b" : name]));
+        return E.right(Object.assign(opened, { resolve }));
+      },
+    };
+    const reasons: string[] = [];
+    deployment.launch("x", { peers: ["x", "y", "z"], transport, onWait: (reason) => reasons.push(reason) });
+    await deployment.clock.advance(5_000);
+    assertEquals(deployment.node("a").status().members.length, 3);
+    assertMatch(reasons.at(-1) ?? "", /does not go by the listed addresses/);
+  });
+
+  it("stops a sole founder that started over for good, once it meets the original", async () => {
+    await using deployment = new Deployment();
+    for (const name of PEERS) deployment.launch(name, { expect: 1 });
+    await deployment.reaches([1, 2, 3]);
+    await deployment.add("a", 1);
+    for (const name of PEERS) await deployment.stop(name, { wipe: name === "a" });
+    deployment.launch("a", { expect: 1 });
+    await deployment.reaches([1]);
+    await deployment.add("a", 100);
+    for (const name of ["b", "c"]) deployment.launch(name, { expect: 1 });
+    const reason = await deployment.clock.waitFor(deployment.node("a").stopped);
+    assertMatch(JSON.stringify(reason), /belongs to a second cluster/);
+    assertEquals(await deployment.add("b", 1), 2);
+
+    const { clock, network, volumes } = deployment;
+    const common = {
+      clock,
+      storage: volumes.get("a")!,
+      transport: network.transport("a"),
+      stateMachine: new Counter(),
+    };
+    const restarted = startNode({ ...common, id: 1, cluster: { 1: "a" } });
+    await assertRejects(() => clock.waitFor(restarted), StartFailure, "second cluster");
   });
 
   it("rejects invalid options", async () => {
