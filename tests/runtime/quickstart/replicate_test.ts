@@ -253,6 +253,8 @@ describe("a new release of a replicate program", () => {
     const held = stores[0].dispatch(5);
     for (const id of [2, 3]) await deploy(id, cents);
     assertEquals(await run(held), 805);
+    await readAll();
+    await run(stores[0].node.compact()); // one process restarts from a snapshot, the others from the log
     for (const id of [1, 2, 3]) await deploy(id, cents);
     assertEquals(await readAll(), [805, 805, 805]);
   });
