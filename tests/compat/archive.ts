@@ -1,13 +1,24 @@
 /**
- * Unpacks an archive of tar and gzip.
+ * Unpacks the stored data of a release.
  *
  * @module
  */
+import { brotliDecompressSync, gunzipSync } from "node:zlib";
+import { inFolder } from "../testing/processes/fake.ts";
 
-/** Writes the files in the archive at `path` below `folder`. */
-export async function unpack(path: URL, folder: string): Promise<void> {
-  const stream = new Blob([await Deno.readFile(path)]).stream().pipeThrough(new DecompressionStream("gzip"));
-  const bytes = await new Response(stream).bytes();
+/** Unpacks `archive`, a path below `stored/`, and passes the directory and its `expected.json` to `work`. */
+export async function withStored<A>(
+  archive: string,
+  work: (folder: string, expected: A) => Promise<void>,
+): Promise<void> {
+  const compressed = await Deno.readFile(new URL(`stored/${archive}`, import.meta.url));
+  await inFolder(async (folder) => {
+    await untar(archive.endsWith(".br") ? brotliDecompressSync(compressed) : gunzipSync(compressed), folder);
+    await work(folder, JSON.parse(await Deno.readTextFile(`${folder}/expected.json`)));
+  });
+}
+
+async function untar(bytes: Uint8Array, folder: string): Promise<void> {
   const text = (from: number, length: number): string =>
     new TextDecoder().decode(bytes.subarray(from, from + length)).replace(/\0.*$/s, "");
   for (let at = 0; bytes[at] !== 0;) { // zero blocks end the archive

@@ -1,14 +1,16 @@
-/** Every released export, option, task, route and Redis command still exists. */
+/** Every released export, field, option, task, route, metric and Redis command still exists. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
 import { RespClient } from "../../effects/testing/processes/resp_client.ts";
 import { systemClock } from "../../mod.ts";
+import npmPackage from "../../package.json" with { type: "json" };
 import { right } from "../either.ts";
 import { leaderOf, withNodes } from "../cli/cluster/world.ts";
 import { longTest } from "../long.ts";
 import { testsThatNeed } from "../permissions.ts";
+import { inFolder } from "../testing/processes/fake.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const test = testsThatNeed("read");
@@ -51,12 +53,44 @@ for (const entry of ENTRIES) {
   });
 }
 
+longTest("the exported values", async () => {
+  const found: string[] = [];
+  for (const [entry, file] of Object.entries((await project()).exports)) {
+    for (const [name, value] of Object.entries(await import(new URL(file, ROOT).href))) {
+      found.push(`${entry} ${name}${typeof value === "function" ? "()" : ""}`);
+    }
+  }
+  await assertNoneMissing("values", found);
+});
+
+longTest("the exported types, and the fields of options and handles", () =>
+  inFolder(async (folder) => {
+    const { exports } = await project();
+    const uses = [...await names("types"), ...await names("members")].map((line, i) => {
+      const [entry, type, field] = line.split(" ");
+      const from = `"${new URL(exports[entry], ROOT)}"`;
+      return field
+        ? `export type T${i} = import(${from}).${type}["${field}"];`
+        : `export type { ${type} as T${i} } from ${from};`;
+    });
+    await Deno.writeTextFile(`${folder}/uses.ts`, uses.join("\n"));
+    const args = ["check", "--quiet", "--config=deno.json", `${folder}/uses.ts`];
+    const { code, stderr } = await new Deno.Command(Deno.execPath(), { args, cwd: ROOT }).output();
+    assertEquals(code, 0, new TextDecoder().decode(stderr));
+  }));
+
+test("the entry points and programs of the npm package", () =>
+  assertNoneMissing("package", [
+    ...Object.keys(npmPackage.exports).map((name) => `entry ${name}`),
+    ...Object.keys(npmPackage.bin).map((name) => `program ${name}`),
+  ]));
+
 test("the options of every command", async () => {
   const found: string[] = [];
   for (const command of new Set((await names("commands")).map((line) => line.split(" ")[0]))) {
     const output = new CapturedOutput();
     await main([command, "--help"], output);
-    const options = output.lines.join("\n").matchAll(/(?:^|[ ,])(--[a-z][a-z-]+)/gm);
+    const options = output.lines.join("\n").matchAll(/(?:^|[ ,])(--?[a-z][a-z-]*)/gm);
     found.push(...Array.from(options, ([, option]) => `${command} ${option}`));
   }
   await assertNoneMissing("commands", found);
@@ -64,15 +98,17 @@ test("the options of every command", async () => {
 
 test("the tasks", async () => await assertNoneMissing("tasks", Object.keys((await project()).tasks)));
 
-Deno.test(withNodes("the paths of HTTP and the commands for Redis clients", async (world) => {
+Deno.test(withNodes("the HTTP routes, the metrics and the Redis commands", async (world) => {
   const server = await leaderOf([await world.start({ id: "1", cluster: world.cluster(1), store: "memory" })]);
   const [resp, http] = [server.resp, server.http].map(O.getOrElse(() => "nowhere"));
 
   const client = right(await RespClient.connect(resp, systemClock));
   const commands: string[] = [];
   for (const name of await names("redis")) {
-    const outcome = await client.ask(["COMMAND", "INFO", name], 10_000);
-    if (JSON.stringify(outcome).includes(`"${name}"`)) commands.push(name);
+    const [command, subcommand] = name.split(" ");
+    const question = subcommand === undefined ? ["COMMAND", "INFO", command] : [command, "HELP"];
+    const reply = JSON.stringify(await client.ask(question, 100_000)).toLowerCase();
+    if (new RegExp(`"${subcommand ?? command}[" ]`).test(reply)) commands.push(name);
   }
   await client.close();
   await assertNoneMissing("redis", commands);
@@ -88,6 +124,9 @@ Deno.test(withNodes("the paths of HTTP and the commands for Redis clients", asyn
     if (response.status !== 405 && !text.includes("Cannot find the path")) routes.push(route);
   }
   await assertNoneMissing("routes", routes);
+
+  const metrics = await (await fetch(`http://${http}/metrics`)).text();
+  await assertNoneMissing("metrics", Array.from(metrics.matchAll(/^# TYPE (.+)/gm), ([, metric]) => metric));
 }));
 
 async function project(): Promise<Project> {

@@ -1,4 +1,4 @@
-/** Data written by released versions opens completely, and nodes continue from it. */
+/** Data written by 40bf463 opens completely, and nodes continue from it. */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -30,15 +30,12 @@ import {
 } from "../../mod.ts";
 import { bytes } from "../bytes.ts";
 import { right } from "../either.ts";
-import { isThorough, longTest } from "../long.ts";
-import { testsThatNeed } from "../permissions.ts";
-import { inFolder } from "../testing/processes/fake.ts";
-import { unpack } from "./archive.ts";
+import { longTest } from "../long.ts";
+import { withStored } from "./archive.ts";
 
-const test = testsThatNeed("read", "write");
 const TIMEOUTS = { electionMs: 1000, heartbeatMs: 100, requestTimeoutMs: 30_000 };
 
-test("a killed SQLite cluster restarts with all its data", () => verifyFixture("sqlite-killed"));
+longTest("a killed SQLite cluster restarts with all its data", () => verifyFixture("sqlite-killed"));
 longTest(
   "a cleanly stopped in-memory cluster restarts with all its data",
   () => verifyFixture("memory-clean"),
@@ -52,7 +49,7 @@ longTest(
 longTest(
   "a backup restores completely into a new cluster",
   () =>
-    withStored<StoredCluster>("backup", async (folder, expected) => {
+    withStored<StoredCluster>("40bf463/backup.tar.gz", async (folder, expected) => {
       const members = { 1: "one", 2: "two", 3: "three" };
       const cluster = Object.entries(members).map(([id]) => `${id}=127.0.0.1:${id}`).join(",");
       for (const id of Object.keys(members)) {
@@ -65,11 +62,10 @@ longTest(
 );
 
 for (const name of ["recordings-memory-full", "recordings-sqlite-hash"]) {
-  const register = name === "recordings-sqlite-hash" ? test : longTest;
-  register(
+  longTest(
     `${name} replay and are explained, in both forms`,
     () =>
-      withStored<{ readonly total: Record<string, unknown> }>(name, async (folder, { total }) => {
+      withStored<{ readonly total: Record<string, unknown> }>(`40bf463/${name}.tar.gz`, async (folder, { total }) => {
         const lines = [...Deno.readDirSync(`${folder}/jsonl`)].map((file) => `${folder}/jsonl/${file.name}`).sort();
         for (const files of [[`${folder}/binary`], lines]) {
           const [replayed, explained] = [new CapturedOutput(), new CapturedOutput()];
@@ -89,32 +85,35 @@ const SUMMARY = [
   ...["snapshotsMade", "snapshotsSent", "snapshotsInstalled"],
 ];
 
-test("a program that embeds nodes restarts with all its data", () =>
-  withStored<StoredLibrary>("library", async (folder, { keyed, nodes: before, state }) => {
-    const network = memoryNetwork(systemClock, systemRandom);
-    const cluster = { 1: "one", 2: "two", 3: "three" };
-    const nodes = await Promise.all(
-      Object.entries(cluster).map(([id, address]) =>
-        startNode({
-          ...{ ...TIMEOUTS, id: Number(id), cluster, logger: silentLogger, stateMachine: ledger() },
-          ...{ storage: fileStorage(`${folder}/${id}`), transport: network.transport(address) },
-        })
-      ),
-    );
-    try {
-      for (const node of nodes) {
-        const { cluster, id, incarnation } = node.status();
-        const known = before.find((node) => node.id === id);
-        assertEquals([cluster, incarnation], [known?.cluster, known?.incarnation], `node ${id} is another one`);
-        assertEquals(await node.read(null), E.right(state), `node ${id}`);
+longTest(
+  "a program that embeds nodes restarts with all its data",
+  () =>
+    withStored<StoredLibrary>("40bf463/library.tar.gz", async (folder, { keyed, nodes: before, state }) => {
+      const network = memoryNetwork(systemClock, systemRandom);
+      const cluster = { 1: "one", 2: "two", 3: "three" };
+      const nodes = await Promise.all(
+        Object.entries(cluster).map(([id, address]) =>
+          startNode({
+            ...{ ...TIMEOUTS, id: Number(id), cluster, logger: silentLogger, stateMachine: ledger() },
+            ...{ storage: fileStorage(`${folder}/${id}`), transport: network.transport(address) },
+          })
+        ),
+      );
+      try {
+        for (const node of nodes) {
+          const { cluster, id, incarnation } = node.status();
+          const known = before.find((node) => node.id === id);
+          assertEquals([cluster, incarnation], [known?.cluster, known?.incarnation], `node ${id} is another one`);
+          assertEquals(await node.read(null), E.right(state), `node ${id}`);
+        }
+        const again = await nodes[0].propose(keyed.command, { idempotencyKey: keyed.key });
+        assertEquals(again, E.right(keyed.reply), "a command that is repeated with its key has its first reply");
+        assertEquals(await nodes[1].read(null), E.right(state), "and changes nothing");
+      } finally {
+        await Promise.all(nodes.map((node) => node.close()));
       }
-      const again = await nodes[0].propose(keyed.command, { idempotencyKey: keyed.key });
-      assertEquals(again, E.right(keyed.reply), "a command that is repeated with its key has its first reply");
-      assertEquals(await nodes[1].read(null), E.right(state), "and changes nothing");
-    } finally {
-      await Promise.all(nodes.map((node) => node.close()));
-    }
-  }));
+    }),
+);
 
 /** The expected contents of a stored cluster, with a hash for each value. */
 interface StoredCluster {
@@ -134,18 +133,10 @@ interface StoredLibrary {
 }
 
 async function verifyFixture(name: string): Promise<void> {
-  await withStored<StoredCluster>(name, verifyCluster);
+  await withStored<StoredCluster>(`40bf463/${name}.tar.gz`, verifyCluster);
 }
 
-/** Unpacks a fixture and passes its directory and expected contents to `work`. */
-async function withStored<A>(name: string, work: (folder: string, expected: A) => Promise<void>): Promise<void> {
-  await inFolder(async (folder) => {
-    await unpack(new URL(`stored/${name}.tar.gz`, import.meta.url), folder);
-    await work(folder, JSON.parse(await Deno.readTextFile(`${folder}/expected.json`)));
-  });
-}
-
-/** Starts the stored cluster and verifies its data. A long run also restarts it to verify a new write. */
+/** Starts the stored cluster and verifies its data. Then restarts it to verify a new write. */
 async function verifyCluster(folder: string, expected: StoredCluster): Promise<void> {
   const [key, value] = [bytes("new"), bytes("written later")];
   await withCluster(folder, expected, async (nodes) => {
@@ -165,7 +156,6 @@ async function verifyCluster(folder: string, expected: StoredCluster): Promise<v
     assertEquals(await pairsOf(nodes[2]), expected.pairs, "after commands that were repeated");
     right(await nodes[1].propose({ ...SET, key, value }));
   });
-  if (!isThorough) return;
   await withCluster(folder, expected, async ([node]) => {
     const found = right(await node.read({ type: "Scan", cf: "default", start: key, limit: 1 }));
     assert(found.type === "Pairs", found.type);

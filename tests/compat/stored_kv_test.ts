@@ -1,0 +1,143 @@
+/** RaftKV's data from bbe6f08 and 660a114 opens completely. Each cluster received every kind of write, before and after a snapshot. */
+import { assertEquals } from "@std/assert";
+import { main } from "../../effects/cli.ts";
+import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { httpServer } from "../../effects/kv/http/server.ts";
+import { kvStateMachine, memoryStore, respServer, sqliteStore } from "../../effects/kv/mod.ts";
+import { fileStorage, memoryNetwork, seededRandom, silentLogger, SimulatedClock, startNode } from "../../mod.ts";
+import { right } from "../either.ts";
+import { longTest } from "../long.ts";
+import { whileAdvancing } from "../time.ts";
+import { withStored } from "./archive.ts";
+import { dumpKeys, withRedisClient } from "./dump_keys.ts";
+
+interface StoredData {
+  /** What `dumpKeys` returned. */
+  readonly pairs: Record<string, string>;
+  /** Requests that were sent with an idempotency key. */
+  readonly keyed: readonly {
+    readonly request: readonly [method: string, path: string, body: unknown, headers: Record<string, string>];
+    readonly answer: { readonly status: number; readonly body: unknown };
+  }[];
+  /** The result of each loaded script, by hash. */
+  readonly scripts?: Record<string, string>;
+}
+
+interface StoredCluster extends StoredData {
+  readonly store: "memory" | "sqlite";
+  /** The last leader. It alone has the last entry. */
+  readonly leader: number;
+  readonly nodes: readonly (Omit<Member, "store"> & { readonly cluster: string; readonly incarnation: string })[];
+}
+
+interface Member {
+  readonly id: number;
+  readonly address: string;
+  readonly store: "memory" | "sqlite";
+}
+
+const CLUSTERS = [
+  ...["bbe6f08/sqlite-killed", "bbe6f08/memory-killed"],
+  ...["660a114/sqlite-killed", "660a114/memory-killed", "660a114/sqlite-discovered"],
+];
+
+for (const name of CLUSTERS) {
+  longTest(
+    `the cluster ${name} restarts with all its data`,
+    () =>
+      withStored<StoredCluster>(`${name}.tar.br`, async (folder, { leader, nodes, store, ...data }) => {
+        const initial = Object.fromEntries([1, 2, 3].map((id) => [id, `127.0.0.1:${21_400 + id}`]));
+        const members = nodes.toSorted((a, b) => Number(b.id === leader) - Number(a.id === leader));
+        const found = await verifyCluster(folder, initial, members.map((member) => ({ ...member, store })), data);
+        assertEquals(found, members.map(({ cluster, incarnation }) => ({ cluster, incarnation })));
+      }),
+  );
+}
+
+longTest(
+  "a backup of 660a114 restores into both stores",
+  () =>
+    withStored<StoredData>("660a114/backup.tar.br", async (folder, data) => {
+      const members: readonly Member[] = [
+        { id: 1, address: "127.0.0.1:1", store: "sqlite" },
+        { id: 2, address: "127.0.0.1:2", store: "memory" },
+      ];
+      const list = members.map(({ address, id }) => `${id}=${address}`).join(",");
+      for (const { id } of members) {
+        const output = new CapturedOutput();
+        const options = ["--new-cluster", "--id", `${id}`, "--cluster", list, "--data", `${folder}/${id}`];
+        assertEquals(await main(["restore", `${folder}/backup`, ...options], output), 0, output.errors.join("\n"));
+      }
+      await verifyCluster(folder, Object.fromEntries(members.map(({ address, id }) => [id, address])), members, data);
+    }),
+);
+
+/** Starts the members on an in-memory network, verifies each replica, and returns their identities. */
+async function verifyCluster(
+  folder: string,
+  cluster: Record<number, string>,
+  members: readonly Member[],
+  expected: StoredData,
+): Promise<readonly { readonly cluster: string; readonly incarnation: string }[]> {
+  // The simulated date precedes the data, so nothing expires, whenever this test runs.
+  const clock = new SimulatedClock();
+  const network = memoryNetwork(clock, seededRandom(1));
+  return await whileAdvancing(clock, async () => {
+    await using opened = new AsyncDisposableStack();
+    const nodes = [];
+    for (const { address, id, store: kind } of members) {
+      const store = kind === "memory" ? memoryStore() : right(await sqliteStore({ folder: `${folder}/${id}/kv` }));
+      opened.defer(() => store.close());
+      const node = await startNode({
+        ...{ id, cluster, address, join: !(id in cluster), clock, logger: silentLogger, requestTimeoutMs: 120_000 },
+        ...{ storage: fileStorage(`${folder}/${id}/raft`), transport: network.transport(address) },
+        stateMachine: kvStateMachine(store),
+      });
+      opened.defer(() => node.close());
+      nodes.push(node);
+      // With one peer, only the first member can win, so its last entry is committed.
+      if (nodes.length >= 2) right(await node.barrier());
+    }
+    // This key was due to expire seconds after the data was written.
+    right(await nodes[0].propose({ type: "Delete", cf: "default", keys: [new TextEncoder().encode("due")] }));
+    for (const node of nodes) {
+      const http = right(httpServer({ listen: "127.0.0.1:0", node, clock }));
+      const resp = right(respServer({ listen: "127.0.0.1:0", node }));
+      opened.defer(async () => void await Promise.all([http.close(), resp.close()]));
+      if (node === nodes[0]) await repeatKeyedRequests(http.address, expected);
+      right(await node.barrier());
+      await withRedisClient(resp.address, async (ask) => {
+        await ask("READONLY");
+        assertEquals(await dumpKeys(http.address, ask), expected.pairs, `node ${node.id}`);
+        for (const [hash, result] of Object.entries(expected.scripts ?? {})) {
+          assertEquals(await ask("EVALSHA_RO", hash, "0"), result, `a script on node ${node.id}`);
+        }
+      });
+      // A node that took an old format for corruption would repair itself from a peer, and hide the mistake.
+      const files = listTree(`${folder}/${node.id}`);
+      assertEquals(files.filter((path) => path.includes("corrupt")), []);
+    }
+    return nodes.map((node) => node.status()).map(({ cluster, incarnation }) => ({ cluster, incarnation }));
+  });
+}
+
+/** Each request must get its first response. */
+async function repeatKeyedRequests(address: string, { keyed }: StoredData): Promise<void> {
+  for (const { answer, request: [method, path, body, headers] } of keyed) {
+    const isJson = body !== null && typeof body !== "string";
+    const response = await fetch(`http://${address}${path}`, {
+      method,
+      body: isJson ? JSON.stringify(body) : body,
+      headers: { ...headers, ...isJson && { "content-type": "application/json" } },
+    });
+    const text = await response.text();
+    assertEquals(response.status, answer.status, `${method} ${path}: ${text}`);
+    if (response.status === 200) assertEquals(JSON.parse(text), answer.body, `${method} ${path}`);
+  }
+}
+
+function listTree(folder: string): readonly string[] {
+  return [...Deno.readDirSync(folder)].flatMap(({ isDirectory, name }) =>
+    isDirectory ? [name, ...listTree(`${folder}/${name}`)] : [name]
+  );
+}

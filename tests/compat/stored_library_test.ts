@@ -1,0 +1,165 @@
+/** The data directories, recordings and message logs that programs wrote with bbe6f08 and 660a114 open completely. */
+import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
+import * as t from "io-ts";
+import { main } from "../../effects/cli.ts";
+import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { foldLog } from "../../effects/replay/message_log/mod.ts";
+import {
+  fileStorage,
+  jsonCodec,
+  memoryNetwork,
+  type NodeSettings,
+  replicate,
+  runOnLeader,
+  seededRandom,
+  silentLogger,
+  SimulatedClock,
+  startNode,
+  type StateMachine,
+} from "../../mod.ts";
+import { bytes } from "../bytes.ts";
+import { right } from "../either.ts";
+import { testsThatNeed } from "../permissions.ts";
+import { whileAdvancing } from "../time.ts";
+import { withStored } from "./archive.ts";
+
+const test = testsThatNeed("read", "write");
+const IDS = [1, 2, 3];
+
+type Line = readonly [text: string, time: number];
+
+interface StoredDiary {
+  readonly lines: readonly Line[];
+  readonly keyed: readonly { readonly key: string; readonly reply: number }[];
+}
+
+for (const release of ["bbe6f08", "660a114"]) {
+  test(`a state machine of ${release} gets its commands, their times and its idempotency keys back`, () =>
+    withStored<StoredDiary>(
+      `${release}/library.tar.br`,
+      (folder, { keyed, lines }) =>
+        withNetwork(async (settingsAt, opened) => {
+          const cluster: Record<number, string> = { 1: "one", 2: "two", 3: "three" };
+          const nodes = await Promise.all(IDS.map((id) => {
+            const storage = fileStorage(`${folder}/${id}`);
+            return startNode({ ...settingsAt(cluster[id]), id, cluster, storage, stateMachine: diary() });
+          }));
+          for (const node of nodes) opened.defer(() => node.close());
+          for (const { key, reply } of keyed) {
+            assertEquals(right(await nodes[0].propose("once", { idempotencyKey: key })), reply, key);
+          }
+          for (const node of nodes) assertEquals(right(await node.read(null)), lines, `node ${node.id}`);
+        }),
+    ));
+
+  test(`a recording of ${release} replays, and says why a node stopped`, () =>
+    withStored<{ readonly total: Record<string, unknown>; readonly why: string }>(
+      `${release}/recordings-stopped.tar.br`,
+      async (folder, { total, why }) => {
+        for (const form of ["binary", "jsonl"]) {
+          const replayed = JSON.parse(await run("replay", "--json", "--unfinished", `${folder}/${form}`));
+          assertEquals(replayed.differences, 0, form);
+          assertEquals(replayed.total, { ...replayed.total, ...total }, form);
+          assertStringIncludes(await run("explain", `${folder}/${form}`), why);
+        }
+      },
+    ));
+}
+
+interface StoredQuickstart {
+  readonly state: readonly unknown[];
+  readonly fence: number;
+  /** Of the three stores, then of the three jobs. */
+  readonly clusterIds: readonly string[];
+}
+
+test("replicate gets its state of 660a114 back, and the fence of runOnLeader increases", () =>
+  withStored<StoredQuickstart>(
+    "660a114/quickstart.tar.br",
+    (folder, { clusterIds, fence, state }) =>
+      withNetwork(async (settingsAt, opened) => {
+        const options = (kind: string, base: number, id: number) => {
+          const cluster = IDS.map((id) => `127.0.0.1:${base + id}`);
+          const dataDir = `${folder}/raftfold-data/${kind}-${id}-${base + id}`;
+          return { ...settingsAt(cluster[id - 1]), id, cluster, dataDir };
+        };
+        const reducer = (list: readonly unknown[], { add }: { readonly add?: unknown }): readonly unknown[] => {
+          if (add === undefined) throw new Error("nothing to add");
+          return [...list, add];
+        };
+        const newFence = Promise.withResolvers<number>();
+        const stores = await Promise.all(IDS.map((id) => replicate(options("store", 21_400, id), reducer, [])));
+        const jobs = await Promise.all(
+          IDS.map((id) => runOnLeader(options("job", 21_410, id), (_, fence) => newFence.resolve(fence))),
+        );
+        for (const member of [...stores, ...jobs]) opened.use(member);
+
+        for (const store of stores) assertEquals(await store.read(), state, `node ${store.node.id}`);
+        assertEquals(await stores[0].dispatch({ add: "new" }), [...state, "new"]);
+        assertGreater(await newFence.promise, fence);
+        assertEquals([...stores, ...jobs].map(({ node }) => node.status().clusterId), clusterIds);
+      }),
+  ));
+
+test("message logs of 660a114 fold to the same nodes", () =>
+  withStored<Record<string, unknown>>("660a114/message-logs.tar.br", async (folder, expected) => {
+    for (const [file, nodes] of Object.entries(expected)) {
+      const folded = [...right(foldLog(await Deno.readTextFile(`${folder}/${file}`)))];
+      const found = folded.map(([id, { commit, configuration, log, role, term }]) => {
+        const { index, term: lastTerm } = log.last;
+        const data = index < log.first ? "" : log.at(index).data.toHex();
+        return [id, { role, term, commit, last: [index, lastTerm], voters: [...configuration.voters], data }];
+      });
+      assertEquals(Object.fromEntries(found), nodes, file);
+      await run("replay", `${folder}/${file}`);
+    }
+  }));
+
+/** Runs `work` on simulated time with an in-memory network, and closes what it has added to `opened`. */
+async function withNetwork(
+  work: (settingsAt: (address: string) => NetworkSettings, opened: AsyncDisposableStack) => Promise<void>,
+): Promise<void> {
+  const clock = new SimulatedClock();
+  const network = memoryNetwork(clock, seededRandom(1));
+  const settings = { clock, logger: silentLogger, requestTimeoutMs: 120_000 };
+  await whileAdvancing(clock, async () => {
+    await using opened = new AsyncDisposableStack();
+    await work((address) => ({ ...settings, transport: network.transport(address) }), opened);
+  });
+}
+
+type NetworkSettings = Pick<
+  NodeSettings<never, never, never, never>,
+  "clock" | "logger" | "requestTimeoutMs" | "transport"
+>;
+
+/** Runs a command that must succeed, and returns its output. */
+async function run(...args: readonly string[]): Promise<string> {
+  const output = new CapturedOutput();
+  assertEquals(await main([...args], output), 0, [...output.errors, ...output.lines].join("\n"));
+  return output.lines.join("\n");
+}
+
+/** The stored program's state machine. It notes the log time of each command, and sounds an alarm 50 ms after it is set. */
+function diary(): StateMachine<string, number, null, readonly Line[]> {
+  let lines: Line[] = [];
+  const due = (): number | null => {
+    const [text, time] = lines.at(-1) ?? ["", 0];
+    return text === "set the alarm" ? time + 50 : null;
+  };
+  return {
+    codec: { command: jsonCodec(t.string), reply: jsonCodec(t.number) },
+    due,
+    apply({ commands, time }) {
+      if (time >= (due() ?? Infinity)) lines.push(["alarm", time]);
+      return commands.map((text) => lines.push([text, time]));
+    },
+    query: () => [...lines],
+    async *snapshot() {
+      yield bytes(JSON.stringify(lines));
+    },
+    async restore(chunks) {
+      lines = await new Response(ReadableStream.from(chunks)).json();
+    },
+  };
+}
