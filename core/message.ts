@@ -337,9 +337,10 @@ export interface WitnessedRead extends Tagged<"WitnessedRead"> {
  * - `PeerRefused`: the sender belongs to another cluster, has lost its data or runs a version that is too old.
  * - `PeerUnconfirmed`: the sender is new, and the host has not yet stored its identity durably.
  * - `Backlog`: too many committed entries wait to be applied. The leader resends the entries later.
+ * - `DiskFull`: the node is almost out of disk space, and the leader can commit the entries without it.
  * - `Unexpected`: the host does not use this kind of message.
  */
-export type IgnoreReason = "PeerRefused" | "PeerUnconfirmed" | "Backlog" | "Unexpected";
+export type IgnoreReason = "PeerRefused" | "PeerUnconfirmed" | "Backlog" | "DiskFull" | "Unexpected";
 
 /** Changes nothing. It lets a recording distinguish a message that the host ignored from one that never arrived. */
 export interface MessageIgnored extends Tagged<"MessageIgnored"> {

@@ -135,7 +135,9 @@ function fieldsByKind(
     configuration,
     confChange: required(confChange),
     peerMessage: required(peerMessage),
-    whyIgnored: required(t.keyof({ PeerRefused: null, PeerUnconfirmed: null, Backlog: null, Unexpected: null })),
+    whyIgnored: required(
+      t.keyof({ PeerRefused: null, PeerUnconfirmed: null, Backlog: null, DiskFull: null, Unexpected: null }),
+    ),
     "whole?": optional(option(nonNegativeInteger), O.none),
     "position?": optional(option(position), O.none),
   };

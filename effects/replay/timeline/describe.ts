@@ -40,6 +40,7 @@ export const WHY_IGNORED: Readonly<Record<IgnoreReason, string>> = {
   PeerRefused: "the sender was refused as a member of this cluster",
   PeerUnconfirmed: "the sender's identity was not yet stored durably",
   Backlog: "too many committed entries were waiting to be applied",
+  DiskFull: "the disk was almost full",
   Unexpected: "a running node does not use this kind of message",
 };
 

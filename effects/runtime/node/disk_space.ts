@@ -9,7 +9,9 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { isLearner } from "../../../core/configuration.ts";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
+import type { Append } from "../../../core/message.ts";
 import type { DiskSpace } from "../disk/disk.ts";
 import type { OpenStorage, SnapshotFile } from "../storage/storage.ts";
 import type { NodeContext } from "./engine.ts";
@@ -65,6 +67,9 @@ interface Sample {
   /** The value of `#writtenBytes` when the sample arrived. */
   readonly writtenBytes: number;
   readonly isFull: boolean;
+  /** This node's commit index when the sample arrived, and when the previous one did. */
+  readonly commit: number;
+  readonly earlierCommit: number;
 }
 
 export class DiskWatch {
@@ -82,6 +87,7 @@ export class DiskWatch {
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
     this.own = diskOf(parts.storage);
+    if (this.own !== undefined) this.#samples.set(parts.identity.id, this.#sample(this.own, undefined));
   }
 
   /** Whether this node is below its reserve. */
@@ -92,6 +98,18 @@ export class DiskWatch {
   /** Call with the size of the entries that are appended to the log. */
   written(bytes: number): void {
     this.#writtenBytes += bytes;
+  }
+
+  /**
+   * Whether to ignore entries for now, because only the last quarter of the reserve is left and the cluster does not need
+   * this node's acknowledgement. Rejecting writes protects neither a learner nor a node that is catching up.
+   */
+  postpones({ commit, entries }: Append): boolean {
+    const { engine: { node: { configuration, id } } } = this.#parts;
+    const sample = this.#samples.get(id);
+    if (sample === undefined || entries.length === 0) return false;
+    if (roomForSnapshot(sample.disk) >= AMPLIFICATION * (this.#writtenBytes - sample.writtenBytes)) return false;
+    return isLearner(configuration, id) || entries[entries.length - 1].index <= commit;
   }
 
   /** Returns why commands of `bytes` in total that add data must be rejected, or null if they fit. */
@@ -107,23 +125,25 @@ export class DiskWatch {
 
   tick(): void {
     const { engine: { node }, journal, logger, persistence, probes, storage } = this.#parts;
-    const { members, voters, votersOutgoing } = node.configuration;
     this.own = diskOf(storage);
     const before = this.#samples;
     this.#samples = new Map();
     this.#limit = { id: 0, writtenBytes: Infinity };
     const full: NodeId[] = [];
-    for (const id of members) {
+    for (const id of node.configuration.members) {
       const isHeard = (probes.lastContactMs(id) ?? Infinity) < MAX_SILENCE_MS;
       const space = id === node.id ? this.own : isHeard ? probes.reportOf(id)?.disk : undefined;
       if (space === undefined) continue;
       const sample = this.#sample(space, before.get(id));
       this.#samples.set(id, sample);
-      const isVoter = voters.includes(id) || votersOutgoing.includes(id);
+      // A voter that postpones entries would never see the deletes that could unblock the cluster.
+      const isStuck = id !== node.id && roomForSnapshot(sample.disk) < 0 &&
+        (probes.reportOf(id)?.applied ?? 0) < sample.earlierCommit;
+      const blocksWrites = !isLearner(node.configuration, id) && !isStuck;
       if (sample.isFull) {
-        journal.recordOngoing({ type: "Alert", peer: id, what: isVoter ? VOTER_IS_FULL : LEARNER_IS_FULL });
+        journal.recordOngoing({ type: "Alert", peer: id, what: blocksWrites ? BLOCKS_WRITES : IS_FULL });
       }
-      if (!isVoter) continue;
+      if (!blocksWrites) continue;
       if (sample.isFull) full.push(id);
       const room = (sample.disk.freeBytes - sample.disk.reserveBytes / 2) / AMPLIFICATION;
       if (sample.writtenBytes + room < this.#limit.writtenBytes) {
@@ -137,7 +157,7 @@ export class DiskWatch {
       logger.log("error", `A disk is nearly full, so writes that add data are rejected. ${this.whyFull(0)}`);
     }
     if (full.length === 0 && wasFull) {
-      logger.log("info", "No voter is short of disk space any more, so all writes are accepted");
+      logger.log("info", "No disk blocks writes any more");
     }
     if (this.isLow) persistence.wantSync(() => {}); // Compacted segments are deleted after a sync.
   }
@@ -146,12 +166,13 @@ export class DiskWatch {
     if (space === before?.space) return before;
     const disk = withReserve(space);
     const isFull = disk.freeBytes < disk.reserveBytes * (before?.isFull ? RESUME_FACTOR : 1);
-    return { space, disk, isFull, writtenBytes: this.#writtenBytes };
+    const { commit } = this.#parts.engine.node;
+    return { space, disk, isFull, writtenBytes: this.#writtenBytes, commit, earlierCommit: before?.commit ?? 0 };
   }
 }
 
-const LEARNER_IS_FULL = "its disk is nearly full. Delete data or enlarge its volume";
-const VOTER_IS_FULL =
+const IS_FULL = "its disk is nearly full. Delete data or enlarge its volume";
+const BLOCKS_WRITES =
   "its disk is nearly full, so writes that add data are rejected. Delete data or enlarge its volume";
 
 export function formatMib(bytes: number): string {

@@ -98,6 +98,7 @@ export class Inbound implements TransportHandler {
     if (message.type === "InstallSnapshot") return this.#storedSnapshots.has(message) ? null : "Unexpected";
     if (!cluster.isConfirmed(message.from)) return "PeerUnconfirmed";
     if (isForwarded(message) || isProtocolViolation(message)) return "Unexpected";
+    if (message.type === "Append" && this.#parts.disk.postpones(message)) return "DiskFull";
     // The leader resends these entries. A repair, however, needs the log to advance.
     const isBacklogged = applier.backlogBytes > settings.maxBacklogBytes && applier.corruption === null;
     return isBacklogged && message.type === "Append" && message.entries.length > 0 ? "Backlog" : null;

@@ -18,7 +18,7 @@ import { encode } from "../wire/writer.ts";
 import type { ClusterGuard } from "./admission.ts";
 import type { Applier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
-import { RECORD_VERSION, SUPPORTED_VERSION } from "./cluster_record.ts";
+import { CHANGES_VERSION, RECORD_VERSION, SUPPORTED_VERSION } from "./cluster_record.ts";
 import { replyDigest } from "./digest.ts";
 import type { NodeContext } from "./engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
@@ -585,7 +585,7 @@ class LogRepair {
     if (own.length > 0) return [node.id, own];
     // With its log, the node may have lost the entries that added the current members.
     const known = new Set([...node.configuration.members, ...cluster.local.metadata.peers.keys()]);
-    const peers = [...known].filter((id) => id !== node.id && cluster.versionOf(id) >= SUPPORTED_VERSION);
+    const peers = [...known].filter((id) => id !== node.id && cluster.versionOf(id) >= CHANGES_VERSION);
     const answers = peers.map(async (id) => {
       const response = await ask(this.#parts, id, { type: "Entries", first });
       const entries = response === null ? [] : E.getOrElse((): readonly Entry[] => [])(decode(response, readEntries));

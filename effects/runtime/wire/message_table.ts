@@ -98,6 +98,7 @@ export const IGNORE_REASONS: Enumeration<IgnoreReason> = new Enumeration("reason
   PeerUnconfirmed: 1,
   Backlog: 2,
   Unexpected: 3,
+  DiskFull: 4,
 });
 
 /** The non-header fields of each peer message. */

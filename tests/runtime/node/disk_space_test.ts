@@ -112,6 +112,19 @@ describe("a cluster on small disks", () => {
     right(await add(1));
   });
 
+  it("a voter without room to catch up waits for space, and blocks no writes", async () => {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    await cluster.stop(3);
+    right(await add(3));
+    await cluster.clock.advance(200);
+    disks[3].open("other", { create: true }).truncate(0.98 * CAPACITY);
+    await start(3);
+    await cluster.clock.advance(4000);
+    assertEquals([await add(1), machines[3].value], [E.right(4), 0]);
+    disks[3].remove("other");
+    await cluster.counts(3, 4);
+  });
+
   it("rejects a burst that would use up the reserve before the next measurement", async () => {
     await setUp(CAPACITY);
     right(await add(17));
