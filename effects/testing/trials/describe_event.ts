@@ -65,6 +65,12 @@ export function describeEvent(event: PlannedEvent, nodes: number): string {
       return `the state machine of ${describeTarget(event.node)} hangs for ${formatSeconds(event.forMs)}`;
     case "corruptStates":
       return `the state of ${describeTarget(event.node)} becomes corrupt`;
+    case "lowDisks":
+      return `the disk of ${describeTarget(event.node)} is nearly full for ${formatSeconds(event.forMs)}`;
+    case "corruptLogs":
+      return "all nodes lose power, and each log has a corrupt record";
+    case "divergedStates":
+      return `the state of ${describeTarget(event.node)} diverges silently`;
     case "wrongClocks":
       return `the clock of ${describeTarget(event.node)} is off by ${formatSeconds(event.offsetMs)} for ${
         formatSeconds(event.forMs)

@@ -43,6 +43,9 @@ export type PlannedEvent =
     | { readonly type: "unsafeRemovals"; readonly node: Target }
     | { readonly type: "scaleIns"; readonly node: Target; readonly forMs: number }
     | { readonly type: "corruptStates"; readonly node: Target }
+    | { readonly type: "lowDisks"; readonly node: Target; readonly forMs: number }
+    | { readonly type: "corruptLogs" }
+    | { readonly type: "divergedStates"; readonly node: Target }
     | { readonly type: "staleDisks"; readonly node: Target }
     | { readonly type: "recoveries"; readonly forMs: number }
   );
@@ -140,6 +143,11 @@ function randomEvent(
       return { type, at, forMs: ms(0.1, 3) };
     case "failedSyncs":
       return { type, at, node: target(0.3), forMs: ms(0.5, 6) };
+    case "corruptLogs":
+      return { type, at };
+    case "divergedStates":
+      return { type, at, node: target(0.8) };
+    case "lowDisks":
     case "fullDisks":
       return { type, at, node: target(0.3), forMs: ms(5, 40) };
     case "flippedBits":

@@ -68,6 +68,12 @@ export interface Faults extends ClusterFaults {
   readonly hungMachines?: number;
   /** A state machine finds its stored state corrupt. Events per minute; default: 0. */
   readonly corruptStates?: number;
+  /** A disk has only about its reserve free, and its node may crash meanwhile. Events per minute; default: 0. */
+  readonly lowDisks?: number;
+  /** After a power failure, every node has a different corrupt log record. Events per minute; default: 0. */
+  readonly corruptLogs?: number;
+  /** A replica's digest changes, and other nodes may copy its snapshot. Events per minute; default: 0. */
+  readonly divergedStates?: number;
   /** One wall clock is wrong by up to a year in either direction. Events per minute; default: 0. */
   readonly wrongClocks?: number;
   /** A node restarts gracefully with timeouts that may differ from its peers'. Events per minute; default: 0. */
@@ -117,6 +123,9 @@ export const CALM: Required<Faults> = {
   hungDisks: 0,
   hungMachines: 0,
   corruptStates: 0,
+  lowDisks: 0,
+  corruptLogs: 0,
+  divergedStates: 0,
   wrongClocks: 0,
   settingChanges: 0,
   unsafeRemovals: 0,

@@ -130,6 +130,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       get durability() {
         return machine.durability;
       },
+      mayGrow: machine.mayGrow?.bind(machine),
       digest: machine.digest?.bind(machine),
       due: machine.due === undefined ? undefined : () => machine.due?.() ?? null,
     };

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Bytes } from "../../../../core/entry.ts";
 import { StateCorruption, type StateMachine } from "../../../runtime/node/state_machine.ts";
 
 /** Blocks the completion of one component's operations. */
@@ -41,6 +42,17 @@ export class ComponentFaults {
   readonly hungMachines: Hang = new Hang();
   /** Corrupt state is `latent` until an `apply` has reported it. */
   corruption: "none" | "latent" | "reported" = "none";
+  /** Labels the divergence that the state has, or has inherited through a snapshot. */
+  divergence: number | null = null;
+  /** The only divergence that currently changes digests. Nothing else changes, so clients see correct results. */
+  activeDivergence: number | null = null;
+  /** Whether the state has ever diverged, which justifies outvoting it. */
+  hasDiverged = false;
+
+  diverge(label: number | null): void {
+    this.divergence = label;
+    this.hasDiverged ||= label !== null;
+  }
 
   endHangs(): void {
     this.hungDisks.end();
@@ -61,7 +73,7 @@ export function faultyMachine<C, R, Q, A>(
   { fail, resumed }: MachineHost,
 ): StateMachine<C, R, Q, A> {
   const hang = faults.hungMachines;
-  const overrides: Pick<StateMachine<C, R, Q, A>, "apply" | "query" | "restore"> = {
+  const overrides: Pick<StateMachine<C, R, Q, A>, "apply" | "query" | "snapshot" | "restore" | "digest"> = {
     apply(batch) {
       if (faults.corruption !== "none") {
         faults.corruption = "reported";
@@ -79,17 +91,47 @@ export function faultyMachine<C, R, Q, A>(
       }
       return machine.query(query, at);
     },
+    snapshot: () => faults.divergence === null ? machine.snapshot() : withLabel(machine.snapshot(), faults.divergence),
     async restore(chunks, at) {
-      await machine.restore(chunks, at);
+      if (at.isRepair && faults.corruption === "none" && !faults.hasDiverged) {
+        fail("A correct replica is never overwritten", `replaces its state with a snapshot at index ${at.index}`);
+      }
+      const found: { label: number | null } = { label: null };
+      await machine.restore(withoutLabel(chunks, found), at);
       faults.corruption = "none";
+      faults.diverge(found.label);
     },
+    digest: machine.digest && (() => {
+      const hasDiverged = faults.divergence !== null && faults.divergence === faults.activeDivergence;
+      const digest = machine.digest?.() ?? "";
+      return hasDiverged ? Promise.resolve(digest).then((digest) => `${digest} diverged`) : digest;
+    }),
   };
   // A proxy also forwards optional hooks and the members of class instances. Its target is a copy, in case `machine` is frozen.
   return new Proxy({ ...machine }, {
     get(_, name) {
-      if (name === "apply" || name === "query" || name === "restore") return overrides[name];
+      if (Object.hasOwn(overrides, name)) return Reflect.get(overrides, name);
       const member: unknown = Reflect.get(machine, name);
       return typeof member === "function" ? member.bind(machine) : member;
     },
   });
+}
+
+/** Starts the last chunk of a diverged snapshot. */
+const LABEL_PREFIX = "simulated divergence ";
+
+async function* withLabel(chunks: AsyncIterable<Bytes>, label: number): AsyncGenerator<Bytes, void> {
+  yield* chunks;
+  yield new TextEncoder().encode(LABEL_PREFIX + label);
+}
+
+async function* withoutLabel(
+  chunks: AsyncIterable<Bytes>,
+  found: { label: number | null },
+): AsyncGenerator<Bytes, void> {
+  for await (const chunk of chunks) {
+    const text = chunk.length < 2 * LABEL_PREFIX.length ? new TextDecoder().decode(chunk) : "";
+    if (text.startsWith(LABEL_PREFIX)) found.label = Number(text.slice(LABEL_PREFIX.length));
+    else yield chunk;
+  }
 }

@@ -10,6 +10,12 @@ import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { firstReplaced } from "../../../replay/invariants/logs.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 import { DATA_DIR } from "./inspect.ts";
+import * as O from "fp-ts/lib/Option.js";
+import type { EntryId } from "../../../../core/entry.ts";
+import { LogMetadata } from "../../../runtime/storage/log/log_metadata.ts";
+import { readParts } from "../../../runtime/storage/log/record_parts.ts";
+import { intactRecords } from "../../../runtime/storage/log/segment.ts";
+import { Reader } from "../../../runtime/wire/reader.ts";
 
 /** A byte on a disk. */
 export interface ByteLocation {
@@ -39,6 +45,44 @@ export function pickSnapshotByte(disk: MemoryDisk, where: number): ByteLocation 
 export function pickLogTailByte(disk: MemoryDisk, where: number): ByteLocation | null {
   const last = writtenFiles(disk, /\.seg$/).findLast(({ size }) => size > TAIL_BYTES);
   return last === undefined ? null : { path: last.path, offset: last.size - 1 - Math.floor(where * TAIL_BYTES) };
+}
+
+/** A byte in a log record that holds the entries `first` to `last`. */
+export interface EntryRecord extends ByteLocation {
+  readonly first: number;
+  readonly last: number;
+}
+
+/**
+ * The records whose loss leaves no doubt about the log, even without a sync mark: the entries around them have their
+ * term, and later records hold a vote and show that they were synced.
+ */
+export function entryRecords(disk: MemoryDisk): readonly EntryRecord[] {
+  const records = writtenFiles(disk, /\.seg$/).flatMap(({ path }) => {
+    const bytes = contentOf(disk.open(path));
+    return [...intactRecords(bytes, 0, { start: null, min: 0 })].map((record) => {
+      const entries: EntryId[] = [];
+      const parts = Object.assign(new LogMetadata(), { entry: (entry: EntryId) => void entries.push(entry) });
+      readParts(new Reader(record.parts), parts);
+      const isPlain = parts.peers.size === 0 && parts.position.compacted.index === 0;
+      return { ...record, path, entries, isPlain, hasVote: O.isSome(parts.hard) };
+    });
+  });
+  const withEntries = records.filter(({ entries }) => entries.length > 0);
+  const lastVote = records.findLast(({ hasVote }) => hasVote)?.position ?? 0;
+  const synced = Math.max(0, ...records.map((record) => record.synced));
+  return withEntries.flatMap(({ entries, isPlain, next, path, position, size }, i) => {
+    const [before, after] = [withEntries[i - 1]?.entries.at(-1), withEntries[i + 1]?.entries[0]];
+    const isCertain = before !== undefined && before.term === after?.term && position < lastVote &&
+      position + size <= synced;
+    if (!isPlain || !isCertain) return [];
+    return [{ path, offset: next - (size >> 1), first: entries[0].index, last: entries[entries.length - 1].index }];
+  });
+}
+
+/** Makes a running node's sync mark durable, as the operating system does after a while. */
+export async function syncMark(disk: MemoryDisk): Promise<void> {
+  if (disk.list(DATA_DIR).includes("synced")) await disk.open(`${DATA_DIR}/synced`).sync().catch(() => {});
 }
 
 /** Sizes exclude the zeros that log segments are preallocated with. */

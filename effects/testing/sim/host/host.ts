@@ -53,6 +53,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   #operationsLeft = -1;
   /** The number of active `holdDown` calls. */
   #holds = 0;
+  #capacity = Infinity;
 
   /** Creates a stopped host with an empty disk. */
   constructor(
@@ -225,7 +226,13 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.#disk.resize(this.#disk.used() + room);
   }
 
+  limitDisk(room: number): void {
+    this.#capacity = this.#disk.used() + room;
+    this.#disk.resize(this.#capacity);
+  }
+
   makeRoom(): void {
+    this.#capacity = Infinity;
     this.#disk.resize(Infinity);
   }
 
@@ -252,6 +259,9 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   #stopped(reason: StopReason): void {
     if (reason.type === "Closed") return;
     const hasDiskFault = this.diskFaults.size > 0;
+    if (reason.type === "StorageFailed" && /is full.*\.part/.test(reason.message)) {
+      return this.#environment.fail("A failed snapshot stops nothing", `node ${this.id} stopped: ${reason.message}`);
+    }
     if (reason.type !== "StorageFailed" || !hasDiskFault) {
       const why = reason.type === "Fault" ? reason.reason.type : reason.message;
       return this.#environment.fail(
@@ -274,9 +284,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
 
   /** Handles a node that stopped because of a disk fault. */
   #stoppedByDiskFault(): void {
-    for (const diskFaults of ["failedSyncs", "fullDisks"] as const) {
-      if (this.diskFaults.has(diskFaults)) this.#environment.observer.fault(diskFaults);
-    }
+    if (this.diskFaults.has("failedSyncs")) this.#environment.observer.fault("failedSyncs");
     if (this.diskFaults.has("flippedBits") && this.diskFaults.size === 1) this.lost = true;
     this.crash();
   }
@@ -292,6 +300,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     const { clock, plan } = this.#environment;
     const [min, max] = plan.faults.syncMs;
     return {
+      capacity: this.#capacity,
       onSync: () =>
         new Promise((resolve) => {
           clock.after(min + this.#random.next() * (max - min), () =>

@@ -19,6 +19,9 @@ export const DATA_DIR = "data";
 /** Log segments are small, so that runs create and delete many of them. */
 export const SEGMENT_BYTES = 16_384;
 
+/** The size of a node's volume once its free space is limited. Other programs use the rest. */
+export const VOLUME_BYTES = 80 * SEGMENT_BYTES;
+
 export function openStorage(disk: MemoryDisk, clock: Clock): Promise<Either<StorageError, OpenStorage>> {
   return fileStorage(DATA_DIR, { disk, clock, segmentBytes: SEGMENT_BYTES }).open();
 }

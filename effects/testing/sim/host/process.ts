@@ -18,7 +18,7 @@ import type { MachineContext } from "../app.ts";
 import type { Gate } from "./gate.ts";
 import { gatedNode } from "./gated_node.ts";
 import { gatedTransport } from "./gated_transport.ts";
-import { DATA_DIR, SEGMENT_BYTES } from "./inspect.ts";
+import { DATA_DIR, SEGMENT_BYTES, VOLUME_BYTES } from "./inspect.ts";
 import { addressOf, type HostEnvironment } from "./environment.ts";
 
 export interface ProcessParts<Command, Reply, Query, Answer> {
@@ -57,7 +57,11 @@ export class Process<Command, Reply, Query, Answer> {
       id,
       cluster: members,
       join: !members.has(id),
-      storage: fileStorage(DATA_DIR, { disk, clock: machineContext.clock, segmentBytes: SEGMENT_BYTES }),
+      storage: fileStorage(DATA_DIR, {
+        disk: onVolume(disk),
+        clock: machineContext.clock,
+        segmentBytes: SEGMENT_BYTES,
+      }),
       transport: this.#network(),
       stateMachine: machine,
       recorder: this.#stepRecorder(),
@@ -98,7 +102,7 @@ export class Process<Command, Reply, Query, Answer> {
     const { fail, observer: { counted: { faults } }, tell } = this.#environment;
     if (this.#dead || !message.startsWith("Integrity problem")) return;
     const sentence = `node ${this.#parts.host.id} reports: ${message}`;
-    if (faults.flippedBits + faults.corruptStates > 0) tell(sentence);
+    if (faults.flippedBits + faults.corruptStates + faults.corruptLogs + faults.divergedStates > 0) tell(sentence);
     else fail("Integrity checks pass", sentence);
   }
 
@@ -143,4 +147,12 @@ export class Process<Command, Reply, Query, Answer> {
     this.#recorder?.folded(message, after, outbox);
     this.#environment.observer.stepped(host, before, message, after, outbox);
   }
+}
+
+function onVolume(disk: MemoryDisk): MemoryDisk {
+  const space = (folder: string) => {
+    const limited = disk.space?.(folder) ?? null;
+    return limited && { freeBytes: limited.freeBytes, totalBytes: Math.max(limited.totalBytes, VOLUME_BYTES) };
+  };
+  return { ...disk, space };
 }

@@ -51,7 +51,9 @@ export interface SimulatedHost extends FaultyHost, HostView {
   failSync(): void;
   /** Limits the free disk space to `room` bytes. */
   fill(room: number): void;
-  /** Undoes `fill`. */
+  /** Like `fill`, but the limit survives a crash and is no excuse for the node to stop. */
+  limitDisk(room: number): void;
+  /** Undoes `fill` and `limitDisk`. */
   makeRoom(): void;
   /** Flips one bit of a byte on the disk. */
   flip(place: ByteLocation): Promise<void>;

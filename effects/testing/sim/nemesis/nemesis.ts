@@ -11,6 +11,7 @@ import { recoverOneNode } from "./disaster_recovery.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { MembershipFaults } from "./membership_faults.ts";
 import { failTransfer, hang, setWrongClock } from "./node_faults.ts";
+import { corruptEveryLog, divergeState, shrinkDisk } from "./repair_faults.ts";
 import { removeLiveVoters, scaleInAndReturnEmpty, startFromOldCopy } from "./operator_mistakes.ts";
 
 type TimedEvent = PlannedEvent & { readonly forMs: number };
@@ -75,6 +76,9 @@ export class SimulatedNemesis {
     if (event.type === "recoveries") {
       return await this.#membership.exclusively(() => recoverOneNode(this.#cluster, this.#membership, event));
     }
+    if (event.type === "corruptLogs") {
+      return await this.#membership.exclusively(() => corruptEveryLog(this.#cluster, event));
+    }
     const host = await this.#nemesis.find(event.node);
     if (host === null || host.gone) return;
     switch (event.type) {
@@ -88,6 +92,10 @@ export class SimulatedNemesis {
         return await flipBit(this.#cluster, this.#membership, host, event);
       case "corruptStates":
         return await this.#membership.exclusively(() => corruptState(this.#cluster, host, event));
+      case "lowDisks":
+        return await this.#membership.exclusively(() => shrinkDisk(this.#cluster, host, event));
+      case "divergedStates":
+        return await this.#membership.exclusively(() => divergeState(this.#cluster, host, event));
       case "wipedDisks":
         return await this.#wipe(host, event);
       case "memberChanges":
@@ -145,7 +153,7 @@ export class SimulatedNemesis {
   // A full disk is noticed only when a log segment or snapshot is created, so force a snapshot.
   async #fill(host: SimulatedHost, event: TimedEvent): Promise<void> {
     if (!host.up || host.diskFaults.size > 0) return;
-    this.#cluster.tell(`The disk of node ${host.id} becomes full.`);
+    this.#cluster.fault("fullDisks", `The disk of node ${host.id} becomes full.`);
     host.fill(Math.floor(this.#nemesis.chance(event).next() * 64));
     this.#forceSnapshot(host);
     const { clock, plan: { electionMs } } = this.#cluster;

@@ -181,6 +181,7 @@ function referencedNodes(event: PlannedEvent): readonly number[] {
     case "transfers":
       return numericTargets(event.to);
     case "partitions":
+    case "corruptLogs":
     case "blackouts":
     case "recoveries":
       return [];

@@ -6,6 +6,18 @@
 import { LONG_BLACKOUTS, only, SNAPSHOTS } from "../detectors.ts";
 import type { Mutant } from "../mutant.ts";
 
+const DIVERGED_LEADER = only({}, {
+  plan: { seconds: 30, clients: 2, nodes: 3, electionMs: 500 },
+  compaction: { entries: 50, keep: 5 },
+  events: [{ type: "divergedStates", at: 2_000, node: "leader" }],
+});
+
+const CORRUPT_LOGS = only({}, {
+  plan: { seconds: 6, clients: 5, nodes: 3, electionMs: 500 },
+  compaction: { entries: 100_000, keep: 1_000 },
+  events: [{ type: "corruptLogs", at: 3_000 }],
+});
+
 export const RUNTIME: readonly Mutant[] = [
   {
     name: "joins-another-history",
@@ -81,6 +93,87 @@ export const RUNTIME: readonly Mutant[] = [
     description: "A node with corrupt state never asks a peer for a snapshot.",
     detector: only({ corruptStates: 8 }),
     expected: ["Corrupt state is repaired", "The cluster recovers"],
+  },
+  {
+    name: "copy-counts-as-a-witness",
+    area: "shell",
+    file: "effects/runtime/node/integrity.ts",
+    find: " && !copies.includes(id);",
+    replace: ";",
+    description: "A node that copied a diverged leader's snapshot helps it to outvote the only correct replica.",
+    detector: DIVERGED_LEADER,
+    expected: ["A correct replica is never overwritten"],
+  },
+  {
+    name: "copy-forgotten-on-restart",
+    area: "shell",
+    file: "effects/runtime/node/metadata.ts",
+    find: "    starts,\n    startTokens: [token,",
+    replace: "    starts,\n    copiedAt: 0,\n    startTokens: [token,",
+    description: "After a restart, a copy of a diverged replica counts as an independent witness.",
+    detector: DIVERGED_LEADER,
+    expected: ["A correct replica is never overwritten"],
+  },
+  {
+    name: "log-gaps-never-filled",
+    area: "shell",
+    file: "effects/runtime/node/integrity.ts",
+    find: "    this.#log.tick();\n",
+    replace: "",
+    description:
+      "Only a leader resends lost entries, so one corrupt record on each node leaves the cluster without one.",
+    detector: CORRUPT_LOGS,
+    expected: ["Intact entries are recovered", "The cluster recovers"],
+  },
+  {
+    name: "intact-entries-discarded",
+    area: "shell",
+    file: "effects/runtime/storage/rebuild_folder.ts",
+    find: '    if (sequenceOf(name.replace(CORRUPT, "")) === 0) continue;',
+    replace: '    if (name !== "") continue;',
+    description: "A log repair keeps only the entries before the corrupt record.",
+    detector: CORRUPT_LOGS,
+    expected: ["Intact entries are recovered", "The cluster recovers"],
+  },
+  {
+    name: "second-repair-forgets-the-first",
+    area: "shell",
+    file: "effects/runtime/storage/rebuild_plan.ts",
+    find: "stillLost(metadata.lost ?? {",
+    replace: "stillLost({",
+    description:
+      "A log that is corrupted again before it has caught up forgets the entries that it lost the first time.",
+    detector: CORRUPT_LOGS,
+    expected: ["Leader Completeness", "State Machine Safety", "Promises are kept", "Lasting Writes"],
+  },
+  {
+    name: "writes-fill-the-disk",
+    area: "shell",
+    file: "effects/runtime/node/write_queue.ts",
+    find: "if (why === null || ",
+    replace: 'if (why !== "" || ',
+    also: [{
+      file: "effects/runtime/node/snapshots.ts",
+      find: "if (!this.#parts.disk.isLow || ",
+      replace: "if (this.#parts.disk.own !== null || ",
+    }],
+    description: "A nearly full disk neither rejects writes nor has its log compacted, so its node stops.",
+    detector: only({}, {
+      plan: { seconds: 20, clients: 40, nodes: 3, electionMs: 500 },
+      compaction: { entries: 100_000, keep: 1_000 },
+      events: [{ type: "lowDisks", at: 2_000, node: "leader", forMs: 18_000 }],
+    }),
+    expected: ["Nodes do not stop by themselves", "Nodes start"],
+  },
+  {
+    name: "failed-snapshot-stops-the-node",
+    area: "shell",
+    file: "effects/runtime/node/snapshots.ts",
+    find: "this.#lackedRoom = isDiskFull(error);",
+    replace: "this.#lackedRoom = false;",
+    description: "A snapshot that does not fit on the disk stops the node.",
+    detector: only({ fullDisks: 8 }),
+    expected: ["A failed snapshot stops nothing"],
   },
   {
     name: "log-time-from-one-clock",

@@ -30,6 +30,7 @@ describe("a simulated cluster", () => {
     { type: "hungDisks", at, node: "leader", forMs: 6_000 },
     { type: "hungMachines", at, node: "leader", forMs: 6_000 },
     { type: "corruptStates", at, node: "leader" },
+    { type: "corruptLogs", at },
     { type: "settingChanges", at, node: "leader", timeScale: 0.4, priority: 0 },
   ];
   for (const event of deposing) {
@@ -52,6 +53,11 @@ describe("a simulated cluster", () => {
       const plan = planOf([{ type: "fullDisks", at, node: 1, forMs: 100 }], { nodes: 1, seconds: 0.5 });
       assertEquals((await runPlan(counterApp, plan)).failure, null, `at ${at} ms`);
     }
+  });
+
+  it("keeps every node through a nearly full disk and a diverged replica", async () => {
+    assertEquals((await survive({ type: "lowDisks", at, node: 2, forMs: 4_000 })).voters, "1,2,3");
+    assertEquals((await survive({ type: "divergedStates", at, node: "leader" })).voters, "1,2,3");
   });
 
   it("refuses a removal that would lose the quorum", async () => {
