@@ -91,14 +91,16 @@ function announce(node: Node, { term, ms }: TermAnnounced): Node {
 }
 
 /** Appends recovered entries, unless a leader has changed the log since the host fetched them. */
-function recover(node: Node, { previous, entries }: EntriesRecovered): Handled {
+function recover(node: Node, { previous, entries, commit }: EntriesRecovered): Handled {
   const { election: { lost }, log } = node;
   const isAwaited = O.isSome(lost) && node.role !== "leader" && O.isNone(node.pendingSnapshot);
   if (!isAwaited || previous.index !== log.lastIndex || previous.term !== log.last.term) return noEffects(node);
   const isInOrder = entries.every(({ index, term }, i) =>
     index === previous.index + 1 + i && term >= (i === 0 ? previous : entries[i - 1]).term && term <= node.term
   );
-  return isInOrder ? noEffects({ ...node, log: log.append(entries) }) : refuse(node, { type: "EntriesOutOfOrder" });
+  if (!isInOrder || !isWhole(commit)) return refuse(node, { type: "EntriesOutOfOrder" });
+  const committed = Math.min(commit, previous.index + entries.length);
+  return noEffects({ ...node, log: log.append(entries), commit: Math.max(node.commit, committed) });
 }
 
 function durationsIn(fact: Fact): readonly number[] {

@@ -294,6 +294,11 @@ export interface EntriesRecovered extends Tagged<"EntriesRecovered"> {
   readonly previous: EntryId;
   /** Consecutive entries after `previous`. */
   readonly entries: readonly Entry[];
+  /**
+   * The commit index of the log that held them. Without it, the node could campaign with a configuration that several
+   * committed changes have replaced.
+   */
+  readonly commit: number;
 }
 
 /** Reports that the cluster already has a log, so that nodes with empty logs must not elect each other. */

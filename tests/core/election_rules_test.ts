@@ -174,10 +174,12 @@ describe("A node that lost entries", () => {
       type: "EntriesRecovered",
       previous: { index: 1, term: 1 },
       entries,
+      commit: 9,
     });
+    assertEquals(recovered.commit, recovered.log.last.index);
     assert(write.type === "Persist" && write.sync, JSON.stringify(write));
     assertEquals([recovered.election.lost, after(recovered, ...write.then).election.lost], [O.some(lost), O.none]);
-    const stale = step(recovered, { type: "EntriesRecovered", previous: { index: 1, term: 1 }, entries });
+    const stale = step(recovered, { type: "EntriesRecovered", previous: { index: 1, term: 1 }, entries, commit: 9 });
     assertEquals(stale, [recovered, []]);
   });
 });

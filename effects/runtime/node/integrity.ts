@@ -571,7 +571,7 @@ class LogRepair {
       const end = found.findIndex((entry) => entry.term !== former.termAt(entry.index));
       const entries = end < 0 ? found : found.slice(0, end);
       if (entries.length === 0 || signal.aborted) return;
-      engine.step({ type: "EntriesRecovered", previous, entries });
+      engine.step({ type: "EntriesRecovered", previous, entries, commit: former.commit });
       const last = previous.index + entries.length;
       if (engine.node.log.last.index !== last) return;
       logger.log("warn", "Lost log entries were recovered", { first: previous.index + 1, last, from: source });

@@ -99,7 +99,11 @@ export function loadFormerLog(folder: Folder, { lost, owner }: LogState): Former
   if (lost === null && folder.list().includes(FORMER_TERMS)) folder.remove(FORMER_TERMS);
   const terms = readFormerTerms(folder);
   if (terms === null) return undefined;
-  return { termAt: (index) => termIn(terms, index), entries: intactEntries(folder, owner, terms) };
+  return {
+    termAt: (index) => termIn(terms, index),
+    commit: terms.commit,
+    entries: intactEntries(folder, owner, terms),
+  };
 }
 
 /** Collects the entries of the log with these `terms` from all intact records, including those of earlier rebuilds. */
@@ -133,11 +137,12 @@ class EntryCollector extends LogMetadata {
 }
 
 /** The record is written twice, because the disk has already corrupted one file. */
-function encodeTerms({ starts, last }: LogTerms): Bytes {
+function encodeTerms({ starts, last, commit }: LogTerms): Bytes {
   const writer = new Writer();
   beginRecord(writer);
   writer.varint(starts.length);
   for (const id of [...starts, last]) writeEntryId(writer, id);
+  writer.varint(commit);
   const record = sealRecord(writer, { previous: 0, position: 0, synced: 0 });
   return concatBytes([record, record]);
 }
@@ -148,7 +153,11 @@ function readFormerTerms(folder: Folder): LogTerms | null {
   const record = recordAt(bytes, 0) ?? recordAt(bytes, bytes.length >> 1);
   if (record === null) return null;
   const reader = new Reader(record.parts);
-  return { starts: Array.from({ length: reader.count() }, () => readEntryId(reader)), last: readEntryId(reader) };
+  return {
+    starts: Array.from({ length: reader.count() }, () => readEntryId(reader)),
+    last: readEntryId(reader),
+    commit: reader.varint(),
+  };
 }
 
 function encodeSegment({ log, state }: RebuildPlan, sequence: number, start: number): Bytes {

@@ -24,11 +24,12 @@ export interface SalvagedLog {
   readonly position: number;
 }
 
-/** The terms of a log's entries, as far back as they are known. */
+/** The terms of a log's entries, as far back as they are known, and its commit index. */
 export interface LogTerms {
   /** The first known entry of each term. */
   readonly starts: readonly EntryId[];
   readonly last: EntryId;
+  readonly commit: number;
 }
 
 export function termIn({ starts, last }: LogTerms, index: number): number | undefined {
@@ -37,13 +38,15 @@ export function termIn({ starts, last }: LogTerms, index: number): number | unde
 
 /** The terms to restore. If the log is corrupt again before an `earlier` repair has ended, they include that one's. */
 export function termsToRestore(
-  { lost, position: { last }, termStarts }: LogMetadata,
+  { hard, lost, position: { last }, termStarts }: LogMetadata,
   earlier: LogTerms | null,
 ): LogTerms {
+  const commit = O.toNullable(hard)?.commit ?? 0;
   if (lost === null || earlier === null || termIn(earlier, last.index) !== last.term) {
-    return { starts: termStarts, last };
+    return { starts: termStarts, last, commit };
   }
-  return { starts: [...termStarts, ...earlier.starts.filter(({ index }) => index > last.index)], last: earlier.last };
+  const starts = [...termStarts, ...earlier.starts.filter(({ index }) => index > last.index)];
+  return { starts, last: earlier.last, commit: Math.max(commit, earlier.commit) };
 }
 
 export interface RebuildPlan {
@@ -83,7 +86,9 @@ export function planRebuild(
   const before = O.toNullable(metadata.hard) ?? { term: 0, vote: O.none };
   // A leader never resends entries that a follower has acknowledged in its term. A new term resets that progress.
   const election = log.matches(last.index, last.term) ? before : { term: before.term + 1, vote: O.none };
-  const hard = O.some({ ...election, commit: keepsPrefix ? Math.max(index, commit) : index });
+  // A log must not hold two configuration changes beyond its commit index, so that is restored with the entries.
+  const restored = termIn(terms, log.last.index) === log.last.term ? Math.min(terms.commit, log.last.index) : 0;
+  const hard = O.some({ ...election, commit: Math.max(index, keepsPrefix ? commit : 0, restored) });
   const covered = snapshot.index >= log.snapshot.index ? snapshot : ORIGIN;
   const position = { compacted: log.snapshot, covered, last: log.last };
   return E.right({ log, state: { owner: metadata.owner, peers: metadata.peers, hard, lost, position } });

@@ -59,6 +59,8 @@ export interface Found {
 export interface FormerLog {
   /** Returns the term of the entry at `index`, if it is known. */
   termAt(index: number): number | undefined;
+  /** The commit index. */
+  readonly commit: number;
   /** The entries that are still intact, by index. */
   readonly entries: ReadonlyMap<number, Entry>;
 }

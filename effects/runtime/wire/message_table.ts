@@ -146,7 +146,7 @@ export const HOST_FIELDS: {
   OwnStatus: { corrupt: "boolean", stalled: "boolean", priority: "whole", needsLease: "boolean" },
   PeerStatus: { peer: "node", healthy: "boolean", priority: "whole", promiseMs: "real" },
   EntriesLost: { last: "position" },
-  EntriesRecovered: { previous: "position", entries: "entries" },
+  EntriesRecovered: { previous: "position", entries: "entries", commit: "whole" },
   ClusterFound: {},
   TermAnnounced: { term: "whole", ms: "real" },
   LeaseRead: { ticket: "whole", elapsedMs: "real" },

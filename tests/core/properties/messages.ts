@@ -159,7 +159,12 @@ export function arbitraries(number: fc.Arbitrary<number>): Arbitraries {
       promiseMs: number,
     }),
     EntriesLost: record({ ...host("EntriesLost"), last: entryId }),
-    EntriesRecovered: append.map(({ entries, prev }) => ({ type: "EntriesRecovered", previous: prev, entries })),
+    EntriesRecovered: append.map(({ commit, entries, prev }) => ({
+      type: "EntriesRecovered",
+      previous: prev,
+      entries,
+      commit,
+    })),
     MessageIgnored: record({
       ...host("MessageIgnored"),
       message: append,

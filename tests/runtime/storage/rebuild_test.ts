@@ -91,6 +91,7 @@ describe("rebuilding a corrupt data directory", () => {
     flip(disk, "entry5");
     const found = right(await repair(disk.crash(seededRandom(1)), { applied: 15, hasPeers: () => false }));
     assertEquals([found.log.length, found.lost], [5, undefined]);
+    assertEquals(O.toNullable(found.hardState)?.commit, 18);
     assertNothingForgotten(found);
     const { former, lost } = right(await repair(disk));
     assertEquals([lost, [4, 5, 6, 7].map(former!.termAt)], [LAST, [undefined, undefined, undefined, 4]]);
@@ -145,7 +146,7 @@ describe("rebuilding a corrupt data directory", () => {
     right(await repair(disk));
     flip(disk, "entry3"); // In the old file and in the new one.
     const found = right(await repair(disk));
-    assertEquals(found.lost, LAST);
+    assertEquals([found.lost, found.former?.commit], [LAST, 18]);
     assertMissing(found, [3, 4, 15, 16]);
   });
 

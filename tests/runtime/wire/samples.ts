@@ -106,7 +106,7 @@ export const MESSAGES: { readonly [K in MessageType]: Extract<Message, { type: K
   OwnStatus: { type: "OwnStatus", corrupt: true, stalled: false, priority: 3, needsLease: true },
   PeerStatus: { type: "PeerStatus", peer: 2, healthy: true, priority: 4, promiseMs: 900 },
   EntriesLost: { type: "EntriesLost", last: { index: 1004, term: 70 } },
-  EntriesRecovered: { type: "EntriesRecovered", previous: { index: 1000, term: 69 }, entries: ENTRIES },
+  EntriesRecovered: { type: "EntriesRecovered", previous: { index: 1000, term: 69 }, entries: ENTRIES, commit: 1001 },
   ClusterFound: { type: "ClusterFound" },
   TermAnnounced: { type: "TermAnnounced", term: 90, ms: 2000 },
   MessageIgnored: {
