@@ -80,9 +80,16 @@ export function entryRecords(disk: MemoryDisk): readonly EntryRecord[] {
   });
 }
 
-/** Makes a running node's sync mark durable, as the operating system does after a while. */
-export async function syncMark(disk: MemoryDisk): Promise<void> {
-  if (disk.list(DATA_DIR).includes("synced")) await disk.open(`${DATA_DIR}/synced`).sync().catch(() => {});
+/** Crashes a host at a moment when the operating system has just written its sync mark to disk. */
+export async function crashKeepingMark<A>(host: { readonly disk: MemoryDisk; holdDown(): A }): Promise<A> {
+  const path = `${DATA_DIR}/synced`;
+  const mark = host.disk.list(DATA_DIR).includes("synced") ? contentOf(host.disk.open(path)) : null;
+  const held = host.holdDown();
+  if (mark === null) return held;
+  const file = host.disk.open(path);
+  file.write(mark, 0);
+  await file.sync();
+  return held;
 }
 
 /** Sizes exclude the zeros that log segments are preallocated with. */

@@ -9,7 +9,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Random } from "../../../runtime/random/random.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
-import { entryRecords, pickByte, syncMark } from "../host/corruption.ts";
+import { crashKeepingMark, entryRecords, pickByte } from "../host/corruption.ts";
 import { commitOf, inspectDisk, VOLUME_BYTES } from "../host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 
@@ -35,17 +35,15 @@ export async function corruptEveryLog(world: FaultyWorld, event: EventOf<"corrup
   const hosts = membersOf(world);
   if (hosts.some(({ raft }) => raft === null)) return;
   const hasMark = random.next() < 0.5;
-  if (hasMark) await Promise.all(hosts.map(({ disk }) => syncMark(disk)));
-  const restarts = hosts.map((host) => host.holdDown());
+  const restarts = await Promise.all(hosts.map((host) => hasMark ? crashKeepingMark(host) : host.holdDown()));
   const victims = await flipDistinctRecords(world, hosts, random);
   if (victims.length > 0) world.note(event);
   for (const host of victims) {
     if (random.next() < 0.5) continue;
     // The node repairs what it can alone, and its new log is corrupted before any peer is back.
     await restarts[hosts.indexOf(host)]();
-    await syncMark(host.disk);
     const isRepaired = host.raft !== null;
-    restarts[hosts.indexOf(host)] = host.holdDown();
+    restarts[hosts.indexOf(host)] = await crashKeepingMark(host);
     const place = isRepaired ? pickByte(host.disk, random.next(), /\.seg$/) : null;
     if (place === null) continue;
     world.tell(`Byte ${place.offset} of ${place.path} on node ${host.id} is corrupted too.`);
