@@ -6,7 +6,6 @@ import { systemClock } from "../../effects/runtime/clock/clock.ts";
 import { simulate } from "../../effects/testing/sim/simulate.ts";
 import { right } from "../either.ts";
 import { longTest } from "../long.ts";
-import { testsThatNeed } from "../permissions.ts";
 import { ThreeProcesses } from "./three_processes.ts";
 
 Deno.test("a job that is not finished in time goes to another worker, and counts once", () => {
@@ -28,7 +27,7 @@ Deno.test("a job that is not finished in time goes to another worker, and counts
   assertEquals(queue.query(null), { waiting: 0, taken: 0, finished: 1 });
 });
 
-testsThatNeed("read", "write", "run", "net")("each job is finished once, though the leader is killed", async () => {
+longTest("each job is finished once, though the leader is killed", async () => {
   const shorter = (source: string): string => source.replace("LEASE_MS = 5_000", "LEASE_MS = 1_000");
   await using processes = await ThreeProcesses.start("job_queue.ts", shorter);
   const producer = connect({ nodes: processes.urls, codec });

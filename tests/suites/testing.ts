@@ -36,6 +36,7 @@ import "../testing/sim/checks/values_test.ts";
 import "../testing/sim/clients/kv_history_test.ts";
 import "../testing/sim/clients/workload_test.ts";
 import "../testing/sim/command/simulate_test.ts";
+import "../testing/sim/deployment_test.ts";
 import "../testing/sim/describe_test.ts";
 import "../testing/sim/host/parts_test.ts";
 import "../testing/sim/host/pause_test.ts";

@@ -14,6 +14,7 @@ import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.t
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import { listenWhenResolved } from "../../../effects/runtime/transport/tcp/tcp_transport.ts";
 import { left, right } from "../../either.ts";
+import { runsLongTests } from "../../long.ts";
 import { isGranted } from "../../permissions.ts";
 import { inWorld, read, values, write } from "./world.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
@@ -65,7 +66,7 @@ describe("--discover", () => {
 
   it(
     "bootstraps over TCP and replaces a lost volume",
-    { ignore: !isGranted("read", "write", "net", "env") },
+    { ignore: !runsLongTests },
     inWorld(async (world) => {
       const discover = world.cluster(3).replace(/\d=/g, "");
       const start = (i: number, volume: string) =>

@@ -7,7 +7,7 @@ import { freeAddresses } from "../../ports.ts";
 import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { right, some } from "../../either.ts";
-import { httpOf, inWorld, leaderOf, read, values, withNodes, type World, write } from "./world.ts";
+import { httpOf, inWorld, leaderOf, read, values, type World, write } from "./world.ts";
 import { isThorough, longTest } from "../../long.ts";
 
 const IDS = ["1", "2", "3"];
@@ -49,9 +49,9 @@ longTest(
   }),
 );
 
-Deno.test(
-  withNodes(
-    "one survivor of three recovers with its data, and new members join",
+longTest(
+  "one survivor of three recovers with its data, and new members join",
+  inWorld(
     async (world) => {
       const cluster = world.cluster(3);
       const servers = await startAll(world, cluster);

@@ -13,11 +13,11 @@ import { errorIn } from "./world.ts";
 import { isThorough, longTest } from "../../long.ts";
 import { fileURLToPath } from "node:url";
 
-/** Registers a test with a temporary directory. Its processes are killed afterwards. */
+/** Registers a test, by default a long one, with a temporary directory. Its processes are killed afterwards. */
 function test(
   name: string,
   work: (folder: string, made: Made) => Promise<void>,
-  register = testsThatNeed("read", "write", "run", "net", "env"),
+  register = longTest,
 ): void {
   register(name, () =>
     inFolder(async (folder) => {
@@ -130,7 +130,7 @@ test("invalid options exit with code 2 and a helpful message", async (folder) =>
   const output = new CapturedOutput();
   assertEquals([await main([...usual, "--token-file", `${folder}/none`], output), output.lines], [2, []]);
   assert(errorIn(output).startsWith(`Cannot read the token file ${folder}/none: `), errorIn(output));
-});
+}, testsThatNeed("read", "write", "run", "net", "env"));
 
 test("a corrupt log fails startup with exit code 2, naming the file and offset", async (folder, made) => {
   const cluster = `1=${freeAddresses(1)[0]}`;
@@ -147,7 +147,7 @@ test("a corrupt log fails startup with exit code 2, naming the file and offset",
   assertEquals(await again.exited, { code: 2, signal: null });
   const log = await Deno.readTextFile(`${folder}/log`);
   assert(new RegExp(`Cannot open ${raft}/${segment}: at byte \\d+, .*\\.\\n$`).test(log), log);
-}, longTest);
+});
 
 test("a cluster keeps its data across Ctrl-C and a restart", async (folder, made) => {
   const port = freeBase();
@@ -185,7 +185,7 @@ test("start prints the process id of each node, and restarts a node that is kill
   while (await ask(`127.0.0.1:${port}`, "GET", "key").catch(() => null) !== "value") await wait(200, systemClock);
   started.tellGroup("SIGINT");
   assertStringIncludes((await started.ended())[1], "Node 1 has stopped (SIGKILL)");
-}, longTest);
+});
 
 test("if one node cannot start, all are stopped and its error is shown", async (folder) => {
   const port = freeBase();
@@ -197,7 +197,7 @@ test("if one node cannot start, all are stopped and its error is shown", async (
   assertStringIncludes(err, `Cannot listen on 127.0.0.1:${port + 1}`);
   assertStringIncludes(err, "The other nodes were stopped too.");
   assertStringIncludes(err, `or choose others: --port ${port + 10}`);
-}, longTest);
+});
 
 /** Runs `start` in its own process group, as a terminal does. */
 class Started {

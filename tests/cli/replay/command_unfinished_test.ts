@@ -1,12 +1,10 @@
 /** A run without an end record is readable, but yields a warning. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { recordedRun } from "../../replay/viewer/recorded_run.ts";
-import { testsThatNeed } from "../../permissions.ts";
+import { longTest } from "../../long.ts";
 import { run } from "./command_line.ts";
 
-const test = testsThatNeed("read", "write");
-
-test("every command warns about an unfinished run, and replay rejects it", async () => {
+longTest("every command warns about an unfinished run, and replay rejects it", async () => {
   const folder = await recordedRun({ seconds: 2 });
   try {
     const path = `${folder}/node-1/00000001.recording`;

@@ -1,5 +1,6 @@
 /** Output and exit codes of the replay commands. */
 import { assert, assertArrayIncludes, assertEquals, assertStringIncludes } from "@std/assert";
+import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";
@@ -7,7 +8,6 @@ import { sealed } from "../../replay/recording/sealed_lines.ts";
 import { corruptChecksum, inFolder, ROOT, run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
-const subprocessTest = testsThatNeed("read", "write", "run");
 
 test("replay summarizes each node and the total", async () => {
   await inFolder(async (folder) => {
@@ -152,7 +152,7 @@ test("fork continues a whole cluster", async () => {
   });
 });
 
-subprocessTest(
+longTest(
   "shrink writes a replayable recording, and a test that fails with the property's message",
   async () => {
     await inFolder(async (folder) => {
@@ -180,7 +180,7 @@ subprocessTest(
   },
 );
 
-subprocessTest(
+longTest(
   "shrink minimizes a difference between two reducers, and a violation of a cluster-wide check",
   async () => {
     await inFolder(async (folder) => {

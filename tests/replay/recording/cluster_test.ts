@@ -15,6 +15,7 @@ import { encode, writeMessage, writeNode, writeOutbox } from "../../../effects/r
 import { right } from "../../either.ts";
 import { Cluster, type Wishes } from "../../runtime/node/cluster.ts";
 import { recordsOn } from "./node_runs.ts";
+import { longTest } from "../../long.ts";
 
 const LIMITS: Wishes = { compaction: { entries: 20, keep: 5 } };
 
@@ -62,7 +63,7 @@ for (const payloads of ["hash", "none"] as const) {
   });
 }
 
-Deno.test("the exported recording of a cluster replays like the binary one", async () => {
+longTest("the exported recording of a cluster replays like the binary one", async () => {
   for (const { disk } of (await recordedCluster("full")).values()) {
     const records = await recordsOn(disk);
     const again: PlacedRecord[] = [];

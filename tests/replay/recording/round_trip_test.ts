@@ -14,7 +14,7 @@ import {
   replayed,
   serializeSteps,
 } from "./node_runs.ts";
-import { times } from "../../long.ts";
+import { longTest, times } from "../../long.ts";
 
 const RUNS = times(40, 8);
 
@@ -36,7 +36,7 @@ Deno.test("a recording replays to the same states and outboxes", async () => {
   assert(steps > times(3_000), `${steps} steps`);
 });
 
-Deno.test("an export replays to the same states and outboxes", async () => {
+longTest("an export replays to the same states and outboxes", async () => {
   for (const payloads of ["full", "hash", "none"] as const) {
     for (const nodeRuns of ofEachNode(times(20, 4))) {
       const records = await recordsOn(await record(nodeRuns, { ...SMALL, payloads }));

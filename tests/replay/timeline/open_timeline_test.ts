@@ -14,7 +14,7 @@ import { left, right } from "../../either.ts";
 import { sealed } from "../recording/sealed_lines.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { randomStories, recordStory } from "../stories/timeline_story.ts";
-import { times } from "../../long.ts";
+import { longTest, times } from "../../long.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -119,7 +119,7 @@ test("a flipped bit that changes a line's meaning is reported with file and line
   });
 });
 
-test("truncated, reordered, missing and duplicated lines are reported by line number", async () => {
+longTest("truncated, reordered, missing and duplicated lines are reported by line number", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/lines/2.jsonl`;
     const lines = (await Deno.readTextFile(path)).split("\n").slice(0, -1);
@@ -179,7 +179,7 @@ test("a step that diverges from the recording is an error unless verification is
   });
 });
 
-test("an etcd recording is detected by its header and opened in line order", async () => {
+longTest("an etcd recording is detected by its header and opened in line order", async () => {
   let length = 0;
   for (const run of await runNames(`${ETCD}examples.jsonl.gz`)) {
     const timeline = await open([`${ETCD}examples.jsonl.gz`], { run });

@@ -7,11 +7,8 @@ import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts"
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import { openRecordings } from "../../../effects/replay/open/open_recordings.ts";
 import { right } from "../../either.ts";
-import { testsThatNeed } from "../../permissions.ts";
 import { recordedRun } from "../viewer/recorded_run.ts";
 import { longTest } from "../../long.ts";
-
-const test = testsThatNeed("read", "write");
 
 /** The timeline of a simulated run, and the true start time of each record. */
 async function simulated(
@@ -77,7 +74,7 @@ longTest("equal messages arrive in the order in which they were sent", async () 
   assert(equal > 100, `${equal} messages were sent again and received`);
 });
 
-test("an undelivered message is classified as lost, receiver down or unknown", async () => {
+longTest("an undelivered message is classified as lost, receiver down or unknown", async () => {
   const counts = { received: 0, late: 0, lost: 0, down: 0, unknown: 0 } satisfies Record<Fate, number>;
   const { timeline } = await simulated({ nodes: 5, seconds: 30, seed: 3, faults: PROFILES.chaos });
   for (const number of numbers(timeline)) {

@@ -11,14 +11,14 @@ import {
   type StoryStep,
   timelineOf,
 } from "../stories/timeline_story.ts";
-import { times } from "../../long.ts";
+import { longTest, times } from "../../long.ts";
 
 const STORIES = randomStories(times(20, 10), 80, 4).filter(({ steps }) => steps.length > 20);
 const FINE: StoryRecording = { hashEvery: 1, flushMs: 1 };
 const COARSE: StoryRecording = {};
 const WITHOUT_TIMES: StoryRecording = { msPerStep: 0 };
 
-Deno.test("a timeline holds every step of every node, in the node's own order, with its states and outbox", async () => {
+longTest("a timeline holds every step of every node, in the node's own order, with its states and outbox", async () => {
   for (const story of STORIES.slice(0, 7)) {
     for (const recording of [FINE, COARSE, WITHOUT_TIMES]) {
       const timeline = await timelineOf(await recordStory(story, recording), { keepEvery: 7 });
@@ -130,7 +130,7 @@ Deno.test("a message is late if a later one on the same link overtook it", async
   assert(counts.late > times(50, 15) && counts.twice > 3 && counts.waited > 20, JSON.stringify(counts));
 });
 
-Deno.test("every node's state is available after any step", async () => {
+longTest("every node's state is available after any step", async () => {
   for (const story of STORIES.slice(0, 10)) {
     const timeline = await timelineOf(await recordStory(story, { ...FINE, dated: true }), { keepEvery: 5 });
     const states = new Map(timeline.state(0));

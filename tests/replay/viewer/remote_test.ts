@@ -1,7 +1,7 @@
 /** The viewer works when the package is imported over HTTP, as from a registry. */
 import { assertEquals } from "@std/assert";
 import { freeAddresses } from "../../ports.ts";
-import { testsThatNeed } from "../../permissions.ts";
+import { longTest } from "../../long.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
@@ -38,7 +38,7 @@ await close();
 `;
 }
 
-testsThatNeed("read", "write", "run", "env", "net")(
+longTest(
   "a remotely imported viewer serves its assets without net access to their origin",
   () =>
     inFolder((folder) =>

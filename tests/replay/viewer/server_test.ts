@@ -81,7 +81,7 @@ test("unlisted files are never served", () =>
       const path of [
         "/recordings/0/1/../../../secret",
         "/../secret",
-        `/${folder}/secret`,
+        encodeURI(`/${folder}/secret`),
         "/recordings/0/1/..%2fsecret",
       ]
     ) {

@@ -10,6 +10,7 @@ import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { type Disk, DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { some } from "../../either.ts";
+import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";
 
 const onDisk = testsThatNeed("read", "write");
@@ -150,7 +151,7 @@ everyDisk("rejects operations on a closed file", (disk) => {
   assertEquals(assertThrows(() => file.size(), DiskError).kind, "Failed");
 });
 
-testsThatNeed("run")("systemDisk() reports a full disk", async () => {
+longTest("systemDisk() reports a full disk", async () => {
   // Deno opens a device only with all permissions, hence the subprocess.
   const disk = new URL("../../../effects/runtime/disk/system_disk.ts", import.meta.url);
   const code = `import { systemDisk } from "${disk}";

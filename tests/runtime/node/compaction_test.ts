@@ -5,6 +5,7 @@ import type { Batch, StateMachine, SystemRecord } from "../../../effects/runtime
 import { right } from "../../either.ts";
 import { Cluster, type CounterNode, withCluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
+import { longTest } from "../../long.ts";
 
 const LIMITS = { compaction: { bytes: 200, entries: 1_000_000, keep: 2 } }; // a command has two bytes
 
@@ -125,7 +126,7 @@ Deno.test("a node keeps running while snapshots fail, and compacts once they suc
   }
 });
 
-Deno.test("a durable state machine's log is short while all members keep up, and long while one lags", async () => {
+longTest("a durable state machine's log is short while all members keep up, and long while one lags", async () => {
   for (const [compaction, isShort] of [[{}, true], [{ keep: 1_000 }, false]] as const) {
     const cluster = new Cluster(3);
     for (const id of [1, 2, 3]) {

@@ -6,9 +6,9 @@
 import { assert, assertEquals } from "@std/assert";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { freshDisk, runWithCrashes } from "./crash.ts";
-import { times } from "../../long.ts";
+import { longTest, times } from "../../long.ts";
 
-Deno.test("synced data survives a crash at any point", async () => {
+longTest("synced data survives a crash at any point", async () => {
   const seen = new Map<string, number>();
   const count = (what: string): void => void seen.set(what, (seen.get(what) ?? 0) + 1);
   const notice = (text: string): void => count(text.replace(/\d+/g, "N"));

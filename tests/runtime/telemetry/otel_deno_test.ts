@@ -1,6 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { testsThatNeed } from "../../permissions.ts";
+import { longTest } from "../../long.ts";
 
 interface Exported {
   readonly traceId: string;
@@ -36,8 +36,6 @@ async function exported(header: string): Promise<readonly Exported[]> {
     .flatMap(({ spans }) => spans);
 }
 
-const test = testsThatNeed("net", "run", "env", "read");
-
 /** Our own spans with the names of their parents, and their traces. */
 function ours(spans: readonly Exported[]): { readonly names: string[][]; readonly traces: string[] } {
   const nameOf = (id?: string): string => spans.find(({ spanId }) => spanId === id)?.name ?? String(id);
@@ -57,13 +55,13 @@ const INSIDE = [
   ["raft.propose", "PUT /raw/{cf}/{key}"],
 ];
 
-test("OTEL_DENO=true exports a write's spans inside Deno's request span", async () => {
+longTest("OTEL_DENO=true exports a write's spans inside Deno's request span", async () => {
   const spans = await exported(`traceparent: 00-${TRACE}-${SPAN}-01`);
   assertEquals(ours(spans), { names: [["PUT /raw/{cf}/{key}", "PUT"], ...INSIDE], traces: [TRACE] });
   assertEquals(spans.find(({ name }) => name === "PUT")?.parentSpanId, SPAN);
 });
 
-test("a write joins the client's trace even if Deno ignores the header", async () => {
+longTest("a write joins the client's trace even if Deno ignores the header", async () => {
   const spans = await exported(`Traceparent: 00-${TRACE}-${SPAN}-01`);
   assertEquals(ours(spans), { names: [["PUT /raw/{cf}/{key}", SPAN], ...INSIDE], traces: [TRACE] });
 });

@@ -7,7 +7,7 @@ import { assertEquals } from "@std/assert";
 import { bundledWorkloads } from "../../../effects/testing/bench/bundled.ts";
 import { measure, type Stopwatch } from "../../../effects/testing/bench/workloads.ts";
 import { right } from "../../either.ts";
-import { testsThatNeed } from "../../permissions.ts";
+import { longTest } from "../../long.ts";
 
 const CHECKSUMS = {
   W1: 1171923336,
@@ -28,7 +28,7 @@ for (const [name, checksum] of Object.entries(CHECKSUMS)) {
   });
 }
 
-testsThatNeed("read", "run")("bundled workloads give the same results", async () => {
+longTest("bundled workloads give the same results", async () => {
   const { measure } = right(await bundledWorkloads());
   assertEquals(measure("W5", 128, stopped, 128).checksum, CHECKSUMS.W5, "the checksum of W5");
 });

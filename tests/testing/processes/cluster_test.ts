@@ -15,13 +15,14 @@ import { reserveAddresses } from "../../../effects/testing/processes/ports.ts";
 import { freeAddresses } from "../../ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { left, right, some } from "../../either.ts";
+import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { fakeCluster, inFolder } from "./fake.ts";
 
 const test = testsThatNeed("read", "write", "run", "net", "env");
 const LONG = 60_000;
 
-test("a cluster starts, reports its leader and closes", () =>
+longTest("a cluster starts, reports its leader and closes", () =>
   withCluster({}, async (cluster) => {
     assertEquals(cluster.running(), []);
     assertEquals(await cluster.leader({ timeoutMs: 0 }), O.none);
@@ -35,23 +36,26 @@ test("a cluster starts, reports its leader and closes", () =>
     assertEquals(again, ready, "a node that runs is not started twice");
   }));
 
-test("when the leader is killed, another node takes over, and the killed node restarts with its data", () =>
-  withCluster({}, async (cluster, folder) => {
-    await cluster.startAll();
-    const first = some(await cluster.leader({ timeoutMs: LONG }));
-    assertEquals(await ask(cluster, first, "SET", "k", "v"), "OK");
-    await cluster.kill(first);
-    assertEquals(cluster.running().length, 2);
-    assertEquals(cluster.process(first), O.none);
-    const second = some(await cluster.leader({ timeoutMs: LONG }));
-    assertNotEquals(second, first);
-    right(await cluster.start(first));
-    assertEquals(await ask(cluster, first, "GET", "k"), "v");
-    const log = await Deno.readTextFile(`${folder}/node-${first}.log`);
-    assertEquals(log.match(/"ready":true/g)?.length, 2, "the log has the output of both runs");
-  }));
+longTest(
+  "when the leader is killed, another node takes over, and the killed node restarts with its data",
+  () =>
+    withCluster({}, async (cluster, folder) => {
+      await cluster.startAll();
+      const first = some(await cluster.leader({ timeoutMs: LONG }));
+      assertEquals(await ask(cluster, first, "SET", "k", "v"), "OK");
+      await cluster.kill(first);
+      assertEquals(cluster.running().length, 2);
+      assertEquals(cluster.process(first), O.none);
+      const second = some(await cluster.leader({ timeoutMs: LONG }));
+      assertNotEquals(second, first);
+      right(await cluster.start(first));
+      assertEquals(await ask(cluster, first, "GET", "k"), "v");
+      const log = await Deno.readTextFile(`${folder}/node-${first}.log`);
+      assertEquals(log.match(/"ready":true/g)?.length, 2, "the log has the output of both runs");
+    }),
+);
 
-test("a paused process answers after it resumes", () =>
+longTest("a paused process answers after it resumes", () =>
   withCluster({ nodes: 1 }, async (cluster) => {
     await cluster.startAll();
     await cluster.leader({ timeoutMs: LONG });
@@ -64,18 +68,21 @@ test("a paused process answers after it resumes", () =>
     assertEquals(cluster.paused(), []);
   }));
 
-test("stop ends a process gracefully, even a paused one", () =>
-  withCluster({ nodes: 2 }, async (cluster, folder) => {
-    await cluster.startAll();
-    const process = cluster.process(1);
-    cluster.pause(1);
-    await cluster.stop(1, 2);
-    assertEquals(cluster.running(), []);
-    assertEquals(O.isSome(process) && await process.value.exited, { code: 0, signal: null });
-    assertStringIncludes(await Deno.readTextFile(`${folder}/node-2.log`), "stopped");
-  }));
+longTest(
+  "stop ends a process gracefully, even a paused one",
+  () =>
+    withCluster({ nodes: 2 }, async (cluster, folder) => {
+      await cluster.startAll();
+      const process = cluster.process(1);
+      cluster.pause(1);
+      await cluster.stop(1, 2);
+      assertEquals(cluster.running(), []);
+      assertEquals(O.isSome(process) && await process.value.exited, { code: 0, signal: null });
+      assertStringIncludes(await Deno.readTextFile(`${folder}/node-2.log`), "stopped");
+    }),
+);
 
-test("signals to a process that has ended do nothing", () =>
+longTest("signals to a process that has ended do nothing", () =>
   withCluster({ nodes: 1 }, async (cluster) => {
     await cluster.startAll();
     const process = some(cluster.process(1));
@@ -87,14 +94,20 @@ test("signals to a process that has ended do nothing", () =>
     cluster.resume(1);
   }));
 
-test("a startup failure names the log file", () =>
-  withCluster({ nodes: 1, flags: ["--fails", "always"] }, async (cluster) => {
-    const started = left(await cluster.startAll());
-    assertEquals(started, `Cannot start a node: it ended with code 3. Its output is in ${cluster.locationOf(1).log}.`);
-    assertStringIncludes(await Deno.readTextFile(cluster.locationOf(1).log), "injected failure");
-  }));
+longTest(
+  "a startup failure names the log file",
+  () =>
+    withCluster({ nodes: 1, flags: ["--fails", "always"] }, async (cluster) => {
+      const started = left(await cluster.startAll());
+      assertEquals(
+        started,
+        `Cannot start a node: it ended with code 3. Its output is in ${cluster.locationOf(1).log}.`,
+      );
+      assertStringIncludes(await Deno.readTextFile(cluster.locationOf(1).log), "injected failure");
+    }),
+);
 
-test("output that only resembles the ready line is ignored", () =>
+longTest("output that only resembles the ready line is ignored", () =>
   inFolder(async (folder) => {
     const says = (text: string) => [Deno.execPath(), "eval", `console.log(${JSON.stringify(text)})`];
     for (const text of ['{"ready":false}', "{ready", '{"ready":1}']) {
@@ -103,7 +116,7 @@ test("output that only resembles the ready line is ignored", () =>
     }
   }));
 
-test("nodes exit when their parent is killed", async () => {
+longTest("nodes exit when their parent is killed", async () => {
   const program = fileURLToPath(new URL("./abandon_node.ts", import.meta.url));
   const args = ["run", "--allow-all", "--no-check", decodeURIComponent(program)];
   const parent = new Deno.Command(Deno.execPath(), { args, stdin: "null", stdout: "piped" }).spawn();
@@ -134,14 +147,17 @@ test("an unknown node ID is an error", () =>
     return Promise.resolve();
   }));
 
-test("nodes of a proxied cluster advertise their proxy addresses", () =>
-  withCluster({ nodes: 3, proxied: true }, async (cluster, folder) => {
-    await cluster.startAll();
-    const network = some(cluster.network);
-    assertEquals(new Set(cluster.ids.flatMap((id) => [network.addressOf(id), cluster.locationOf(id).peer])).size, 6);
-    const args = await Deno.readTextFile(`${folder}/node-2.log`);
-    assertStringIncludes(args, `"peer":"${cluster.locationOf(2).peer}"`);
-  }));
+longTest(
+  "nodes of a proxied cluster advertise their proxy addresses",
+  () =>
+    withCluster({ nodes: 3, proxied: true }, async (cluster, folder) => {
+      await cluster.startAll();
+      const network = some(cluster.network);
+      assertEquals(new Set(cluster.ids.flatMap((id) => [network.addressOf(id), cluster.locationOf(id).peer])).size, 6);
+      const args = await Deno.readTextFile(`${folder}/node-2.log`);
+      assertStringIncludes(args, `"peer":"${cluster.locationOf(2).peer}"`);
+    }),
+);
 
 test("free addresses are distinct and outside the ephemeral port range", () => {
   const addresses = freeAddresses(20);

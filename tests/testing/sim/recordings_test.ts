@@ -4,6 +4,7 @@ import { main } from "../../../effects/cli.ts";
 import { simulate, type SimulateOptions, SimulationFailure } from "../../../effects/testing/sim/simulate.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { counter } from "../../examples/counter.ts";
+import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder } from "../processes/fake.ts";
 
@@ -24,22 +25,25 @@ async function totalOf(folder: string): Promise<{ readonly runs: number; readonl
   return { runs, steps };
 }
 
-test("a failed simulation reports the path of its recordings, which can be replayed", () =>
-  inFolder(async (folder) => {
-    const told = (await messageOf({ ...OPTIONS, recordings: folder })).split("\n");
-    assertEquals(told[2], `The recording: deno task replay ${folder}/seed-3 --unfinished`);
-    assert(told[1].endsWith(`recordings: ${JSON.stringify(folder)} })`), told[1]);
-    assertEquals(told.toSpliced(1, 2), (await messageOf(OPTIONS)).split("\n").toSpliced(1, 1));
-    const nodes = await Array.fromAsync(Deno.readDir(`${folder}/seed-3`), ({ name }) => name);
-    assertEquals(nodes.sort(), ["node-1", "node-2", "node-3"]);
-    const { runs, steps } = await totalOf(folder);
-    assertEquals([runs, steps > 100], [3, true]);
-    const other = { ...OPTIONS, faults: { crashes: 100 }, seconds: 10, nodes: 4, recordings: folder };
-    await messageOf(other);
-    assertGreater((await totalOf(folder)).runs, 4);
-    await messageOf({ ...OPTIONS, recordings: folder });
-    assertEquals(await totalOf(folder), { runs, steps }); // those of the last failure only
-  }));
+longTest(
+  "a failed simulation reports the path of its recordings, which can be replayed",
+  () =>
+    inFolder(async (folder) => {
+      const told = (await messageOf({ ...OPTIONS, recordings: folder })).split("\n");
+      assertEquals(told[2], `The recording: deno task replay ${folder}/seed-3 --unfinished`);
+      assert(told[1].endsWith(`recordings: ${JSON.stringify(folder)} })`), told[1]);
+      assertEquals(told.toSpliced(1, 2), (await messageOf(OPTIONS)).split("\n").toSpliced(1, 1));
+      const nodes = await Array.fromAsync(Deno.readDir(`${folder}/seed-3`), ({ name }) => name);
+      assertEquals(nodes.sort(), ["node-1", "node-2", "node-3"]);
+      const { runs, steps } = await totalOf(folder);
+      assertEquals([runs, steps > 100], [3, true]);
+      const other = { ...OPTIONS, faults: { crashes: 100 }, seconds: 10, nodes: 4, recordings: folder };
+      await messageOf(other);
+      assertGreater((await totalOf(folder)).runs, 4);
+      await messageOf({ ...OPTIONS, recordings: folder });
+      assertEquals(await totalOf(folder), { runs, steps }); // those of the last failure only
+    }),
+);
 
 test("a failure is still reported if its recording cannot be written", () =>
   inFolder(async (folder) => {

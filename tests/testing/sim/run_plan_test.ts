@@ -30,7 +30,7 @@ function sentenceOf({ failure }: RunOutcome): string {
   return failure === null ? "" : `${failure.check}: ${failure.sentence}`;
 }
 
-Deno.test("a seed always produces the same trace", async () => {
+longTest("a seed always produces the same trace", async () => {
   const first = await runPlan(counterApp, chaos, { workload: proposals });
   const second = await runPlan(counterApp, chaos, { workload: proposals });
   assertEquals(first, second);
@@ -172,7 +172,7 @@ Deno.test("an unhandled rejection is a failure", async () => {
   assertStringIncludes(sentenceOf(outcome), "nobody listens");
 });
 
-Deno.test("a workload that throws, reports a violation or never settles is a failure", async () => {
+longTest("a workload that throws, reports a violation or never settles is a failure", async () => {
   const conclude = await run({
     workload: (world) => ({ ...proposals(world), conclude: async () => await violated("Judge", "it is wrong") }),
   });

@@ -14,11 +14,8 @@ import { failover } from "../../../effects/cli/testing/failover.ts";
 import { failoverCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { right } from "../../either.ts";
-import { testsThatNeed } from "../../permissions.ts";
 import { FAKE_NODE, fakeCluster, inFolder } from "../processes/fake.ts";
 import { longTest } from "../../long.ts";
-
-const test = testsThatNeed("read", "write", "run", "net", "env");
 
 Deno.test("median() returns the middle value", () => {
   assertEquals(median([3]), 3);
@@ -26,22 +23,25 @@ Deno.test("median() returns the middle value", () => {
   assertEquals(median([10, 1, 2, 4]), 3);
 });
 
-test("after each kill a write is acknowledged, and the killed node rejoins", () =>
-  withCluster([], async (options) => {
-    const { waits, medianMs, median } = right(await measureFailover({ ...options, times: 3 }));
-    assertEquals(waits.length, 3);
-    for (const wait of waits) assertGreater(wait, 0);
-    assertEquals([medianMs, median], [waits.toSorted((a, b) => a - b)[1], medianMs / options.electionMs]);
-    assertEquals(options.cluster.running(), [1, 2, 3]);
-  }));
+longTest(
+  "after each kill a write is acknowledged, and the killed node rejoins",
+  () =>
+    withCluster([], async (options) => {
+      const { waits, medianMs, median } = right(await measureFailover({ ...options, times: 3 }));
+      assertEquals(waits.length, 3);
+      for (const wait of waits) assertGreater(wait, 0);
+      assertEquals([medianMs, median], [waits.toSorted((a, b) => a - b)[1], medianMs / options.electionMs]);
+      assertEquals(options.cluster.running(), [1, 2, 3]);
+    }),
+);
 
-test("a cluster without a leader is an error, not a measurement", () =>
+longTest("a cluster without a leader is an error, not a measurement", () =>
   withCluster([], async (options) => {
     options.cluster.pause(1, 2, 3);
     assertEquals(await measureFailover({ ...options, boundMs: 10 }), E.left("There was no leader within 10 ms."));
   }));
 
-test("a cluster that accepts no writes is an error", () =>
+longTest("a cluster that accepts no writes is an error", () =>
   withCluster(["--bug", "refuse"], async (options) => {
     assertEquals(
       await measureFailover({ ...options, boundMs: 100 }),
@@ -56,7 +56,7 @@ longTest("failover prints the times and passes within the limit", async () => {
   assertMatch(output.lines[2], /^median +\d+ ms: 0\.\d\d election timeouts \(limit: 2\)$/);
 });
 
-test("the command writes one object with --json", async () => {
+longTest("the command writes one object with --json", async () => {
   const output = new CapturedOutput();
   assertEquals(await run({ times: "1", json: true }, output), 0);
   const { good, waits } = JSON.parse(output.lines.join("\n"));

@@ -10,7 +10,7 @@ import { runScript } from "../sim/simulated_cluster.ts";
 import { CLUSTER_FAULTS, type ClusterFault } from "../../../effects/testing/trials/faults.ts";
 import type { TrialReport } from "../../../effects/testing/trials/report.ts";
 import { runTrial } from "../../../effects/testing/trials/trial.ts";
-import { times } from "../../long.ts";
+import { longTest, times } from "../../long.ts";
 
 async function tryNodes(seed: number, faults: readonly ClusterFault[], leaseReads: boolean): Promise<TrialReport> {
   const plan = makePlan(seed, { faults: CALM, nodes: 3, clients: 100, electionMs: 500, leaseReads });
@@ -23,7 +23,7 @@ async function tryNodes(seed: number, faults: readonly ClusterFault[], leaseRead
   return reports[0];
 }
 
-Deno.test("simulated nodes pass a trial with all faults, deterministically", async () => {
+longTest("simulated nodes pass a trial with all faults, deterministically", async () => {
   const report = await tryNodes(7, CLUSTER_FAULTS, false);
   assertEquals([report.failures, report.verdict, report.rounds], [[], "Linearizable", 2]);
   for (const kind of CLUSTER_FAULTS) assertGreater(report.faults[kind], 0, kind);

@@ -17,6 +17,7 @@ import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { CLUSTER_FAULTS } from "../../../effects/testing/trials/faults.ts";
 import { findLostWrites, runTrial } from "../../../effects/testing/trials/trial.ts";
 import { right } from "../../either.ts";
+import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { fakeCluster, inFolder } from "../processes/fake.ts";
 import { MemoryCluster, type Mistake, onSimulatedTime } from "./memory_cluster.ts";
@@ -116,7 +117,7 @@ Deno.test("the writes of all rounds are verified after the last round", async ()
   assertEquals(later, ["never could not be read after the last round."]);
 });
 
-test("an interrupted trial does not pass", () =>
+longTest("an interrupted trial does not pass", () =>
   inFolder(async (folder) => {
     const stop = new AbortController();
     const cluster = new ProcessCluster({ ...fakeCluster(folder), proxied: true, identify: () => 0 });

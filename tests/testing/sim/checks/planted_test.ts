@@ -38,7 +38,8 @@ async function firstFailure(app: ReturnType<typeof counterApp>, runs = RUNS): Pr
 }
 
 for (const bug of Object.keys(PLANTED).filter((name): name is Bug => name in PLANTED)) {
-  Deno.test(`detects that ${bug}`, async () => {
+  // A late copy shows only after many seeds.
+  (bug === "a snapshot is copied too late" ? longTest : Deno.test)(`detects that ${bug}`, async () => {
     const failure = await firstFailure(counterApp(PLANTED[bug]));
     assert(failure !== null, `${bug}, and nobody has noticed in ${RUNS} runs`);
     assert(FOUND_BY[bug].includes(failure.check), `${failure.check}: ${failure.sentence}`);

@@ -160,7 +160,7 @@ longTest("the result does not depend on the number of workers", async () => {
   assertEquals(one.tally.runs, 6);
 });
 
-test("a failure reports its seed, repeat command, recording and shrunk schedule", () =>
+longTest("a failure reports its seed, repeat command, recording and shrunk schedule", () =>
   inFolder(async (folder) => {
     const flags = { ...QUICK, seeds: "1,2", shrink: true, record: `${folder}/failures` };
     const { code, text } = await run(flags, PLANTED);

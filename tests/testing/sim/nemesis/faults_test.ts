@@ -129,7 +129,7 @@ Deno.test("a wiped node is refused under its old ID and replaced", async () => {
   assert(!seen.steps.some(({ at, id }) => id === 2 && at > 3_000), "checks see nothing of a node without its memory");
 });
 
-Deno.test("after a bit flip the cluster has three voters again, by repair or replacement", async () => {
+longTest("after a bit flip the cluster has three voters again, by repair or replacement", async () => {
   for (const where of [0.001, 0.1, 0.5, 0.999]) {
     const seen = await see([{ type: "flippedBits", at: 3_000, node: 2, where, forMs: 300 }], { seconds: 12 });
     assertEquals(
@@ -210,7 +210,7 @@ async function silenceOf(
   return Math.max(...within.slice(1).map((next, i) => next - within[i]));
 }
 
-Deno.test("a node stays slow until its last slowdown ends or the cluster is healed", async () => {
+longTest("a node stays slow until its last slowdown ends or the cluster is healed", async () => {
   const slow = (at: number, delayMs: number, forMs: number): PlannedEvent => {
     return { type: "slowNodes", at, node: 2, delayMs, forMs };
   };
