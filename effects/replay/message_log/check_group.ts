@@ -116,6 +116,9 @@ class GroupCheck implements GroupResult {
   /** The peers that TinyKV has destroyed. It may create them again, empty, under the same id. */
   readonly #removed = new Set<NodeId>();
   #unexplained: { readonly message: PeerMessage; readonly line: number } | null = null;
+  /** Why the events before a `doubt` event are partial. Undefined if there is no such event. */
+  #gapBeforeDoubt: string | null | undefined;
+  #isInDoubt = false;
   #evidence: Evidence;
   /** The peer message that is being checked. */
   #current: PeerMessage | null = null;
@@ -126,7 +129,10 @@ class GroupCheck implements GroupResult {
     const survey = this.#survey = new Survey(describeLine);
     const voters = this.#surveyEvents(events);
     this.#isTraced = events.some(({ happened }) => "step" in happened);
-    this.gap = options.gap ?? survey.whyPartial(format === "raftfold" && !native?.isRecorded);
+    const gap = this.#gapBeforeDoubt === undefined
+      ? survey.whyPartial(format === "raftfold" && !native?.isRecorded)
+      : this.#gapBeforeDoubt;
+    this.gap = options.gap ?? gap;
     if (this.gap !== null) this.#skip(COMPLETE_LOG_RULES, `the log is partial (${this.gap})`);
     else if (!survey.isBootstrapped) this.#skip(MAJORITY_RULES, "earlier entries may have changed the membership");
     else if (survey.membershipChangeLine !== null) {
@@ -164,6 +170,7 @@ class GroupCheck implements GroupResult {
     }
     if ("sent" in happened) this.#checkSend(happened.sent, line);
     if ("status" in happened) this.#checkStatus(node, happened.status, line);
+    if ("doubt" in happened) this.#doubt(happened.doubt, line);
     if ("violation" in happened) this.#report(happened.violation);
     if ("step" in happened) this.#steps.check(happened.step).forEach((one) => this.#addDeviation(one));
     if (!("message" in happened)) return;
@@ -200,6 +207,8 @@ class GroupCheck implements GroupResult {
         const isFresh = term === 0 && log.last.index === 0;
         if (survey.receivers.has(node) || !isFresh) survey.restarted.add(node);
         if (!survey.receivers.has(node) && !isFresh) survey.markPartial(`node ${node} starts with existing state`);
+      } else if ("doubt" in happened) {
+        this.#gapBeforeDoubt = survey.whyPartial(false);
       } else if ("gap" in happened) {
         survey.markPartial(`on ${this.#options.describeLine(line)}, ${happened.gap}`);
       } else if (isStart(event)) {
@@ -260,6 +269,8 @@ class GroupCheck implements GroupResult {
     }
     for (const found of violations) {
       const isMadeUp = [found, ...found.evidence].some(({ line }) => this.#playedLines.has(line));
+      // Unless terms are exact, only the order shows which request a vote answers.
+      if (found.rule === "two-votes" && this.#isInDoubt && !this.#options.exactTerms) continue;
       if (!isMadeUp && !(this.#removed.has(node) && DURABILITY_RULES.includes(found.rule))) this.#report(found);
     }
   }
@@ -278,6 +289,12 @@ class GroupCheck implements GroupResult {
       COMPLETE_LOG_RULES,
       `inputs of node ${message.from} may be missing or out of order from line ${line} on`,
     );
+  }
+
+  #doubt(reason: string, line: number): void {
+    this.#isInDoubt = true;
+    if (this.gap === null) this.#skip(COMPLETE_LOG_RULES, `from ${this.#options.describeLine(line)} on, ${reason}`);
+    this.#assume({ complete: false });
   }
 
   #assume(change: Partial<Evidence["assumptions"]>): void {

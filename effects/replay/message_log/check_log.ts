@@ -118,7 +118,9 @@ function checkSection(
     return [{ format, test, events, nodes, played, gap: result.gap, nameOf, isUnit, result }];
   };
   if (format === "raftfold") return check(logged);
-  if (isMixed && logged.length > 0) {
+  // Without -v, nothing marks where a test begins.
+  const isUnmarked = isUnit && log.sections.length === 1 && splitRows(logged).length > 1;
+  if ((isMixed || isUnmarked) && logged.length > 0) {
     notes.add(
       "The lines of several tests are mixed, so only their traced steps were checked. Run go test with -v -parallel 1.",
     );
@@ -126,7 +128,11 @@ function checkSection(
   }
   const merged = log.isMerged ? null : mergeConcatenated(logged);
   if (merged !== null) notes.add("The lines are grouped by node, so they were merged by cause and time.");
-  return (isUnit ? splitRows : splitDeployments)(merged ?? logged).flatMap((row, i) => {
+  let doubts: readonly LogEvent[] = [];
+  return (isUnit ? splitRows : splitDeployments)(merged ?? logged).flatMap((own, i) => {
+    // A doubt about the order also holds for the clusters that follow.
+    const row = doubts.length === 0 ? own : [...doubts, ...own];
+    doubts = row.filter(({ happened }) => "doubt" in happened);
     if (!isUnit && i === 1) notes.add("The cluster is created again in this log. Each one is checked separately.");
     const groups = splitGroups(row);
     if (!isUnit && groups.length > 1) {

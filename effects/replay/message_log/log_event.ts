@@ -61,6 +61,8 @@ export interface LogEvent {
     | { readonly status: NodeStatus }
     /** The line shows that the lines of its test are incomplete or out of order. The reason is a clause. */
     | { readonly gap: string }
+    /** From here on, the merged events may be incomplete or out of order, for this reason. */
+    | { readonly doubt: string }
     /** The node reported a difficulty. Only hints use it. */
     | { readonly remark: Remark }
     /** The node started or restarted in an unknown state, a message is unreadable, or the next Go test begins. */

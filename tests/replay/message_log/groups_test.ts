@@ -127,6 +127,11 @@ describe("the report of go test", () => {
     assertStringIncludes(notes[0], "-parallel 1");
   });
 
+  it("checks no rule across tests that run without -v", () => {
+    const { notes, violations } = right(checkLog([...staleVote([0, 0]), ...elect(1, 1, [0, 0], [2, 3]), "PASS"]));
+    assertEquals([violations, notes.length], [[], 1]);
+  });
+
   it("survives random edits", () => {
     const step = traced(
       { log: [1, 2] },
@@ -179,6 +184,12 @@ describe("one log per node", () => {
       "1.log:8",
     ]);
     assertStringIncludes(first.text, "MsgRequestVoteResponse To:3");
+  });
+
+  it("does not blame a leader whose file ends early", async () => {
+    const [third, second, leader] = filesOf([...elect(1, 6, [5, 5], [2, 3]), ...staleVote([5, 5]).slice(13, 16)]);
+    const [{ report: { skippedRules, violations } }] = await replay([third, second, leader.slice(0, -1)]);
+    assertEquals([violations, skippedRules[0].reason], [[], "from 2.log:5 on, the lines of node 1 have ended"]);
   });
 
   it("is not assumed of files that share a node", async () => {

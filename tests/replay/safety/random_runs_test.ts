@@ -7,6 +7,7 @@ import { LogWriter } from "../../../effects/replay/message_log/log_writer.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { translateLog } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline, type Reducer } from "../../../effects/replay/mod.ts";
+import { groupBy } from "../../../effects/runtime/group_by.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
 import { PLAIN, type Setup } from "../../core/properties/setup.ts";
 import { setups } from "../../core/properties/setups.ts";
@@ -41,6 +42,11 @@ function logsOf(
   return { native, foreign };
 }
 
+/** The log as if each node had written its own file. */
+function byNode(lines: readonly string[]): readonly string[] {
+  return [...groupBy(lines, (line) => /(?:newRaft |"to":)(\d+)/.exec(line)?.[1]).values()].flat();
+}
+
 function setupOf(seed: number): Setup {
   return seed % 2 === 0 ? fc.sample(setups, { seed, numRuns: 1 })[0] : { ...PLAIN, voters: seed % 4 === 1 ? 3 : 5 };
 }
@@ -68,6 +74,7 @@ for (let first = 0; first < times(1_000, 1); first += BATCH) {
           for (const cut of [1 + seed % 7, 8 + seed % 13, lines.length >> 1]) {
             assertClean(lines.slice(cut, cut + 200), `seed ${seed}, ${format} from ${cut}`);
           }
+          if (format === "foreign") assertClean(byNode(lines), `seed ${seed}, grouped by node`);
           assertClean(lines.slice(0, 10 + seed % 100), `seed ${seed}, start of ${format}`);
         }
       }

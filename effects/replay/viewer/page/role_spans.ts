@@ -26,15 +26,19 @@ const STALL_MS = 1_000;
  * Computes the role spans. A node counts as a follower before its first step, unless it started later than the others.
  */
 export function buildRoleSpans(
-  { columns, length, nodes, runs }: Pick<Branch, "columns" | "length" | "nodes" | "runs">,
+  { columns, length, nodes, runs, source }:
+    & Pick<Branch, "columns" | "length" | "nodes" | "runs">
+    & Partial<Pick<Branch, "source">>,
 ): RoleSpans {
   const { at: times } = columns;
+  // A log has no ticks, so a node without lines may just be idle.
+  const stallMs = source === "log" ? Infinity : STALL_MS;
   const starts = nodes.map(() => [0]);
   const roles = nodes.map(() => [0]);
   const silences = nodes.map((): [number, number][] => []);
   const own = nodes.map((_, lane) => runs.filter((run) => run.lane === lane && run.first > 0));
   own.forEach(([run], lane) => {
-    if (run !== undefined && times[run.first - 1] - times[0] > STALL_MS) roles[lane][0] = ABSENT;
+    if (run !== undefined && times[run.first - 1] - times[0] > stallMs) roles[lane][0] = ABSENT;
   });
   const begin = (lane: number, step: number, role: number): void => {
     if (roles[lane][roles[lane].length - 1] === role) return;
@@ -48,7 +52,7 @@ export function buildRoleSpans(
     const [last, role] = [before[lane], columns.role[number - 1]];
     before[lane] = number;
     const isAbsent = roles[lane][roles[lane].length - 1] === ABSENT;
-    if (last > 0 && !isAbsent && times[number - 1] - times[last - 1] > STALL_MS) silences[lane].push([last, number]);
+    if (last > 0 && !isAbsent && times[number - 1] - times[last - 1] > stallMs) silences[lane].push([last, number]);
     if (roles[lane][roles[lane].length - 1] !== role) begin(lane, number, role);
     const run = own[lane][at[lane]];
     if (run === undefined || run.last !== number) continue;

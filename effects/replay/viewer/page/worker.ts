@@ -11,6 +11,7 @@ import { MARKS, type Timeline, type TimelineError } from "../../timeline/timelin
 import { decodeAnyMessage } from "../../message_log/any_message.ts";
 import type { NodeNames } from "../../message_log/log_event.ts";
 import { type LogReport, stepAtLine } from "../../message_log/report.ts";
+import { isFromPeer } from "../../run/message_origin.ts";
 import { foreignLogOf } from "../../open/read_recordings.ts";
 import { buildLoggedTimeline, type LoggedTimeline } from "../../timeline/logged_timeline.ts";
 import { eventsOf } from "../events.ts";
@@ -190,8 +191,15 @@ async function fork(
   const built = logged === null ? E.right(timelines[branch]) : await logged.illustrate();
   if (E.isLeft(built)) return { type: "failed", message: built.left.message };
   const base = built.right;
-  const stepOf = (number: number): number =>
-    logged === null || number === 0 ? number : stepAtLine(base, logged.timeline.lineOf(number));
+  const stepOf = (number: number): number => {
+    if (logged === null || number === 0) return number;
+    // The lines of merged files are not in order, so they cannot be searched by halves.
+    const line = logged.timeline.lineOf(number);
+    for (let step = 1; step <= base.length; step++) {
+      if (base.step(step).place.at === line && isFromPeer(base.step(step).message)) return step;
+    }
+    return stepAtLine(base, line);
+  };
   const dropped = drop.map(stepOf);
   const from = Math.min(stepOf(at), ...dropped.map((number) => number - 1));
   const number = timelines.length;
