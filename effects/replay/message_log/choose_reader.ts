@@ -39,13 +39,14 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
         isValidNative = false;
       }
       looksNative ||= /^[\s[]*\{?\W?(?:nodes?|type|version|voters)["']?:/.test(line.slice(0, 100));
-      // After a header, an invalid message is a typing error and not another format.
-      if (!isValidNative && hasHeader) return false;
       if (!isValidNative) foreign.take(line);
+      if (!isValidNative && hasHeader) return false;
       isTraced = !isValidNative && isTraceLine(line);
       return !isTraced && native.messages + foreign.messages === 0;
     },
   };
+  // After a header, a line with the paper's fields is a typing error. Only protobuf messages cannot be one.
+  if (hasHeader && foreign.format !== "tinykv" && foreign.format !== "etcd") return new LogReader(file);
   if (native.messages === 0 && (isTraced || foreign.messages > 0 || foreign.format === "etcd-trace")) {
     return new ForeignReader(names);
   }

@@ -40,6 +40,12 @@ describe("a log that starts after old entries", () => {
   });
 });
 
+describe("a native header", () => {
+  it("does not hide the TinyKV messages after it", () => {
+    assertEquals(rules(['{"nodes":[1,2,3]}', ...staleVote([0, 0])]), ["vote-for-stale-log"]);
+  });
+});
+
 describe("groups", () => {
   it("are checked separately, each with its own majority", () => {
     const regions = [...elect(1, 6, [5, 5], [2, 3]), ...elect(8, 6, [5, 5], [7, 9])];
