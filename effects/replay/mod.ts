@@ -57,7 +57,25 @@ export { describeConfChange, describeEntry, type DescribeOptions, type Describer
 export type { ReadCount } from "../runtime/input/read_count.ts";
 export { describeKvData, kvRequestIn } from "./explain/kv_data.ts";
 export { openTimeline } from "./timeline/open_timeline.ts";
-export * from "./timeline/describe.ts";
+export {
+  addressed,
+  describeChange,
+  describeConfiguration,
+  describeEffect,
+  describeMessage,
+  describeObjection,
+  describeReason,
+  describeRejection,
+  describeRoleChange,
+  describeVoteRefusal,
+  detailsOf,
+  inWords,
+  leaderInWords,
+  many,
+  position,
+  positions,
+  roleInWords,
+} from "./timeline/describe.ts";
 export { listInWords, nodesInWords } from "../runtime/words.ts";
 export * from "./run/write_run.ts";
 export * from "./diff/wrong_step.ts";

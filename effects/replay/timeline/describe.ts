@@ -11,7 +11,7 @@ import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { IgnoreReason, Message, OwnStatus, RequestPreVote, RequestVote } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
-import { whyNoVote } from "../../../core/vote.ts";
+import { whyNoVote, type WhyRefused } from "../../../core/vote.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 /** A position as index and term: `5/2`. */
@@ -269,12 +269,24 @@ export function describeNoVote(voter: Node, request: RequestVote | RequestPreVot
     case "HigherTermAnnounced":
       return `it is waiting for a restored node that starts in term ${why.term} to campaign`;
     case "VotedForAnother":
-      return `it has voted for ${why.vote === voter.id ? "itself" : why.vote}`;
+      return why.vote === voter.id ? "it has voted for itself" : describeVoteRefusal(why);
+    case "LeaderKnown":
+      return describeVoteRefusal(why);
+    case "LogBehind":
+      return `${describeVoteRefusal(why)}: it ends at ${position(request.last)}, its own at ` +
+        position(voter.log.last);
+  }
+}
+
+/** Why a voter refuses. */
+export function describeVoteRefusal(why: WhyRefused): string {
+  switch (why.type) {
+    case "VotedForAnother":
+      return `it has voted for ${why.vote}`;
     case "LeaderKnown":
       return `it knows of leader ${why.lead}`;
     case "LogBehind":
-      return `the candidate's log is behind its own: it ends at ${position(request.last)}, its own at ` +
-        position(voter.log.last);
+      return "the candidate's log is behind its own";
   }
 }
 
