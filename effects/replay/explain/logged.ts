@@ -77,7 +77,7 @@ export function loggedTerms({ events }: CheckedGroup, range: TimeRange | null = 
       const { isStart, role, reason, term = nodeTerms.get(node) ?? 0 } = happened.status;
       nodeTerms.set(node, term);
       if (role === "leader") noteLeader(factsOf(term), node, line);
-      else if (role === "candidate") noteCampaign(factsOf(term), node, line, "");
+      else if (role === "candidate") noteCampaign(factsOf(happened.status.soughtTerm ?? term), node, line, "");
       else if ((isStart && term > 0) || reason !== undefined || (isStart && terms.size > 0)) {
         const text = `Node ${node} reports that ${describeStatus(happened.status)}`;
         factsOf(isStart ? [...terms.keys()].reduce((a, b) => Math.max(a, b), term) : term).note(text, line, text, 0);

@@ -47,7 +47,7 @@ export class TranscriptReader {
     if (this.#open !== null) return this.#continue(this.#open, text);
     const match = text.includes("->") ? MESSAGE.exec(text) : null;
     const isNested = this.#isInResponses;
-    if (text.endsWith("Responses:[")) this.#isInResponses = true;
+    if (text.trimEnd().endsWith("Responses:[")) this.#isInResponses = true;
     else if (match === null) this.#followScript(text, line);
     if (match === null) return null;
     const [whole, from, to, type, term, logterm, index] = match;

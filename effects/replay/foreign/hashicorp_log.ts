@@ -112,7 +112,7 @@ export class HashicorpLogReader {
     if (role === "candidate") {
       if (address !== undefined && source.candidates.size < 100) source.candidates.set(node, term);
       // The line also announces a pre-vote, so the node may never enter that term.
-      return [{ node, happened: { status: { role } } }];
+      return [{ node, happened: { status: term === 0 ? { role } : { role, soughtTerm: term } } }];
     }
     if (role === "leader") return [{ node, happened: { status: wonTerm === 0 ? { role } : { role, term: wonTerm } } }];
     const voters = source.starting;

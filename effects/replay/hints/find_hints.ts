@@ -25,7 +25,10 @@ export function findHints(group: LogGroup): readonly Hint[] {
   // The lines of merged files are not in event order, so the finders get positions as line numbers.
   const events = group.events.map((event, i) => ({ ...event, line: i + 1 }));
   const unreadable = events.filter(({ happened }) => "marker" in happened && happened.marker === "unreadable");
-  if (unreadable.length > Math.max(1, MAX_UNREADABLE_SHARE * events.length)) return [];
+  // Without times or complete causes, merging cannot restore the order of the nodes' messages.
+  const isUnordered = group.gap !== null && group.format === "figure-2" &&
+    group.events.some(({ at, line }, i) => at === null && line < (group.events[i - 1]?.line ?? 0));
+  if (isUnordered || unreadable.length > Math.max(1, MAX_UNREADABLE_SHARE * events.length)) return [];
   return [findLostDataHints, findLeaderChangeHints, findElectionHints, findReplicationHints]
     .flatMap((find) => find({ ...group, events, played }))
     .slice(0, MAX_HINTS)

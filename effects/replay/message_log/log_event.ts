@@ -81,6 +81,8 @@ export interface NodeStatus {
   /** A leader claims its term, and a candidate votes for itself. A pre-candidate promises nothing. */
   readonly role?: "follower" | "preCandidate" | "candidate" | "leader";
   readonly term?: number;
+  /** The term that a candidate seeks, if it may still be asking for pre-votes and so has promised nothing. */
+  readonly soughtTerm?: number;
   /** The candidate that the node voted for in `term`, or 0 for none. */
   readonly vote?: NodeId;
   /** The leader that the node knows, or 0 for none. */
