@@ -105,7 +105,8 @@ export class ForeignReader implements EventReader {
     const line = ++this.#line;
     try {
       if (raw.length >= MAX_LINE_CHARS) throw MALFORMED;
-      const text = raw.includes("\x1b") ? raw.replace(COLORS, "") : raw;
+      // Text that was copied from a web page may have no-break spaces.
+      const text = (raw.includes("\x1b") ? raw.replace(COLORS, "") : raw).replaceAll("\u00a0", " ");
       const readings = this.#readMessages(text) ?? this.#readDefaultLine(text.slice(0, MAX_DEFAULT_LINE_CHARS));
       if (readings === null) return this.#skip(text);
       const at = readings.length === 0 ? null : timeOf(text);

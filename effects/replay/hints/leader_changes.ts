@@ -95,9 +95,11 @@ function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
     reigns.length >= (hasFailed(group) || reigns.every(({ silenceRatio }) => silenceRatio !== null) ? 3 : 6) &&
     5 * reigns.length >= 4 * ended.length;
   const deposed = ended.filter(({ wasReachable }) => wasReachable);
-  const despite = deposed.filter(({ challenge, hasHeartbeats, silenceRatio }) =>
-    hasHeartbeats && challenge?.heard && (silenceRatio ?? 0) <= 2
-  );
+  const heard = deposed.filter(({ challenge, silenceRatio }) => challenge?.heard && (silenceRatio ?? 0) <= 2);
+  const sendsHeartbeats = ended.some(({ hasHeartbeats }) => hasHeartbeats);
+  // When timers are never reset, many terms end before their first heartbeat. The number of terms makes up for that.
+  const isChronic = sendsHeartbeats && heard.length >= 20 && 5 * heard.length >= 3 * ended.length;
+  const despite = isChronic ? heard : heard.filter(({ hasHeartbeats }) => hasHeartbeats);
   const quotes = ({ challenge, leader, line, term }: Reign): readonly Quote[] =>
     challenge === null ? [] : [
       challenge.heard === null
@@ -105,7 +107,7 @@ function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
         : [challenge.heard.line, `${nodesIn(group, challenge.node)} hears from the leader of term ${term}`],
       [challenge.line, `${nodesIn(group, challenge.node)} campaigns`],
     ];
-  if (isTypical(despite)) {
+  if (isChronic || isTypical(despite)) {
     return [hint(
       "campaigns-despite-heartbeats",
       `followers campaign although heartbeats reach them: this ends ${despite.length} terms whose leader is still reachable`,
@@ -114,7 +116,7 @@ function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
     )];
   }
   // Unit tests start elections directly and tick no clock, but they do not run for this many terms.
-  if (isTypical(deposed) && deposed.length >= 5 && ended.every(({ hasHeartbeats }) => !hasHeartbeats)) {
+  if (isTypical(deposed) && deposed.length >= 5 && !sendsHeartbeats) {
     return [hint(
       "no-heartbeats",
       `${deposed.length} leaders send no heartbeats, and are replaced while they are still reachable`,

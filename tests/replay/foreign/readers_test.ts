@@ -81,6 +81,7 @@ describe("foreign log reader", () => {
           `2026/01/31 12:00:00.123456 raft.go:109: [info] {"id":2} term:9 step ${text}`,
           `\x1b[0;37m[info] ${text}\x1b[0m`,
           JSON.stringify({ level: "info", msg: text }),
+          text.replaceAll(" ", "\u00a0"),
         ]
       ) assertEquals(read(line), expected, line);
     }

@@ -56,17 +56,21 @@ describe("hints about elections", () => {
   });
 
   it("name campaigns despite heartbeats, but not those after the leader is cut off", () => {
-    const terms = (isReachable: boolean): Lines =>
-      repeat(8, (term) => {
+    const terms = (isReachable: boolean, count = 8, beats = (_term: number): number => 4): Lines =>
+      repeat(count, (term) => {
         const [leader, previous, other] = [0, 2, 1].map((offset) => 1 + (term + offset) % 3);
         const voters = isReachable ? [other, previous] : [other];
         return [
           ...voters.flatMap((id) => exchange("RequestVote", leader, id, term)),
-          ...repeat(4, () => [other, previous].flatMap((id) => heartbeats(1, id, 0, leader, term))),
+          ...repeat(beats(term), () => [other, previous].flatMap((id) => heartbeats(1, id, 0, leader, term))),
         ];
       });
     assertEquals(hintsIn(terms(true)), ["campaigns-despite-heartbeats"]);
     assertEquals(hintsIn(terms(false)), []);
+    const someShort = (term: number): number => term % 3 === 0 ? 1 : 4;
+    assertEquals([10, 40].map((count) => hintsIn(terms(true, count, someShort))), [[], [
+      "campaigns-despite-heartbeats",
+    ]]);
   });
 
   it("name leaders that send no heartbeats", () => {
