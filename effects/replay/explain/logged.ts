@@ -76,6 +76,8 @@ export function loggedTerms({ events }: CheckedGroup, range: TimeRange | null = 
     } else if ("status" in happened) {
       const { isStart, role, reason, term = nodeTerms.get(node) ?? 0 } = happened.status;
       nodeTerms.set(node, term);
+      // A role without a term cannot be placed.
+      if (happened.status.term === undefined && (role === "leader" || role === "candidate")) continue;
       if (role === "leader") noteLeader(factsOf(term), node, line);
       else if (role === "candidate") noteCampaign(factsOf(happened.status.soughtTerm ?? term), node, line, "");
       else if ((isStart && term > 0) || reason !== undefined || (isStart && terms.size > 0)) {

@@ -228,7 +228,7 @@ function lastStepHint(row: CheckedGroup | undefined, failure: number): readonly 
   const { afterLine, line, message, node } = last.step;
   return [{
     kind: "last-step",
-    message: `the last step before the failure is a ${message.type} at node ${node}`,
+    message: `the last step before the failure is node ${node}'s ${message.type}`,
     evidence: [{ line, note: `the state of node ${node}, and its input` }, { line: afterLine, note: "the result" }],
     cause: "The trace does not cover the code outside Step, such as tick, Ready and the storage.",
   }];

@@ -104,7 +104,7 @@ const SUSPECT = {
   "match-rejected": "The consistency check is off by one, or fails for index 0 or the last compacted entry.",
   "wrong-ack":
     "A successful response acknowledges m.Index + len(m.Entries). Later entries may differ from the leader's.",
-  "commit-not-followed": "After a successful append, raise committed to min(m.Commit, m.Index + len(m.Entries)).",
+  "wrong-commit": "After a successful append, raise committed to min(m.Commit, m.Index + len(m.Entries)).",
   "no-campaign": "A campaign increments the term, votes for the node itself and asks every peer.",
   "wrong-vote-request": "A vote request carries the index and term of the candidate's last entry.",
   "majority-ignored": "The candidate's own vote is not counted, or the quorum is too large. It is len(r.Prs)/2 + 1.",
@@ -264,8 +264,8 @@ function checkAppend(step: TracedStep, append: Append, report: Report): void {
   const reason = `the leader has committed index ${append.commit} and the append ends at index ${matched}`;
   if (after.commit > commit && (after.commit > append.commit || !isVerified(after.commit))) {
     report("commit-too-high", `commits index ${after.commit}, although ${reason}`);
-  } else if (after.commit < commit) {
-    report("commit-not-followed", `has commit index ${after.commit} instead of ${commit}: ${reason}`);
+  } else if (after.commit !== commit) {
+    report("wrong-commit", `has commit index ${after.commit} instead of ${commit}: ${reason}`);
   }
 }
 

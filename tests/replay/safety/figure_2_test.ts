@@ -52,6 +52,9 @@ const SUSPECT: readonly (readonly [kind: string, before: State, input: string, w
   }, kv("HeartbeatResponse", "1>2", 2)]],
   ["higher-term-ignored", LEADER, kv("HeartbeatResponse", "2>1", 3), [{}], [{ role: "Follower", term: 3, vote: 0 }]],
   ["commit-not-advanced", LEADER, ACK(2), [{ match: [2, 2, 0] }], [{ match: [2, 2, 0], commit: 2 }, ...APPENDS]],
+  ["wrong-commit", { log: [1, 2] }, kv("Append", "2>1", 2, { prev: [1, 1], commit: 3 }), [{ commit: 2 }, ack(1)], [{
+    commit: 1,
+  }, ack(1)]],
   ["no-retry", LEADER, kv("AppendResponse", "2>1", 2, { reject: true }), [{}], [{}, APPENDS[0]]],
   ["follower-left-behind", LEADER, kv("HeartbeatResponse", "2>1", 2), [{}], [{}, APPENDS[0]]],
 ];
