@@ -17,8 +17,7 @@ import {
   loggedEntries,
   loggedTerms,
 } from "../../replay/explain/logged.ts";
-import { type CheckedGroup, hasFailed } from "../../replay/message_log/check_log.ts";
-import type { LogStory } from "../../replay/message_log/read_log.ts";
+import { type CheckedGroup, hasFailed, type LogStory } from "../../replay/message_log/check_log.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
 import { many } from "../../replay/timeline/describe.ts";
 import { buildLoggedTimeline, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";

@@ -27,7 +27,6 @@ import type { LogEvent, LogFormat, NodeNames, NodeStatus } from "./log_event.ts"
 import { LogFold, type LogStep } from "./log_fold.ts";
 import type { DiskMode } from "./log_line.ts";
 import { LatestSends, ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
-import type { LogReport, LogViolation } from "./report.ts";
 
 /** Checking stops after this many violations. */
 export const MAX_VIOLATIONS = 100;
@@ -63,9 +62,18 @@ export interface GroupOptions extends ReplayHooks {
   readonly describeLine: (line: number) => string;
 }
 
-export type GroupViolation = SafetyViolation & Pick<LogViolation, "reducer">;
+export type GroupViolation = SafetyViolation & { readonly reducer?: string };
 
-type GroupLeader = Omit<LogReport["leaders"][number], "name">;
+interface GroupLeader {
+  readonly term: number;
+  readonly node: NodeId;
+  readonly line: number;
+}
+
+interface SkippedRules {
+  readonly rules: readonly SafetyRule[];
+  readonly reason: string;
+}
 
 export interface GroupResult {
   readonly gap: string | null;
@@ -73,7 +81,7 @@ export interface GroupResult {
   /** The differences from Figure 2 that are not violations, the first few of each kind. */
   readonly deviations: readonly Deviation[];
   readonly leaders: readonly GroupLeader[];
-  readonly skippedRules: LogReport["skippedRules"];
+  readonly skippedRules: readonly SkippedRules[];
   readonly notes: readonly string[];
   /** The reducer's states after the last event. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
@@ -96,7 +104,7 @@ class GroupCheck implements GroupResult {
   readonly violations: GroupViolation[] = [];
   readonly deviations: Deviation[] = [];
   readonly leaders: GroupLeader[] = [];
-  readonly skippedRules: LogReport["skippedRules"][number][] = [];
+  readonly skippedRules: SkippedRules[] = [];
   readonly notes: string[] = [];
   readonly #options: GroupOptions;
   readonly #survey: Survey;

@@ -15,7 +15,7 @@ import { many } from "../timeline/describe.ts";
 import { checkGroup, type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks } from "./check_group.ts";
 import type { GoTest, Section } from "./go_tests.ts";
 import { isUnitTest, nodesOf, playedNodes, splitDeployments, splitGroups, splitRows } from "./groups.ts";
-import { type Hint, type LogEvent, type LogGroup, peerMessageOf } from "./log_event.ts";
+import { type Hint, type LogEvent, type LogGroup, type NodeNames, peerMessageOf } from "./log_event.ts";
 import { mergeConcatenated } from "./merge.ts";
 
 /** A file, or several merged ones, after parsing. */
@@ -41,6 +41,20 @@ export interface CheckedGroup extends LogGroup {
   /** Whether the test may have built the nodes by hand and made up messages. */
   readonly isUnit: boolean;
   readonly result: GroupResult;
+}
+
+/**
+ * What the lines of a log show, for `explain` and the viewer.
+ *
+ * @internal
+ */
+export interface LogStory {
+  readonly groups: readonly CheckedGroup[];
+  readonly names: NodeNames;
+  /** The file and the line within it. */
+  readonly locate: (line: number) => { readonly file: string; readonly line: number };
+  /** `line 12`, or `node1.log:12` if files were merged. */
+  readonly describeLine: (line: number) => string;
 }
 
 export interface CheckedLog {

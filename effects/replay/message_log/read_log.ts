@@ -13,7 +13,7 @@ import { splitLines, TextLines, type TextLinesOptions } from "../../runtime/inpu
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
 import { lastUpTo } from "../timeline/binary_search.ts";
 import type { ReplayHooks } from "./check_group.ts";
-import { type CheckedGroup, checkEvents, type ParsedLog } from "./check_log.ts";
+import { checkEvents, type LogStory, type ParsedLog } from "./check_log.ts";
 import { chooseReader, noMessagesError, type Pass } from "./choose_reader.ts";
 import { type GoTest, GoTestReader } from "./go_tests.ts";
 import { type EventReader, type LogEvent, type LogFormat, MAX_LINE_CHARS, NodeNames } from "./log_event.ts";
@@ -31,20 +31,6 @@ export type OpenLines = (options: TextLinesOptions) => LineBatches;
 export interface LogSource {
   readonly name: string;
   readonly open: OpenLines;
-}
-
-/**
- * What the lines of a log show, for `explain` and the viewer.
- *
- * @internal
- */
-export interface LogStory {
-  readonly groups: readonly CheckedGroup[];
-  readonly names: NodeNames;
-  /** The file and the line within it. */
-  readonly locate: (line: number) => { readonly file: string; readonly line: number };
-  /** `line 12`, or `node1.log:12` if files were merged. */
-  readonly describeLine: (line: number) => string;
 }
 
 export interface ReplayedLog {

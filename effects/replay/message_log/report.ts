@@ -11,10 +11,9 @@ import { countUpTo } from "../timeline/binary_search.ts";
 import { many } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { type GroupViolation, MAX_VIOLATIONS } from "./check_group.ts";
-import { type CheckedLog, hasFailed, type ParsedLog } from "./check_log.ts";
+import { type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "./check_log.ts";
 import type { GoTest } from "./go_tests.ts";
 import type { LogFormat } from "./log_event.ts";
-import type { LogStory } from "./read_log.ts";
 
 /** A safety violation with excerpts from the log. Excerpts are truncated and contain no control characters. */
 export interface LogViolation extends SafetyViolation {

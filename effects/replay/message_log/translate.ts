@@ -10,8 +10,9 @@ import { type Input, type Run, runOf } from "../run/run.ts";
 import { recordsOf } from "../run/write_run.ts";
 import type { OrderedPlace } from "../timeline/order.ts";
 import type { Node } from "./node.ts";
+import type { LogStory } from "./check_log.ts";
 import { noMessagesError } from "./choose_reader.ts";
-import { type LineBatches, type LogSource, type LogStory, type OpenLines, replayLogs } from "./read_log.ts";
+import { type LineBatches, type LogSource, type OpenLines, replayLogs } from "./read_log.ts";
 import type { LogReport } from "./report.ts";
 
 /** The recording of one node in a log. */

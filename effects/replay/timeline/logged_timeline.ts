@@ -17,7 +17,7 @@ import { becomeCandidate, becomeLeader } from "../../../core/roles.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { follower } from "../foreign/illustration.ts";
 import type { LogEvent, NodeStatus } from "../message_log/log_event.ts";
-import type { LogStory } from "../message_log/read_log.ts";
+import type { LogStory } from "../message_log/check_log.ts";
 import { isFromPeer } from "../run/message_origin.ts";
 import { lastEntry, type TracedStep } from "../safety/figure_2.ts";
 import { isNewer } from "../safety/leader_logs.ts";
