@@ -43,7 +43,10 @@ Deno.test("the import map names only the packages that users need", () => {
 // `deno publish --dry-run` accepts a static text import, but JSR then rejects the package.
 testsThatNeed("read")("published modules import text only dynamically", async () => {
   const isStatic = /^\s*(import|export)\b[^;(]*\bwith\s*\{\s*type:\s*"(text|bytes)"/m;
-  assert(isStatic.test('import page from "./page.html" with { type: "text" };'));
+  assert(
+    isStatic.test('import page from "./page.html" with { type: "text" };'),
+    "The pattern must match a static import.",
+  );
   for (const file of await listFiles(new URL("../../effects/", import.meta.url))) {
     assert(!isStatic.test(await Deno.readTextFile(new URL(file))), `${file} imports text statically.`);
   }

@@ -20,7 +20,7 @@ import { stopReason } from "./failures.ts";
 import type { Meters } from "./settings.ts";
 import { StateCorruption, type StateMachine } from "./state_machine.ts";
 import { restoreMachine, type SystemState } from "./system_state.ts";
-import { openToRestore } from "./disk_space.ts";
+import { openToRestore } from "./disk_reserve.ts";
 
 export interface ApplierParts<Command, Reply, Query, Answer> {
   readonly engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop">;

@@ -26,7 +26,8 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Node } from "../../../core/node.ts";
 import { reasonOf } from "../problem.ts";
 import { StreamedSnapshot } from "../storage/snapshots/streamed_snapshot.ts";
-import { diskOf, type DiskWatch, formatMib, roomForSnapshot } from "./disk_space.ts";
+import { diskOf, roomForSnapshot } from "./disk_reserve.ts";
+import { type DiskWatch, formatMib } from "./disk_space.ts";
 
 interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;

@@ -43,7 +43,7 @@ import {
 } from "./settings.ts";
 import type { Durability, StateMachine } from "./state_machine.ts";
 import { restoreMachine, SystemState } from "./system_state.ts";
-import { openToRestore } from "./disk_space.ts";
+import { openToRestore } from "./disk_reserve.ts";
 
 /**
  * Starts a node that replicates your state machine. Rejects with a {@linkcode StartFailure} if it cannot start.

@@ -1,5 +1,5 @@
 /** A message that a running node keeps from its reducer is explained as ignored, not as lost. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertLess, assertMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
@@ -46,7 +46,7 @@ Deno.test("entries that a backlogged follower drops are explained as ignored", a
   }
   const { commit } = leader.status();
   await cluster.clock.advance(500);
-  assert(cluster.node(hung).status().last < commit);
+  assertLess(cluster.node(hung).status().last, commit);
   resumed.resolve();
   await cluster.applies(hung, commit);
   await cluster.close();

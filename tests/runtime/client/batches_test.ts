@@ -1,5 +1,5 @@
 /** `connect` batches concurrent calls, and deduplicates them through sessions. */
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import fc from "fast-check";
 import { decodeBatch, encodeBatch } from "../../../effects/runtime/client/batch_format.ts";
@@ -165,7 +165,7 @@ Deno.test("requests that hang do not hold back later calls", () =>
     served.between = (request, node) => node(request);
     const startedAt = clock.now();
     right(await served.cluster.waitFor(client.propose(1)));
-    assert(clock.now() - startedAt < 200);
+    assertLess(clock.now() - startedAt, 200);
     await served.cluster.waitFor(Promise.all(hung));
   }));
 
@@ -197,7 +197,7 @@ for (let seed = 1; seed <= times(20, 1); seed++) {
       await cluster.clock.advance(1_000);
       const applied = appliedBy(served, (await cluster.leader()).id);
       assertEquals(applied.length, new Set(applied).size);
-      assert(applied.length > 150);
+      assertGreater(applied.length, 150);
       let sum = 0;
       const sumAfter = new Map(applied.map((command) => [command, sum += command]));
       for (const [command, result] of results) {

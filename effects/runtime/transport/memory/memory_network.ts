@@ -19,7 +19,6 @@ import { OpenMemoryTransport } from "./memory_transport.ts";
 import {
   Conditions,
   type Filter,
-  GOOD_CONDITIONS,
   type LinkConditions,
   type NetworkFaults,
   type Parcel,
