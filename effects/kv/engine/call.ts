@@ -42,6 +42,8 @@ export interface Call {
   readonly watched?: readonly WatchedKey[];
   /** Marks the retry of a blocked request, which keeps waiting if a key has changed its type. Default: false. */
   readonly isRetry?: boolean;
+  /** Identifies the client of a blocking pop, so that nodes serve clients in order. It needs cluster version 4. */
+  readonly ticket?: string;
   /** Overrides the default limits. */
   readonly limits?: CallLimits;
 }

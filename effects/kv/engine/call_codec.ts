@@ -3,7 +3,8 @@
  *
  * ```text
  * Run    engine version (1) · calls
- * call   flags (1): 1 multi, 2 retry, 4 watched, 8 limits · requests · [key, token of each] · [four limits]
+ * call   flags (1): 1 multi, 2 retry, 4 watched, 8 limits, 16 ticket · requests · [key, token of each] · [ticket] ·
+ *        [four limits]
  * reply  type (1) · the fields of that type
  * ```
  *
@@ -20,7 +21,7 @@ import { asLatin1, fromLatin1 } from "./words.ts";
 /** Raise this, behind a new cluster version, whenever the same request would produce a different state. */
 const ENGINE_VERSION = 1;
 
-const [MULTI, RETRY, WATCHED, LIMITS] = [1, 2, 4, 8];
+const [MULTI, RETRY, WATCHED, LIMITS, TICKET] = [1, 2, 4, 8, 16];
 const TYPES = [
   ...["Line", "Error", "Integer", "Bulk", "Verbatim", "List", "Set", "Push", "Map", "Pairs", "Entries"] as const,
   ...["Versioned", "Blocked", "Nothing", "Nil", "NoList"] as const,
@@ -29,8 +30,11 @@ const MAX_DEPTH = 256;
 
 export function writeCalls(writer: Writer, calls: readonly Call[]): void {
   writer.u8(ENGINE_VERSION);
-  writeList(writer, calls, (_, { requests, multi, isRetry, watched, limits }) => {
-    writer.u8((multi ? MULTI : 0) | (isRetry ? RETRY : 0) | (watched ? WATCHED : 0) | (limits ? LIMITS : 0));
+  writeList(writer, calls, (_, { requests, multi, isRetry, watched, limits, ticket }) => {
+    writer.u8(
+      (multi ? MULTI : 0) | (isRetry ? RETRY : 0) | (watched ? WATCHED : 0) | (limits ? LIMITS : 0) |
+        (ticket ? TICKET : 0),
+    );
     writeList(writer, requests, (_, words) => writeList(writer, words, writeWord));
     if (watched) {
       writeList(writer, watched, (_, { key, token }) => {
@@ -38,6 +42,7 @@ export function writeCalls(writer: Writer, calls: readonly Call[]): void {
         writer.varint(token);
       });
     }
+    if (ticket) writer.bytes(fromLatin1(ticket));
     if (!limits) return;
     for (const limit of [limits.maxAppendedBytes, limits.maxScanCount, limits.maxKeys, limits.maxCursors]) {
       writer.varint(Math.min(Math.floor(limit), Number.MAX_SAFE_INTEGER));
@@ -50,11 +55,13 @@ export function readCalls(reader: Reader): readonly Call[] {
   if (version !== ENGINE_VERSION) throw reader.failure(`unknown engine version ${version}`);
   return readList(reader, () => {
     const flags = reader.u8();
-    if (flags >= 2 * LIMITS) throw reader.failure(`unknown call flags ${flags}`);
+    if (flags >= 2 * TICKET) throw reader.failure(`unknown call flags ${flags}`);
     const call: { -readonly [Field in keyof Call]: Call[Field] } = { requests: readList(reader, readWords) };
     if (flags & MULTI) call.multi = true;
     if (flags & RETRY) call.isRetry = true;
     if (flags & WATCHED) call.watched = readList(reader, () => ({ key: reader.bytes(), token: reader.varint() }));
+    if (flags & TICKET) call.ticket = asLatin1(reader.bytes());
+    if (call.ticket === "") throw reader.failure("a ticket must not be empty");
     if (flags & LIMITS) {
       call.limits = {
         maxAppendedBytes: reader.varint(),

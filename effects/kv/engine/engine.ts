@@ -24,11 +24,13 @@ import { Context, type DataCommand, type Environment } from "./context.ts";
 import { LimitExceeded, unknownCommand, wrongArity } from "./errors.ts";
 import { error, type ErrorReply, list, NO_LIST, type RespReply, sizeOfReply } from "./reply.ts";
 import { countSteps, type Steps } from "./steps.ts";
+import { WaitingLines } from "./waiting_lines.ts";
 
 export class Engine {
   readonly #space: KeySpace;
   /** The cursors that queries have issued. A query must not write replicated state. */
   readonly #local = localRegistries();
+  readonly #lines = new WaitingLines();
 
   constructor(space: KeySpace) {
     this.#space = space;
@@ -43,7 +45,9 @@ export class Engine {
     const replies: RespReply[] = [];
     let used = 0;
     for (const call of calls) {
-      replies.push(yield* runCall(environment, call, { used }));
+      const reply = yield* runCall(environment, call, { used });
+      replies.push(reply);
+      if (call.ticket !== undefined) this.#observe(call.ticket, call.requests[0] ?? [], reply);
       used += space.journal.memory;
       yield;
     }
@@ -51,7 +55,12 @@ export class Engine {
     return logs.length === 0 ? { type: "Ran", replies, changes } : { type: "Ran", replies, changes, logs };
   }
 
-  *read({ calls, maxBytes = Infinity, now = 0 }: Read): Steps<Replies> {
+  #observe(ticket: string, request: readonly Bytes[], reply: RespReply): void {
+    const command = resolve(request, false);
+    if ("run" in command) this.#lines.observe(ticket, command, request, reply, this.#space.time);
+  }
+
+  *read({ calls, maxBytes = Infinity, now = 0, lines }: Read): Steps<Replies> {
     const [space, followUps, logs] = [this.#space, [], []];
     const registries = [this.#local, space.registries];
     const environment: Environment = {
@@ -80,6 +89,7 @@ export class Engine {
       followUps,
       logs,
       scripts,
+      lines: lines?.map((line) => this.#lines.answer(space, line, environment.now)),
       limits: space.limits.current,
       keepsCollections: space.store.keepsCollections === true,
     };

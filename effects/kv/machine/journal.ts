@@ -22,6 +22,9 @@ export const WRITE_COPIES = 3;
 /** A call gets at least this share of the limit, however much the calls before it in its log entry have used. */
 const MIN_CALL_SHARE = 1 / 256;
 
+/** How the error begins if a call would have fitted into a log entry of its own. */
+export const SHARED_LIMIT = "the request and those that arrived with it need";
+
 export class Journal {
   /** The actions that revert the writes so far; null when no rollback is possible. */
   undo: (() => void)[] | null = null;
@@ -115,9 +118,7 @@ export class Journal {
   #check(): void {
     const { limits } = this;
     if (limits === undefined || this.memory <= this.#maxMemory || !limits.isStrict && !this.#isBeyondBase) return;
-    const subject = this.#maxMemory > 0.9 * limits.memoryBytes
-      ? "the request needs"
-      : "the request and those that arrived with it need";
+    const subject = this.#maxMemory > 0.9 * limits.memoryBytes ? "the request needs" : SHARED_LIMIT;
     throw new LimitExceeded(`${subject} more than ${inMib(limits.memoryBytes)} MiB of memory (request-max-memory)`);
   }
 }

@@ -84,6 +84,30 @@ export interface Read extends Tagged<"Read"> {
   readonly maxBytes?: number;
   /** The time for `TTL` and `TIME` in Unix milliseconds, if it is later than the log time. */
   readonly now?: number;
+  /** Asks whose turn it is among blocked clients. */
+  readonly lines?: readonly LineQuery[];
+}
+
+/** Asks for the clients that wait to pop from a key. The answer is a hint that differs between nodes. */
+export interface LineQuery {
+  /** The key. */
+  readonly key: Bytes;
+  /** The type that the clients pop from. */
+  readonly type: "list" | "zset";
+  /** The ticket of the asking node's first client. */
+  readonly ticket: string;
+  /** Tickets to forget, because their clients no longer wait. */
+  readonly departed: readonly string[];
+  /** Whether to forget all tickets before `ticket`. */
+  readonly skipsAhead: boolean;
+}
+
+/** The answer to a {@linkcode LineQuery}. */
+export interface LineAnswer {
+  /** The number of elements at the key. */
+  readonly size: number;
+  /** The tickets that have waited longest, at most one per element. Absent if the asking ticket is unknown. */
+  readonly next?: readonly string[];
 }
 
 /** A query. */
@@ -149,6 +173,8 @@ export interface Replies extends Tagged<"Replies"> {
   readonly keepsCollections: boolean;
   /** The number of loaded scripts, if the query had no calls. */
   readonly scripts?: number;
+  /** One answer for each of the query's `lines`. */
+  readonly lines?: readonly LineAnswer[];
   /** The cluster's limits on a request, once it has stored any. */
   readonly limits?: ClusterLimits;
 }

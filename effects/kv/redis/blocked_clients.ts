@@ -1,18 +1,25 @@
 /**
  * Blocking pops and reads. The state machine never waits: this node follows the log and retries a request when one of
- * its keys changes. The clients of one node are served in arrival order.
+ * its keys changes.
+ *
+ * Each pop carries a ticket, from which every node learns the order in which clients began to wait. A node retries the
+ * pops whose turn it is, and leaves the other elements to the nodes whose clients have waited longer.
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { keysIn } from "../engine/command_table.ts";
+import type { Cancel } from "../../runtime/clock/clock.ts";
 import type { DataCommand } from "../engine/context.ts";
-import { NO_LIST, type RespReply } from "../engine/reply.ts";
-import { asLatin1, fromLatin1 } from "../engine/words.ts";
+import { NO_LIST, NOTHING, type RespReply } from "../engine/reply.ts";
+import { awaitedKeys, poppedType } from "../engine/waiting_lines.ts";
+import { asLatin1 } from "../engine/words.ts";
 import { eventsOf } from "../machine/key_changes.ts";
+import type { LineAnswer, LineQuery } from "../machine/query.ts";
 import type { Backend } from "./backend.ts";
 import type { Client } from "./client_state.ts";
-import type { NodeAccess } from "./node_access.ts";
+import { clusterTime, type NodeAccess } from "./node_access.ts";
+import { Pops } from "./pops.ts";
 import type { RespRequest } from "./request_parser.ts";
 
 /** The log is no longer followed after this many entries without a blocked client. */
@@ -21,16 +28,31 @@ const MAX_IDLE_EVENTS = 1_000;
 const MAX_TIMER_MS = 0x7fff_ffff;
 /** One woken client can wake another, and on a busy queue that never ends. */
 const MAX_CHAINED_WAKEUPS = 4;
-const EXISTS = fromLatin1("exists");
+/** How long an element is left to a client of another node, which may have disconnected or lost its node. */
+const GRACE_MS = 200;
+
+const TYPES = ["list", "zset", "stream"] as const;
 
 class Waiter {
-  /** Whether a key has changed since the last attempt began. */
+  /** False while an attempt is in flight. */
+  isIdle = false;
+  /** For a read: whether a key has changed since the last attempt began. */
   isSignaled = false;
   /** Set when the wait has timed out or was canceled. */
   result: RespReply | undefined;
-  wake = (): void => {};
+  #resolve = (): void => {};
 
-  constructor(readonly command: DataCommand, readonly client: Client) {}
+  constructor(readonly client: Client, readonly ticket: string) {}
+
+  sleep(): Promise<void> {
+    this.isIdle = true;
+    return new Promise((resolve) => this.#resolve = resolve);
+  }
+
+  wake(): void {
+    this.isIdle = false;
+    this.#resolve();
+  }
 
   readonly end = (reply: RespReply): void => {
     this.result ??= reply;
@@ -38,59 +60,67 @@ class Waiter {
   };
 }
 
+/** This node's clients that wait for a key to have one type. */
+interface Line {
+  readonly key: Bytes;
+  readonly type: typeof TYPES[number];
+  /** By ticket, in arrival order. */
+  readonly waiters: Map<string, Waiter>;
+  /** The tickets of this node's former waiters that still stand in the way. */
+  departed: string[];
+  /** The tickets of other nodes that elements were left to, and whether their time is up. */
+  grace?: { readonly tickets: ReadonlySet<string>; readonly cancel: Cancel; isOver: boolean };
+  skipsAhead: boolean;
+}
+
 export class BlockedClients {
   /** The number of clients whose first attempt found nothing. */
   count = 0;
   readonly #access: NodeAccess;
   readonly #backend: Backend;
-  readonly #byKey = new Map<string, Set<Waiter>>();
-  readonly #retries = new Set<Promise<unknown>>();
+  readonly #pops: Pops;
+  readonly #lines = new Map<string, Line>();
+  /** The lines in which a client's turn may have come. */
+  readonly #changed = new Set<Line>();
+  /** The work of serving woken clients. */
+  readonly #serving = new Set<Promise<unknown>>();
+  #isChecking = false;
+  #lastTicket = 0;
   #watch: AbortController | undefined;
 
   constructor(access: NodeAccess, backend: Backend) {
     this.#access = access;
     this.#backend = backend;
+    this.#pops = new Pops(access, backend);
   }
 
   async serve(client: Client, command: DataCommand, request: RespRequest): Promise<RespReply> {
-    const [waiter, keys] = [new Waiter(command, client), keysIn(command, request)];
-    const names = keys.map((key) => asLatin1(key));
-    const attempt = async (words: RespRequest, isRetry: boolean): Promise<RespReply> => {
-      const call = { ...this.#backend.callOf([words]), isRetry };
-      return command.isWrite ? await this.#backend.run(call) : (await this.#backend.read([call], client.readOnly))[0];
-    };
+    const waiter = new Waiter(client, `${this.#access.node.id}.${++this.#lastTicket}`);
+    const type = command.isWrite ? poppedType(command) : "stream";
     // Register first, so that no change between the attempt and the wait is missed.
-    for (const name of names) this.#byKey.set(name, (this.#byKey.get(name) ?? new Set()).add(waiter));
+    const lines = awaitedKeys(command, request).map((key) => this.#join(type, key, waiter));
     if (this.#watch === undefined) void this.#follow(this.#watch = new AbortController());
     client.unblock = waiter.end;
     try {
-      const reply = await attempt(request, false);
+      const reply = await this.#attempt(waiter, command, request, false);
       if (reply.type !== "Blocked") return reply;
-      return await this.#wait(
-        waiter,
-        keys,
-        reply.timeoutMs,
-        () => attempt(reply.retry.length > 0 ? reply.retry : request, true),
-      );
+      const retried = reply.retry.length > 0 ? reply.retry : request;
+      return await this.#wait(waiter, lines, reply.timeoutMs, () => this.#attempt(waiter, command, retried, true));
     } finally {
       client.unblock = undefined;
-      for (const name of names) {
-        const waiters = this.#byKey.get(name);
-        if (waiters?.delete(waiter) && waiters.size === 0) this.#byKey.delete(name);
-        else if (command.isWrite) this.#signal(name); // Elements may be left for the next client.
-      }
+      for (const line of lines) this.#leave(line, waiter);
     }
   }
 
   /** Whether woken clients are being served. */
   get isServing(): boolean {
-    return this.#retries.size > 0;
+    return this.#serving.size > 0;
   }
 
   /** Redis serves blocked clients before the next command. A request that would notice the difference waits here. */
   async served(): Promise<void> {
-    for (let i = 0; i < MAX_CHAINED_WAKEUPS && this.isServing; i++) {
-      await Promise.allSettled(this.#retries);
+    for (let i = 0; i < 2 * MAX_CHAINED_WAKEUPS && this.isServing; i++) {
+      await Promise.allSettled(this.#serving);
       await new Promise<void>((resolve) => this.#access.clock.soon(resolve));
     }
   }
@@ -101,9 +131,21 @@ export class BlockedClients {
     this.#watch = undefined;
   }
 
+  /** Once a pop is proposed, its reply overrides a timeout. Only a disconnect makes it return the elements. */
+  async #attempt(waiter: Waiter, command: DataCommand, request: RespRequest, isRetry: boolean): Promise<RespReply> {
+    const { client, ticket } = waiter;
+    const call = { ...this.#backend.callOf([request]), isRetry };
+    if (!command.isWrite) return (await this.#backend.read([call], client.readOnly))[0];
+    const withdrawn = (): RespReply | undefined => client.hasLeft ? NOTHING : isRetry ? waiter.result : undefined;
+    const reply = await this.#pops.pop({ ...call, ticket }, withdrawn);
+    if (!client.hasLeft) return reply;
+    await this.#pops.putBack(command, request, reply);
+    return NOTHING;
+  }
+
   async #wait(
     waiter: Waiter,
-    keys: readonly Bytes[],
+    lines: readonly Line[],
     timeoutMs: number,
     retry: () => Promise<RespReply>,
   ): Promise<RespReply> {
@@ -114,13 +156,14 @@ export class BlockedClients {
     try {
       for (;;) {
         if (!waiter.isSignaled && waiter.result === undefined) {
-          await new Promise<void>((resolve) => waiter.wake = resolve);
+          const woken = waiter.sleep();
+          for (const line of lines) if (line.type !== "stream") this.#signal(line);
+          await woken;
         }
+        if (waiter.result !== undefined) return waiter.result;
         waiter.isSignaled = false;
-        const retrying = this.#retry(waiter, keys, retry);
-        this.#retries.add(retrying);
-        const reply = await retrying.finally(() => this.#retries.delete(retrying));
-        if (reply !== undefined && reply.type !== "Blocked") return reply;
+        const reply = await this.#track(retry());
+        if (reply.type !== "Blocked") return reply;
       }
     } finally {
       this.count--;
@@ -128,48 +171,127 @@ export class BlockedClients {
     }
   }
 
-  async #retry(
-    waiter: Waiter,
-    keys: readonly Bytes[],
-    retry: () => Promise<RespReply>,
-  ): Promise<RespReply | undefined> {
-    if (waiter.result !== undefined) return waiter.result;
-    // A local read is much cheaper than a pop that finds nothing.
-    const [existing] = await this.#backend.read([{ requests: [[EXISTS, ...keys]] }], true);
-    return waiter.result ?? (existing.type === "Integer" && existing.value === 0 ? undefined : await retry());
+  #track<A>(work: Promise<A>): Promise<A> {
+    this.#serving.add(work);
+    return work.finally(() => this.#serving.delete(work));
   }
 
-  /** Wakes every reader of a key, and the first client that pops each type. */
-  #signal(name: string): void {
-    const waiters = this.#byKey.get(name);
-    if (waiters === undefined) return;
-    const served = new Set<string>();
-    for (const waiter of waiters) {
-      if (waiter.command.isWrite && served.has(waiter.command.group)) continue;
-      served.add(waiter.command.group);
-      waiter.isSignaled = true;
-      waiter.wake();
+  #join(type: Line["type"], key: Bytes, waiter: Waiter): Line {
+    const name = type + asLatin1(key);
+    const line = this.#lines.get(name) ??
+      { key: key.slice(), type, waiters: new Map(), departed: [], skipsAhead: false };
+    this.#lines.set(name, line);
+    line.waiters.set(waiter.ticket, waiter);
+    return line;
+  }
+
+  #leave(line: Line, { ticket }: Waiter): void {
+    if (!line.waiters.delete(ticket)) return;
+    if (line.waiters.size === 0) {
+      this.#lines.delete(line.type + asLatin1(line.key));
+      line.grace?.cancel();
+    } else if (line.type !== "stream") this.#signal(line); // Elements may be left for the next client.
+  }
+
+  /** Wakes every reader of a stream, or has the turns in a line of pops checked. */
+  #signal(line: Line): void {
+    if (line.type === "stream") {
+      for (const waiter of line.waiters.values()) {
+        waiter.isSignaled = true;
+        waiter.wake();
+      }
+      return;
     }
+    this.#changed.add(line);
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    this.#track(this.#checkTurns()).catch((cause) => this.#disconnectAll(cause));
+  }
+
+  /** A local read is much cheaper than a pop that finds nothing. */
+  async #checkTurns(): Promise<void> {
+    try {
+      while (this.#changed.size > 0) {
+        const asked = new Map<Line, LineQuery>();
+        for (const line of this.#changed) {
+          const first = line.waiters.values().find(({ isIdle }) => isIdle);
+          if (first === undefined || line.type === "stream") continue;
+          const { key, type, skipsAhead } = line;
+          asked.set(line, { key, type, ticket: first.ticket, departed: line.departed.splice(0), skipsAhead });
+          line.skipsAhead = false;
+        }
+        this.#changed.clear();
+        if (asked.size === 0) return;
+        const found = await this.#access.node.read(
+          { type: "Read", cf: "default", calls: [], lines: [...asked.values()], now: clusterTime(this.#access) },
+          { consistency: "stale" },
+        );
+        const answers = E.isRight(found) && found.right.type === "Replies" ? found.right.lines : undefined;
+        // If the read has failed, for example behind a slow request, the first client tries its pop.
+        [...asked.keys()].forEach((line, i) => this.#wakeNext(line, answers?.[i] ?? { size: 1 }));
+      }
+    } finally {
+      this.#isChecking = false;
+    }
+  }
+
+  #wakeNext(line: Line, { size, next }: LineAnswer): void {
+    const others = new Set<string>();
+    for (const ticket of next ?? line.waiters.keys().take(size)) {
+      const waiter = line.waiters.get(ticket);
+      if (waiter !== undefined) waiter.wake();
+      else if (ticket.startsWith(`${this.#access.node.id}.`)) line.departed.push(ticket);
+      else others.add(ticket);
+    }
+    const { grace } = line;
+    const isKeptWaiting = grace !== undefined && !grace.tickets.isDisjointFrom(others);
+    if (isKeptWaiting && grace.isOver) line.skipsAhead = true;
+    if (line.skipsAhead || line.departed.length > 0) this.#changed.add(line);
+    if (isKeptWaiting && !grace.isOver) return;
+    grace?.cancel();
+    line.grace = undefined;
+    if (others.size === 0 || line.skipsAhead || line.waiters.size === 0) return;
+    const started: Line["grace"] = line.grace = {
+      tickets: others,
+      isOver: false,
+      cancel: this.#access.clock.after(GRACE_MS, () => {
+        started.isOver = true;
+        this.#signal(line);
+      }),
+    };
   }
 
   async #follow({ signal }: AbortController): Promise<void> {
     let idleEvents = 0;
     try {
       for await (const event of this.#access.node.watch({ snapshot: false, failOnStall: true, signal })) {
-        idleEvents = this.#byKey.size > 0 ? 0 : idleEvents + 1;
+        idleEvents = this.#lines.size > 0 ? 0 : idleEvents + 1;
         if (idleEvents > MAX_IDLE_EVENTS) return this.close();
-        if (event.type === "Missed") { for (const name of this.#byKey.keys()) this.#signal(name); }
+        if (event.type === "Missed") { for (const line of this.#lines.values()) this.#signal(line); }
         if (event.type !== "Applied" || event.reply === undefined || idleEvents > 0) continue;
-        for (const change of eventsOf(event)) if (change.type === "Changed") this.#signal(asLatin1(change.key));
+        for (const change of eventsOf(event)) if (change.type === "Changed") this.#keyChanged(asLatin1(change.key));
       }
     } catch (cause) {
+      if (!signal.aborted) return this.#disconnectAll(cause);
+    }
+    if (!signal.aborted) this.#disconnectAll();
+  }
+
+  #keyChanged(name: string): void {
+    for (const type of TYPES) {
+      const line = this.#lines.get(type + name);
+      if (line !== undefined) this.#signal(line);
+    }
+  }
+
+  /** The node is stopped or cut off. A disconnect makes clients try another one. */
+  #disconnectAll(cause?: unknown): void {
+    if (cause !== undefined) {
       this.#access.logger?.log("error", "Cannot follow the log for blocked clients", { cause: String(cause) });
     }
-    if (signal.aborted) return;
     this.close();
-    // The node is stopped or cut off. A disconnect makes clients try another one.
-    for (const waiters of this.#byKey.values()) {
-      for (const { client } of waiters) client.disconnect();
+    for (const { waiters } of this.#lines.values()) {
+      for (const { client } of waiters.values()) client.disconnect();
     }
   }
 }

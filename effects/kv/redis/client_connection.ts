@@ -87,7 +87,7 @@ export class Connection {
     this.#closed = true;
     this.#context.server.requests.update(this);
     this.#socket.close();
-    this.#context.client.unblock?.(NOTHING);
+    this.#leave();
     this.#wake();
   }
 
@@ -114,7 +114,7 @@ export class Connection {
         this.#handler.received(count);
       } else {
         // A blocked client that has disconnected must not consume an element.
-        if (client.unblock !== undefined) this.#input.watchForEnd(() => client.unblock?.(NOTHING));
+        if (client.unblock !== undefined) this.#input.watchForEnd(() => client.unblock && this.#leave());
         await this.#nextProgress();
       }
     }
@@ -149,6 +149,11 @@ export class Connection {
     this.#requestFlush();
     if (this.#stopping && this.#isDone()) this.close();
     else this.#wake();
+  }
+
+  #leave(): void {
+    this.#context.client.hasLeft = true;
+    this.#context.client.unblock?.(NOTHING);
   }
 
   #reportMemory(): void {

@@ -40,6 +40,8 @@ export interface Client {
   push: (message: RespReply) => void;
   /** Closes the connection at once. */
   disconnect: () => void;
+  /** Set once the connection has closed, or the client has ended it during a blocking command. */
+  hasLeft: boolean;
   /** Set during a blocking command: ends the wait with this reply. */
   unblock: ((reply: RespReply) => void) | undefined;
   /** When a `SELECT` was rejected, unless `SELECT 0` has followed. */
@@ -72,6 +74,7 @@ export function newClient(
     topics: { channel: new Map(), pattern: new Map(), shard: new Map() },
     push: () => {},
     disconnect: () => {},
+    hasLeft: false,
     unblock: undefined,
     databaseRefusedAt: O.none,
     name: "",

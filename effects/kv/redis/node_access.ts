@@ -19,6 +19,7 @@ export type RespNode =
     RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>,
     "id" | "propose" | "read" | "status" | "transferLeadership" | "changeMembers" | "compact" | "repairFrom" | "watch"
   >
+  & Partial<Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "openSession">>
   & {
     /** The cluster's time in Unix milliseconds. Default: the server's clock. */
     now?(): number;

@@ -5,6 +5,7 @@
  */
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { callOf } from "../engine/replica.ts";
 import type { FakeSocket } from "./fake_socket.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
 
@@ -54,6 +55,88 @@ describe("a blocked client", () => {
     await settle();
     assertEquals([await ask(writer, "RPUSH l a\n"), await ask(writer, "LLEN l\n"), client.closed], [":1", ":1", true]);
   });
+
+  for (
+    const [push, pop] of [
+      ["RPUSH k a b c", "BLPOP k 0"],
+      ["RPUSH k a b c", "BRPOP other k 0"],
+      ["RPUSH k a b c", "BLMPOP 0 2 other k LEFT COUNT 2"],
+      ["RPUSH k a b c", "BLMPOP 0 1 k RIGHT COUNT 3"],
+      ["RPUSH k a b c", "BLMOVE k taken LEFT RIGHT 0"],
+      ["RPUSH k a b c", "BRPOPLPUSH k taken 0"],
+      ["ZADD k 1.5 a -inf b", "BZPOPMIN k 0"],
+      ["ZADD k 1.5 a 2 b 3 c", "BZMPOP 0 1 k MAX COUNT 2"],
+    ]
+  ) {
+    withClients(`returns the elements if it disconnects during ${pop}`, async ({ node }, client, writer) => {
+      const contents = () => ask(writer, `${push[0] === "Z" ? "ZRANGE k 0 -1 WITHSCORES" : "LRANGE k 0 -1"}\nDBSIZE\n`);
+      await ask(writer, `${push}\n`);
+      const before = await contents();
+      node.held = true;
+      await ask(client, `${pop}\n`);
+      client.end();
+      await settle();
+      assertEquals(node.waiting, 1);
+      node.held = false;
+      node.release();
+      while (!client.closed) await settle();
+      assertEquals([await contents(), take(client)], [before, ""]);
+    });
+  }
+
+  withClients(
+    "gets the result of a pop that was proposed before its timeout",
+    async ({ clock, node }, client, writer) => {
+      await ask(client, "BLPOP l 0.5\n");
+      const propose = node.propose.bind(node);
+      node.propose = (command) => {
+        if (command.type === "Run" && command.calls[0].isRetry) clock.fire();
+        return propose(command);
+      };
+      await ask(writer, "RPUSH l a\n");
+      assertEquals(take(client), "*2 $1 l $1 a");
+    },
+  );
+
+  withClients("is woken with the others of its node by one entry", async ({ node }, first, second, writer) => {
+    for (const client of [first, second]) await ask(client, "BLPOP l 0\n");
+    node.asked.length = 0;
+    await ask(writer, "RPUSH l a b\n");
+    assertEquals([node.asked.filter(({ type }) => type === "Run").length, take(second)], [2, "*2 $1 l $1 b"]);
+  });
+
+  withClients("is woken by a push that its node receives in a snapshot", async ({ node }, client, writer) => {
+    await ask(client, "BLPOP l 0\n");
+    const emit = node.emit.bind(node);
+    node.emit = () => {};
+    await ask(writer, "RPUSH l a\n");
+    assertEquals(take(client), "");
+    emit({ type: "Missed", index: 100 });
+    await settle();
+    assertEquals(take(client), "*2 $1 l $1 a");
+  });
+
+  for (const isAlive of [true, false]) {
+    withClients(
+      `${isAlive ? "waits for" : "overtakes"} a ${isAlive ? "live" : "silent"} earlier client of another node`,
+      async ({ clock, node }, client, writer) => {
+        node.about = { clusterVersion: 4 };
+        const remotePop = (ticket: string) =>
+          node.propose({ type: "Run", cf: "default", calls: [{ ...callOf(["blpop", "l", 0]), ticket }] });
+        for (const ticket of isAlive ? ["2.1"] : ["2.1", "3.1"]) await remotePop(ticket);
+        await ask(client, "BLPOP l 0\n");
+        await ask(writer, "RPUSH l a\n");
+        assertEquals(take(client), "");
+        if (isAlive) {
+          await remotePop("2.1");
+          await remotePop("2.2");
+          await ask(writer, "RPUSH l b\n");
+        } else clock.fire();
+        await settle();
+        assertEquals(take(client), `*2 $1 l $1 ${isAlive ? "b" : "a"}`);
+      },
+    );
+  }
 
   withClients("keeps waiting while the key has another type, and wakes on RENAME", async (_, client, writer) => {
     await ask(client, "BLPOP l 0\n");

@@ -8,7 +8,7 @@
 import type { Random } from "../../../runtime/random/random.ts";
 import type { OperationName, OperationOutcome, OperationRequest } from "../../history/operation.ts";
 import { outcomeOf, type Reply, ReplyError, type RespClient } from "../../processes/resp_client.ts";
-import { COUNTER_KEY, LIST_KEY, QUEUE_KEY, type RedisHistory, STRING_KEYS } from "./history.ts";
+import { BLOCKING, COUNTER_KEY, LIST_KEY, QUEUE_KEY, type RedisHistory, STRING_KEYS } from "./history.ts";
 
 type RedisCommand = readonly string[];
 
@@ -53,7 +53,11 @@ export class RedisClient {
   /** Takes a job from the queue. The history records pops as `get` and pushes as `append`. */
   pop(blocks: boolean): Promise<OperationOutcome> {
     const commands = blocks ? [["BLPOP", QUEUE_KEY, "0.5"]] : this.#anyForm(["LPOP", QUEUE_KEY]);
-    return this.#send(request("get", QUEUE_KEY), commands, (reply) => Array.isArray(reply) ? reply[1] : reply);
+    return this.#send(
+      request("get", QUEUE_KEY, null, blocks ? BLOCKING : null),
+      commands,
+      (reply) => Array.isArray(reply) ? reply[1] : reply,
+    );
   }
 
   #push(job: string): Promise<OperationOutcome> {

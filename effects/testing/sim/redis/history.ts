@@ -21,6 +21,9 @@ export const LIST_KEY = "list";
 /** A list of unique jobs, which clients only push and pop. */
 export const QUEUE_KEY = "queue";
 
+/** Marks a blocking pop, in its `expect` field. */
+export const BLOCKING = "blocking";
+
 export class RedisHistory {
   readonly operations: Operation[] = [];
   /** For each committed transaction, the time from the reply to WATCH until EXEC was sent. */
@@ -65,7 +68,10 @@ export class RedisHistory {
   }
 }
 
-/** Each job is popped at most once and never skipped, except that a pop with an unknown outcome may have taken one. */
+/**
+ * Each job is popped at most once and never skipped, except that a pop with an unknown outcome may have taken one, and
+ * may have put it back later.
+ */
 function queueFailure(operations: readonly Operation[]): string | null {
   const pushes = operations.filter(({ ok, op }) => op === "append" && ok !== false);
   const pops = operations.filter(({ op }) => op === "get");
@@ -77,8 +83,9 @@ function queueFailure(operations: readonly Operation[]): string | null {
     const earlierPops = pops.filter(({ call }) => call < returnTimeOf(pop));
     const popped = new Set(earlierPops.map(({ output }) => output));
     const skipped = pushes.filter((push) => returnTimeOf(push) < (source ?? pop).call && !popped.has(push.value));
-    const poppedLater = skipped.some(({ value }) => pops.some(({ output }) => output === value));
-    if (poppedLater || skipped.length > earlierPops.filter(isOpen).length) {
+    const poppedLater = skipped.filter(({ value }) => pops.some(({ output }) => output === value));
+    const open = earlierPops.filter(isOpen);
+    if (poppedLater.length > open.filter(({ expect }) => expect === BLOCKING).length || skipped.length > open.length) {
       return `a pop returned ${job} although ${skipped.map(({ value }) => value).join(", ")} came first`;
     }
   }

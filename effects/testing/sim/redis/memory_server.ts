@@ -27,9 +27,10 @@ export class MemoryServer {
     this.#acceptor = new Acceptor(listener, { ...options, listen: "simulated:6379", logger: silentLogger });
   }
 
-  connect(): RespClient {
+  /** `onSent` sees everything that the server writes to this client. */
+  connect(onSent?: (bytes: Uint8Array) => void): RespClient {
     const [requests, replies] = [new Channel<Uint8Array>(), new Channel<Uint8Array>()];
-    const socket = socketOf(requests, replies, this.#isUp);
+    const socket = socketOf(requests, replies, this.#isUp, onSent);
     this.#sockets.push(socket);
     this.#incoming.put(socket);
     return new RespClient(socketOf(replies, requests, this.#isUp), this.#clock);
@@ -41,7 +42,12 @@ export class MemoryServer {
   }
 }
 
-function socketOf(input: Channel<Uint8Array>, output: Channel<Uint8Array>, isUp: () => boolean): AcceptedSocket {
+function socketOf(
+  input: Channel<Uint8Array>,
+  output: Channel<Uint8Array>,
+  isUp: () => boolean,
+  onSent?: (bytes: Uint8Array) => void,
+): AcceptedSocket {
   let unread: Uint8Array | null = null;
   return {
     remoteAddr: ADDRESS,
@@ -55,6 +61,7 @@ function socketOf(input: Channel<Uint8Array>, output: Channel<Uint8Array>, isUp:
       return Math.min(chunk.length, into.length);
     },
     write(bytes) {
+      if (isUp()) onSent?.(bytes);
       if (isUp()) output.put(bytes.slice());
       else output.close();
       return Promise.resolve(bytes.length);

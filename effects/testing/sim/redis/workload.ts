@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { asLatin1 } from "../../../kv/engine/words.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../kv/mod.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import { eventually } from "../checks/eventually.ts";
@@ -10,6 +11,7 @@ import type { Tally } from "../observe/outcome.ts";
 import type { SimWorld, Workload } from "../workload.ts";
 import { RedisClient } from "./client.ts";
 import { COUNTER_KEY, LIST_KEY, RedisHistory, STRING_KEYS } from "./history.ts";
+import { Jobs } from "./jobs.ts";
 import { MemoryServer } from "./memory_server.ts";
 
 export type KvWorld = SimWorld<KvCommand, KvReply, KvQuery, KvAnswer>;
@@ -20,12 +22,14 @@ const MAX_PAUSE_MS = 300;
 const ACTIONS_PER_CONNECTION = 10;
 /** A client's timeout in election timeouts. It exceeds the nodes' own, so that clients see their errors. */
 const CLIENT_TIMEOUTS = 10;
+const JOB_ROLES = ["producer", "worker", "worker", "worker"] as const;
 
 /** Call `loadLua` before the run: an import during it would take real time. */
 export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAnswer> {
   readonly history: RedisHistory;
   readonly #world: KvWorld;
   readonly #servers = new Map<KvWorld["running"][number], MemoryServer>();
+  readonly #jobs = new Jobs<KvWorld["running"][number]>();
   #clients: Promise<unknown> = Promise.resolve();
   #isOver = false;
 
@@ -35,7 +39,8 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
   }
 
   start(): void {
-    this.#clients = Promise.all(Array.from({ length: this.#world.plan.clients }, (_, i) => this.#runClient(i + 1)));
+    const clients = Array.from({ length: this.#world.plan.clients }, (_, i) => this.#runClient(i + 1));
+    this.#clients = Promise.all([...clients, ...JOB_ROLES.map((role, i) => this.#runJobClient(role, i))]);
     this.#world.watch(this.#clients);
   }
 
@@ -59,6 +64,16 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
       });
       if (!isServed) world.fail("Recovery", `node ${host.id} does not serve Redis clients after healing`);
     }
+    let failure: string | null = null;
+    const hasFailed = (node: KvWorld["running"][number]): boolean => !world.running.includes(node);
+    // Jobs that were popped for departed workers may still be on their way back.
+    await eventually(world, async () => {
+      const node = world.leader?.raft;
+      if (node === undefined || node === null) return false;
+      failure = await this.#jobs.failure(this.#serverOf(node).connect(), hasFailed, this.#timeoutMs);
+      return failure === null;
+    });
+    if (failure !== null) world.fail("Application", failure);
   }
 
   conclude(): Promise<void> {
@@ -90,10 +105,34 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
     }
   }
 
+  async #runJobClient(role: typeof JOB_ROLES[number], id: number): Promise<void> {
+    const world = this.#world;
+    const random = world.chance(`job client ${id}`);
+    while (!this.#isOver && !world.failed) {
+      await world.sleep(1 + random.next() * MAX_PAUSE_MS * (role === "producer" ? 3 : 1));
+      const node = world.running.at(Math.floor(random.next() * world.running.length));
+      if (node === undefined) continue;
+      const connection = this.#serverOf(node).connect((bytes) => this.#jobs.sent(asLatin1(bytes)));
+      if (role === "producer") await this.#jobs.push(connection, random, this.#timeoutMs);
+      else await this.#jobs.work(connection, node, random);
+      await connection.close();
+    }
+  }
+
+  get #timeoutMs(): number {
+    return CLIENT_TIMEOUTS * this.#world.plan.electionMs;
+  }
+
   #connect(id: number, node: KvWorld["running"][number], random: Random): RedisClient {
-    const timeoutMs = CLIENT_TIMEOUTS * this.#world.plan.electionMs;
-    const server = this.#servers.get(node) ?? this.#startServer(node);
-    return new RedisClient(id, server.connect(), { history: this.history, random, timeoutMs });
+    return new RedisClient(id, this.#serverOf(node).connect(), {
+      history: this.history,
+      random,
+      timeoutMs: this.#timeoutMs,
+    });
+  }
+
+  #serverOf(node: KvWorld["running"][number]): MemoryServer {
+    return this.#servers.get(node) ?? this.#startServer(node);
   }
 
   #startServer(node: KvWorld["running"][number]): MemoryServer {

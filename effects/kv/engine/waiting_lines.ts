@@ -1,0 +1,80 @@
+/**
+ * The order in which clients on all nodes began to wait for each key. Every node derives it from the blocking pops in
+ * its log, and uses it to decide whether its own clients are next.
+ *
+ * It is a hint and not part of the replicated state: no command's result depends on it, and a node may forget any of it.
+ *
+ * @module
+ */
+import type { Bytes } from "../../../core/entry.ts";
+import type { KeySpace } from "../machine/key_space.ts";
+import type { LineAnswer, LineQuery } from "../machine/query.ts";
+import { Tree } from "../machine/tree.ts";
+import { type CommandInfo, keysIn } from "./command_table.ts";
+import type { RespReply } from "./reply.ts";
+import { hash48 } from "./words.ts";
+
+/** Disconnected clients leave their tickets behind, so all lines start over at this many. */
+const MAX_TICKETS = 50_000;
+
+/** The keys that a blocking command waits for. The destination of a move is not among them. */
+export function awaitedKeys(command: CommandInfo, request: readonly Bytes[]): readonly Bytes[] {
+  return command.name === "blmove" || command.name === "brpoplpush" ? [request[1]] : keysIn(command, request);
+}
+
+export function poppedType({ group }: CommandInfo): LineQuery["type"] {
+  return group === "list" ? "list" : "zset";
+}
+
+export class WaitingLines {
+  /** For each type and key, the log time until which each ticket waits, in arrival order. */
+  readonly #lines = new Map<string, Map<string, number>>();
+  #tickets = 0;
+
+  /** Call with the reply to each pop that carries a ticket. */
+  observe(ticket: string, command: CommandInfo, request: readonly Bytes[], reply: RespReply, time: number): void {
+    for (const key of awaitedKeys(command, request)) {
+      const name = nameOf(poppedType(command), key);
+      if (reply.type !== "Blocked") this.#remove(name, ticket);
+      else if (!this.#lines.get(name)?.has(ticket)) this.#add(name, ticket, time, reply.timeoutMs || Infinity);
+    }
+  }
+
+  answer(space: KeySpace, { key, type, ticket, departed, skipsAhead }: LineQuery, now: number): LineAnswer {
+    const [name, found] = [nameOf(type, key), space.describe(key)];
+    const size = found?.type === type ? new Tree(space.elements, found.root).size : 0;
+    for (const other of departed) this.#remove(name, other);
+    const line = this.#lines.get(name);
+    if (line === undefined || (line.get(ticket) ?? 0) <= now) return { size };
+    const next: string[] = [];
+    for (const [other, deadline] of line) {
+      if (next.length === size) break;
+      if (deadline <= now || skipsAhead && next.length === 0 && other !== ticket) this.#remove(name, other);
+      else next.push(other);
+    }
+    return { size, next };
+  }
+
+  #add(name: string, ticket: string, time: number, timeoutMs: number): void {
+    for (const [oldest, deadline] of this.#lines.get(name) ?? []) {
+      if (deadline > time) break;
+      this.#remove(name, oldest);
+    }
+    if (++this.#tickets > MAX_TICKETS) {
+      this.#lines.clear();
+      this.#tickets = 1;
+    }
+    this.#lines.set(name, (this.#lines.get(name) ?? new Map()).set(ticket, time + timeoutMs));
+  }
+
+  #remove(name: string, ticket: string): void {
+    const line = this.#lines.get(name);
+    if (line?.delete(ticket)) this.#tickets--;
+    if (line?.size === 0) this.#lines.delete(name);
+  }
+}
+
+/** Keys can be megabytes long. */
+function nameOf(type: string, key: Bytes): string {
+  return `${type}${hash48(key)}`;
+}

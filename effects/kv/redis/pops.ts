@@ -1,0 +1,172 @@
+/**
+ * Proposes the pops of blocked clients so that no element is lost while this node runs.
+ *
+ * All pops that are due share one log entry. It goes through a session, which learns the reply even across a change of
+ * leader or a snapshot. If a client has disconnected by then, its elements are put back.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Bytes } from "../../../core/entry.ts";
+import type { ProposeError, Session } from "../../runtime/node/raft_node.ts";
+import { int } from "../commands/parse.ts";
+import { type Call, sizeOfCall } from "../engine/call.ts";
+import type { DataCommand } from "../engine/context.ts";
+import { forProtocol, type RespReply } from "../engine/reply.ts";
+import { fromLatin1, isWord } from "../engine/words.ts";
+import type { KvCommand, KvReply } from "../machine/command.ts";
+import { SHARED_LIMIT } from "../machine/journal.ts";
+import { mayGrow } from "../machine/growth.ts";
+import { LIMITS_VERSION } from "../share_budget.ts";
+import type { Backend } from "./backend.ts";
+import { INTERNAL_WRITE_ERROR } from "./error_replies.ts";
+import { errorOf, type NodeAccess } from "./node_access.ts";
+
+const cf = "default";
+const MAX_CALLS = 1_024;
+const MAX_BYTES = 1 << 20;
+/** Giving up would lose the elements. Clients are disconnected much earlier if the cluster is unreachable. */
+const TIMEOUT_MS = 600_000;
+
+/** Returns a moved element, unless another client has taken it. ARGV: the element, LREM's count, the push command. */
+const MOVE_BACK = "if redis.call('lrem', KEYS[2], ARGV[2], ARGV[1]) > 0 then redis.call(ARGV[3], KEYS[1], ARGV[1]) end";
+
+interface QueuedCall {
+  readonly call: Call;
+  /** Returns a reply if the call must no longer be proposed. */
+  readonly withdrawn: () => RespReply | undefined;
+  readonly resolve: (reply: RespReply) => void;
+}
+
+export class Pops {
+  readonly #access: NodeAccess;
+  readonly #backend: Backend;
+  #queue: QueuedCall[] = [];
+  #isProposing = false;
+  #session: Pick<Session<KvCommand, KvReply>, "propose"> | undefined;
+
+  constructor(access: NodeAccess, backend: Backend) {
+    this.#access = access;
+    this.#backend = backend;
+  }
+
+  /** Executes a pop, unless `withdrawn` returns a reply before it is proposed. */
+  pop(call: Call, withdrawn: QueuedCall["withdrawn"]): Promise<RespReply> {
+    return new Promise((resolve) => {
+      this.#queue.push({ call, withdrawn, resolve });
+      void this.#proposeAll();
+    });
+  }
+
+  /** Reverts a pop whose reply cannot be delivered. */
+  async putBack(command: DataCommand, request: readonly Bytes[], popped: RespReply): Promise<void> {
+    const inverse = inverseOf(command, request, wordsIn(popped));
+    if (inverse === undefined) return;
+    const reply = await new Promise<RespReply>((resolve) => {
+      this.#queue.unshift({ call: this.#backend.callOf([inverse]), withdrawn: () => undefined, resolve });
+      void this.#proposeAll();
+    });
+    if (reply.type !== "Error") return;
+    this.#access.logger?.log("error", "Cannot put back what was popped for a disconnected client", {
+      cause: reply.text,
+    });
+  }
+
+  async #proposeAll(): Promise<void> {
+    if (this.#isProposing) return;
+    this.#isProposing = true;
+    while (this.#queue.length > 0) {
+      let group = this.#queue;
+      try {
+        const refusal = await this.#prepare();
+        group = this.#takeGroup();
+        const replies = refusal === undefined ? await this.#propose(group) : group.map(() => refusal);
+        // The calls of an entry share its memory limit. Those that did not fit get another entry.
+        const isLeftOver = (reply: RespReply): boolean => reply.type === "Error" && reply.text.includes(SHARED_LIMIT);
+        this.#queue.unshift(...group.filter((_, i) => isLeftOver(replies[i])));
+        group.forEach(({ resolve }, i) => isLeftOver(replies[i]) || resolve(replies[i]));
+      } catch (cause) {
+        this.#access.logger?.log("error", "A request failed with an internal error", { cause: String(cause) });
+        for (const { resolve } of group.splice(0)) resolve(INTERNAL_WRITE_ERROR);
+      }
+    }
+    this.#isProposing = false;
+  }
+
+  /** Returns an error if pops cannot be proposed now. Without a leader, that takes the usual timeout. */
+  async #prepare(): Promise<RespReply | undefined> {
+    const { node } = this.#access;
+    const refusal = await this.#backend.probe();
+    if (refusal !== undefined || !this.#backend.hasEngine) return refusal;
+    if (O.isNone(node.status().lead)) {
+      const reached = await node.read({ type: "Read", cf, calls: [] });
+      if (E.isLeft(reached)) return errorOf(reached.left, this.#access, false);
+    }
+    if (this.#session !== undefined || node.openSession === undefined) return undefined;
+    const opened = await node.openSession({ timeoutMs: TIMEOUT_MS });
+    if (E.isRight(opened)) this.#session = opened.right;
+    else if (opened.left.type !== "Rejected" || opened.left.reason !== "TooManyKeys") {
+      return errorOf(opened.left, this.#access, false);
+    }
+    return undefined;
+  }
+
+  /** A full disk rejects a whole entry, so calls that add data do not share one with plain pops. */
+  #takeGroup(): QueuedCall[] {
+    const group: QueuedCall[] = [];
+    const grows = ({ call }: QueuedCall): boolean => mayGrow({ type: "Run", cf, calls: [call] });
+    let bytes = 0;
+    for (let next; (next = this.#queue[0]) !== undefined && group.length < MAX_CALLS; this.#queue.shift()) {
+      bytes += sizeOfCall(next.call);
+      if (group.length > 0 && (bytes > MAX_BYTES || grows(next) !== grows(group[0]))) break;
+      const reply = next.withdrawn();
+      if (reply === undefined) group.push(next);
+      else next.resolve(reply);
+    }
+    return group;
+  }
+
+  async #propose(group: readonly QueuedCall[]): Promise<readonly RespReply[]> {
+    const { node } = this.#access;
+    const hasTickets = (node.status().clusterVersion ?? 0) >= LIMITS_VERSION;
+    const calls = group.map(({ call }) => hasTickets ? call : { ...call, ticket: undefined });
+    if (!this.#backend.hasEngine || calls.length === 0) {
+      return await Promise.all(calls.map((one) => this.#backend.run(one)));
+    }
+    const result: Either<ProposeError, KvReply> = await (this.#session ?? node)
+      .propose({ type: "Run", cf, calls }, { timeoutMs: TIMEOUT_MS });
+    if (E.isRight(result) && result.right.type === "Ran") return result.right.replies;
+    return calls.map(() => E.isLeft(result) ? errorOf(result.left, this.#access, true) : INTERNAL_WRITE_ERROR);
+  }
+}
+
+/** The strings in a reply, in order. */
+function wordsIn(general: RespReply): readonly Bytes[] {
+  const reply = forProtocol(general, 2);
+  return "items" in reply ? reply.items.flatMap(wordsIn) : "bytes" in reply ? [reply.bytes] : [];
+}
+
+/** The request that reverts a blocking pop, given the strings in its reply. */
+function inverseOf(
+  { name, group }: DataCommand,
+  request: readonly Bytes[],
+  [first, ...elements]: readonly Bytes[],
+): readonly Bytes[] | undefined {
+  if (first === undefined) return undefined;
+  const pushTo = (isLeft: boolean): Bytes => fromLatin1(isLeft ? "lpush" : "rpush");
+  if (group !== "list") {
+    // Members and scores alternate. A member that was added again keeps its new score.
+    return [fromLatin1("zadd"), first, fromLatin1("nx"), ...elements.map((_, i) => elements[i ^ 1])];
+  }
+  if (name === "blmove" || name === "brpoplpush") {
+    const [fromLeft, toLeft] = name === "blmove"
+      ? [isWord(request[3], "left"), isWord(request[4], "left")]
+      : [false, true];
+    const count = fromLatin1(toLeft ? "1" : "-1");
+    return [...["eval", MOVE_BACK, "2"].map(fromLatin1), request[1], request[2], first, count, pushTo(fromLeft)];
+  }
+  const isLeft = name === "blmpop" ? isWord(request[3 + int(request[2])], "left") : name === "blpop";
+  return [pushTo(isLeft), first, ...elements.reverse()];
+}
