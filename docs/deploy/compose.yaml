@@ -8,20 +8,25 @@ x-environment: &environment
   RAFTFOLD_TLS_CA: /run/secrets/ca.pem
   RAFTFOLD_TLS_CERT: /run/secrets/cert.pem
   RAFTFOLD_TLS_KEY: /run/secrets/key.pem
+  RAFTFOLD_READ_TOKEN_FILE: /run/secrets/read-token
+  RAFTFOLD_ADMIN_TOKEN_FILE: /run/secrets/admin-token
+  RAFTFOLD_CLIENT_TLS_CERT: /run/secrets/client-cert.pem
+  RAFTFOLD_CLIENT_TLS_KEY: /run/secrets/client-key.pem
 
 x-node: &node
   build: { context: ../.., dockerfile: docs/deploy/Dockerfile }
   restart: unless-stopped
   mem_limit: 1g
   read_only: true
-  secrets: [token, ca.pem, cert.pem, key.pem]
+  secrets: [token, ca.pem, cert.pem, key.pem, read-token, admin-token, client-cert.pem, client-key.pem]
   healthcheck:
     test:
       - CMD
       - deno
       - eval
       - --no-config
-      - "Deno.exit((await fetch('http://' + Deno.env.get('RAFTFOLD_ADVERTISE_HTTP') + '/ready')).ok ? 0 : 1)"
+      - --cert=/run/secrets/ca.pem
+      - "Deno.exit((await fetch('https://' + Deno.env.get('RAFTFOLD_ADVERTISE_HTTP') + '/ready')).ok ? 0 : 1)"
     interval: 5s
     start_period: 1m
 
@@ -68,3 +73,7 @@ secrets:
   ca.pem: { file: ../../secrets/ca.pem }
   cert.pem: { file: ../../secrets/cert.pem }
   key.pem: { file: ../../secrets/key.pem }
+  read-token: { file: ../../secrets/read-token }
+  admin-token: { file: ../../secrets/admin-token }
+  client-cert.pem: { file: ../../secrets/client-cert.pem }
+  client-key.pem: { file: ../../secrets/client-key.pem }

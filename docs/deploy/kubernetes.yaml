@@ -63,6 +63,10 @@ spec:
             - { name: RAFTFOLD_TLS_CA, value: /secrets/ca.pem }
             - { name: RAFTFOLD_TLS_CERT, value: /secrets/cert.pem }
             - { name: RAFTFOLD_TLS_KEY, value: /secrets/key.pem }
+            - { name: RAFTFOLD_READ_TOKEN_FILE, value: /secrets/read-token }
+            - { name: RAFTFOLD_ADMIN_TOKEN_FILE, value: /secrets/admin-token }
+            - { name: RAFTFOLD_CLIENT_TLS_CERT, value: /secrets/client-cert.pem }
+            - { name: RAFTFOLD_CLIENT_TLS_KEY, value: /secrets/client-key.pem }
           ports:
             - { name: peer, containerPort: 7001 }
             - { name: redis, containerPort: 6379 }
@@ -71,7 +75,7 @@ spec:
           startupProbe: { tcpSocket: { port: 6379 }, periodSeconds: 2, failureThreshold: 900 }
           # Not /health, which fails without a quorum: a restart would not help then.
           livenessProbe: { tcpSocket: { port: 8080 }, failureThreshold: 6 }
-          readinessProbe: { httpGet: { path: /ready, port: 8080 }, periodSeconds: 2, timeoutSeconds: 3 }
+          readinessProbe: { httpGet: { path: /ready, port: 8080, scheme: HTTPS }, periodSeconds: 2, timeoutSeconds: 3 }
           resources:
             requests: { cpu: 500m, memory: 1Gi }
             limits: { memory: 1Gi }
@@ -120,7 +124,15 @@ spec:
           containers:
             - name: backup
               image: raftfold:0.2.0
-              args: [backup, /backups/$(POD_NAME).backup, --http, "raftfold:8080", --token-file, /secrets/token]
+              args:
+                - backup
+                - /backups/$(POD_NAME).backup
+                - --http
+                - raftfold:8080
+                - --tls-ca
+                - /secrets/ca.pem
+                - --token-file
+                - /secrets/admin-token
               env:
                 - name: POD_NAME
                   valueFrom:
@@ -134,4 +146,7 @@ spec:
                 - { name: secrets, mountPath: /secrets, readOnly: true }
           volumes:
             - { name: backups, persistentVolumeClaim: { claimName: raftfold-backups } }
-            - { name: secrets, secret: { secretName: raftfold, items: [{ key: token, path: token }] } }
+            - name: secrets
+              secret:
+                secretName: raftfold
+                items: [{ key: admin-token, path: admin-token }, { key: ca.pem, path: ca.pem }]

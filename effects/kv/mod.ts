@@ -15,6 +15,7 @@ export {
   respServer,
   type RespServerOptions,
 } from "./redis/mod.ts";
+export type { ServerCertificate } from "./server_certificate.ts";
 export * from "./machine/command.ts";
 export type { ClusterLimits } from "./machine/cluster_limits.ts";
 export { kvCommandCodec, MAX_COMMAND_LENGTH } from "./machine/command_codec.ts";

@@ -68,7 +68,18 @@ describe("the Kubernetes manifest", { ignore: !isThorough || Deno.build.os !== "
 
   /** Returns the response body, or null if the request failed. */
   async function curl(pod: string, path: string, ...options: string[]) {
-    const words = ["curl", "-sf", "--noproxy", "*", "-m", "10", ...options, `http://${pod}.raftfold-peers:8080${path}`];
+    const words = [
+      "curl",
+      "-sf",
+      "--noproxy",
+      "*",
+      "-m",
+      "10",
+      "--cacert",
+      `${directory}/secrets/ca.pem`,
+      ...options,
+      `https://${pod}.raftfold-peers:8080${path}`,
+    ];
     const { success, stdout } = await hosts.command("client", words).output();
     return success ? new TextDecoder().decode(stdout) : null;
   }
@@ -112,7 +123,7 @@ describe("the Kubernetes manifest", { ignore: !isThorough || Deno.build.os !== "
     [server] = objects.find(({ kind }) => kind === "StatefulSet").spec.template.spec.containers;
     [backup] = objects.find(({ kind }) => kind === "CronJob").spec.jobTemplate.spec.template.spec.containers;
     await run("sh", [`${ROOT}/docs/deploy/make-secrets.sh`, `${directory}/secrets`]);
-    token = (await Deno.readTextFile(`${directory}/secrets/token`)).trim();
+    token = (await Deno.readTextFile(`${directory}/secrets/admin-token`)).trim();
     await run("env", [`DENO_DIR=${directory}/cache`, ...dockerfile("RUN")]);
     hosts = new Hosts(`${directory}/hosts`);
     for (const host of [...PODS, "client"]) await hosts.add(host);
@@ -134,6 +145,13 @@ describe("the Kubernetes manifest", { ignore: !isThorough || Deno.build.os !== "
     writer = write();
     await settle();
     assertEquals(await curl(PODS[0], `/raw/default/k${acknowledged[0]}`), null);
+  });
+
+  it("shows every pod in the overview of one", async () => {
+    await until(
+      "a healthy overview",
+      async () => JSON.parse(await api(PODS[0], "/cluster") ?? "{}").health === "healthy",
+    );
   });
 
   it("survives a rolling restart", async () => {

@@ -22,7 +22,14 @@ import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { BackupOptions } from "./backup_options.ts";
-import { authorizationHeaders, clientToken, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
+import {
+  authorizationHeaders,
+  clientToken,
+  fetchFromNode,
+  schemeOf,
+  TOKEN_ADVICE,
+  TOKEN_VARIABLE,
+} from "./client_token.ts";
 
 /** The node counts as frozen if it answers no health check for this long. */
 const SILENCE_MS = 30_000;
@@ -60,11 +67,11 @@ export function backup(
   );
 }
 
-function defaultParts({ file }: BackupOptions): BackupParts {
+function defaultParts({ file, ...tls }: BackupOptions): BackupParts {
   return {
     disk: systemDisk(file.startsWith("/") ? "" : "."),
     clock: systemClock,
-    ask: (url, headers, signal) => fetch(url, { headers, signal, redirect: "error" }),
+    ask: (url, headers, signal) => fetchFromNode(tls, url, { headers, signal }),
     token: () => Deno.env.get(TOKEN_VARIABLE),
   };
 }
@@ -94,7 +101,7 @@ function requestBackup(
   parts: BackupParts,
 ): TaskEither<Problem, Download> {
   const { http: address } = options;
-  const url = `http://${address}/backup`;
+  const url = `${schemeOf(options)}://${address}/backup`;
   return pipe(
     TE.tryCatch(
       async () => {

@@ -1,5 +1,5 @@
 /**
- * Reads the client token for CLI commands, from a file or the environment.
+ * How CLI commands reach a node: with a token from a file or the environment, and with or without TLS.
  *
  * @module
  */
@@ -8,11 +8,14 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { fetchTrusting } from "../../kv/server_certificate.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { bearer } from "../../runtime/http/bearer.ts";
 import { tokenFile } from "../../runtime/http/token_file.ts";
+import { BadInput } from "../../runtime/input/bad_input.ts";
+import { readPem } from "../../runtime/input/text_file.ts";
 import { silentLogger } from "../../runtime/logging/logger.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import { type Problem, reasonOf } from "../../runtime/problem.ts";
 
 /** The environment variable that is used when no token file is given. */
 export const TOKEN_VARIABLE = "RAFTFOLD_TOKEN";
@@ -28,6 +31,35 @@ export function clientToken(
   if (path === undefined) return E.right(O.fromNullable(token()?.trim() || undefined));
   return pipe(tokenFile(path, clock, silentLogger), E.map((read) => read()));
 }
+
+/** How a command connects. Either option selects HTTPS. */
+export interface TlsChoice {
+  readonly tls?: boolean;
+  readonly tlsCa?: string;
+}
+
+export function schemeOf({ tls, tlsCa }: TlsChoice): "http" | "https" {
+  return tls || tlsCa !== undefined ? "https" : "http";
+}
+
+/** Like `fetch`, but with the chosen scheme and CA, and without following redirects, which could leak the token. */
+export async function fetchFromNode(choice: TlsChoice, url: string, init: RequestInit): Promise<Response> {
+  const ca = choice.tlsCa === undefined ? E.right(undefined) : readPem(choice.tlsCa);
+  if (E.isLeft(ca)) throw new BadInput(ca.left);
+  try {
+    return await fetchTrusting(ca.right, url.replace(/^http:/, `${schemeOf(choice)}:`), { ...init, redirect: "error" });
+  } catch (error) {
+    const why = reasonOf(error instanceof Error ? error.cause ?? error : error);
+    const advice = TLS_ADVICE.find(([symptom]) => symptom.test(why))?.[1];
+    throw advice === undefined ? error : new Error(`${why}; ${advice}`);
+  }
+}
+
+const TLS_ADVICE: readonly (readonly [RegExp, string])[] = [
+  [/UnknownIssuer/i, "pass the CA with --tls-ca"],
+  [/invalid HTTP version/i, "use the node's HTTP port, with --tls or --tls-ca if it serves TLS"],
+  [/corrupt message/i, "the port does not serve TLS"],
+];
 
 /** The authorization header for `token`, if any. */
 export function authorizationHeaders(token: Option<string>): Readonly<Record<string, string>> {

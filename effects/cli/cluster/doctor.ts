@@ -27,7 +27,14 @@ import {
   type MissingReport,
   type ReportTransport,
 } from "../../runtime/diagnosis/fetch_reports.ts";
-import { authorizationHeaders, clientToken, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
+import {
+  authorizationHeaders,
+  clientToken,
+  fetchFromNode,
+  type TlsChoice,
+  TOKEN_ADVICE,
+  TOKEN_VARIABLE,
+} from "./client_token.ts";
 import type { DoctorOptions } from "./doctor_options.ts";
 
 /** The command's I/O, replaceable in tests. */
@@ -48,7 +55,7 @@ const MAX_FINDINGS = 5;
 export function doctor(
   options: DoctorOptions,
   output: Output,
-  parts: DoctorParts = systemParts(),
+  parts: DoctorParts = systemParts(options),
 ): TaskEither<Problem, ExitCode> {
   const { json, nodes } = options;
   return pipe(
@@ -68,10 +75,10 @@ export function doctor(
   );
 }
 
-function systemParts(): DoctorParts {
+function systemParts(tls: TlsChoice): DoctorParts {
   return {
     clock: systemClock,
-    ask: (url, options) => fetch(url, { ...options, redirect: "error" }),
+    ask: (url, options) => fetchFromNode(tls, url, options),
     listens: async (address, signal) => {
       const at = parseAddress(address);
       if (E.isLeft(at)) return false;

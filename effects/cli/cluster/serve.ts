@@ -50,7 +50,7 @@ export function serve(options: ServeOptions, output: Output): TaskEither<Problem
                 starting.signal.aborted ? TE.right(0) : TE.left(withAdvice(problem, settings)),
               (started) => {
                 id = started.node.id;
-                output.out(json ? readyLine(started) : readyText(started));
+                output.out(json ? readyLine(started) : readyText(started, settings));
                 return untilStopped(started, first);
               },
             ),
@@ -96,9 +96,9 @@ function readyLine({ node, resp, http }: RaftKvNode): string {
   return JSON.stringify({ ready: true, id: node.id, peer, resp: O.toNullable(resp), http: O.toNullable(http) });
 }
 
-function readyText({ node, resp, http }: RaftKvNode): string {
+function readyText({ node, resp, http }: RaftKvNode, { clientTls }: RaftKvSettings): string {
   const lines = [`Node ${node.id} is running. Peer address: ${node.status().address}`];
-  if (O.isSome(resp)) lines.push(`Redis clients: ${resp.value}`);
-  if (O.isSome(http)) lines.push(`HTTP: http://${http.value}/status`);
+  if (O.isSome(resp)) lines.push(`Redis clients: ${resp.value}${clientTls ? " (TLS)" : ""}`);
+  if (O.isSome(http)) lines.push(`HTTP: ${clientTls ? "https" : "http"}://${http.value}/status`);
   return lines.join("\n  ");
 }

@@ -26,6 +26,11 @@ export function settingsOf(options: ServeOptions, token?: string): Either<Proble
   if (tls === undefined && [ca, cert, key].some((file) => file !== undefined)) {
     return refused("Cannot use TLS: --tls-ca, --tls-cert and --tls-key must be given together.");
   }
+  const clientTls = clientTlsOf(options);
+  if (E.isLeft(clientTls)) return clientTls;
+  if (options.readTokenFile !== undefined && options.tokenFile === undefined && token === undefined) {
+    return refused("--read-token-file requires --token-file, or clients without a token could still write.");
+  }
   for (const [flag, address] of [["--resp", options.resp], ["--http", options.http]] as const) {
     if (address === undefined || token !== undefined || !isExposed(address, options)) continue;
     return refused(
@@ -40,8 +45,18 @@ export function settingsOf(options: ServeOptions, token?: string): Either<Proble
     ...placement.right,
     compactBytes: compactBytes(options, memoryBytes),
     tls,
+    clientTls: clientTls.right,
     token,
   });
+}
+
+function clientTlsOf(
+  { clientTlsCa, clientTlsCert: cert, clientTlsKey: key, tlsCa }: ServeOptions,
+): Either<Problem, RaftKvSettings["clientTls"]> {
+  if (cert !== undefined && key !== undefined) return E.right({ ca: clientTlsCa ?? tlsCa ?? cert, cert, key });
+  return [clientTlsCa, cert, key].every((file) => file === undefined)
+    ? E.right(undefined)
+    : refused("Cannot use TLS for clients: --client-tls-cert and --client-tls-key must both be given.");
 }
 
 /** Checks that the node is placed either by `--id` and `--cluster` or by `--discover`, and picks its listen address. */

@@ -17,9 +17,16 @@ import { statusText } from "../../runtime/status/format.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { authorizationHeaders, clientToken, TOKEN_VARIABLE } from "./client_token.ts";
+import {
+  authorizationHeaders,
+  clientToken,
+  fetchFromNode,
+  schemeOf,
+  type TlsChoice,
+  TOKEN_VARIABLE,
+} from "./client_token.ts";
 
-export interface StatusOptions {
+export interface StatusOptions extends TlsChoice {
   readonly nodes: readonly string[];
   readonly tokenFile: string | undefined;
   readonly json: boolean;
@@ -44,16 +51,19 @@ const HTTP_STATUS_HINTS: Readonly<Record<number, string>> = {
   404: "no /cluster route; for an older release, use doctor",
 };
 
-export function status({ json, nodes, tokenFile }: StatusOptions, output: Output): TaskEither<Problem, ExitCode> {
+export function status(
+  { json, nodes, tokenFile, ...tls }: StatusOptions,
+  output: Output,
+): TaskEither<Problem, ExitCode> {
   return async () => {
-    const urls = E.traverseArray(baseUrl)(nodes.length > 0 ? nodes : LOCAL_NODES);
+    const urls = E.traverseArray((node: string) => baseUrl(node, tls))(nodes.length > 0 ? nodes : LOCAL_NODES);
     if (E.isLeft(urls)) return urls;
     const token = clientToken(tokenFile, { clock: systemClock, token: () => Deno.env.get(TOKEN_VARIABLE) });
     if (E.isLeft(token)) return token;
     const failures: string[] = [];
     let overview: ClusterStatus | undefined;
     for (const url of urls.right) {
-      const answer = await fetchStatus(url, authorizationHeaders(token.right));
+      const answer = await fetchStatus(url, authorizationHeaders(token.right), tls);
       if (E.isLeft(answer)) failures.push(`${url} (${answer.left})`);
       // A member says more than a node that has not joined yet.
       else if (overview === undefined || answer.right.members.length > 0) overview = answer.right;
@@ -66,19 +76,18 @@ export function status({ json, nodes, tokenFile }: StatusOptions, output: Output
   };
 }
 
-function baseUrl(node: string): Either<Problem, string> {
+function baseUrl(node: string, tls: TlsChoice): Either<Problem, string> {
   if (/^https?:\/\//.test(node) && URL.canParse(node)) return E.right(node.replace(/\/+$/, ""));
   return E.isRight(parseAddress(node))
-    ? E.right(`http://${node}`)
+    ? E.right(`${schemeOf(tls)}://${node}`)
     : refused(`A node must be host:port or an HTTP(S) URL, got "${node}".`);
 }
 
-async function fetchStatus(url: string, headers: HeadersInit): Promise<Either<string, ClusterStatus>> {
-  const notStatus = E.left("unexpected response; use the node's HTTP port");
+async function fetchStatus(url: string, headers: HeadersInit, tls: TlsChoice): Promise<Either<string, ClusterStatus>> {
+  const notStatus = E.left("unexpected response; use the node's HTTP port, with --tls or --tls-ca if it serves TLS");
   try {
-    const response = await fetch(`${url}/cluster`, {
+    const response = await fetchFromNode(tls, `${url}/cluster`, {
       headers,
-      redirect: "error",
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MAX_RESPONSE_BYTES);

@@ -6,6 +6,7 @@
 import { type CliCommand, command } from "../command.ts";
 import { text } from "../option_parsers.ts";
 import { argumentList, json, optional } from "../parameter.ts";
+import { tlsOptions } from "./tls_options.ts";
 
 const statusOptions = {
   nodes: argumentList(
@@ -13,6 +14,7 @@ const statusOptions = {
     "HTTP addresses or URLs of nodes, tried in order (default: the local cluster of start)",
   ),
   tokenFile: optional("<file>", "file with the client token (default: RAFTFOLD_TOKEN)", text),
+  ...tlsOptions,
   json,
 };
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Endpoint, RouteMatch } from "../../runtime/http/front_end.ts";
+import { type Endpoint, isReading, type RouteMatch } from "../../runtime/http/front_end.ts";
 import { signInPage } from "../../runtime/status/page.ts";
 import type { Handler, Service } from "./call.ts";
 import { withPreconditions } from "./conditions.ts";
@@ -11,7 +11,7 @@ import { getBackup } from "./endpoints/backup.ts";
 import { getCluster, getStatusPage } from "./endpoints/cluster.ts";
 import { getDiagnosis } from "./endpoints/diagnosis.ts";
 import { deleteKv, getKv, putKv } from "./endpoints/kv.ts";
-import { postRaw } from "./endpoints/long_key.ts";
+import { onlyReads, postRaw } from "./endpoints/long_key.ts";
 import { deleteMember, postMembers, postTimeReset, postTransfer } from "./endpoints/members.ts";
 import { getMetrics } from "./endpoints/metrics.ts";
 import { deleteRaw, getRaw, putRaw } from "./endpoints/raw.ts";
@@ -38,10 +38,14 @@ function findRaw(path: string): RouteMatch<Service> {
 
 const NO_PATH_PARAMETERS: readonly string[] = [];
 
+const FOR_ADMINS: Partial<Endpoint<Service>> = { rights: () => "admin" };
+
 const RAW = endpoint("/raw/{cf}/{key}", { GET: getRaw, PUT: putRaw, DELETE: deleteRaw });
-const SCAN = endpoint("/raw/{cf}", { GET: withPreconditions(getScan), POST: postRaw });
+const SCAN = endpoint("/raw/{cf}", { GET: withPreconditions(getScan), POST: postRaw }, {
+  rights: (_, query) => onlyReads(query) ? "read" : undefined,
+});
 const KV = endpoint("/kv/{key}", { GET: getKv, PUT: putKv, DELETE: deleteKv });
-const MEMBER = endpoint("/members/{id}", { DELETE: withPreconditions(deleteMember) });
+const MEMBER = endpoint("/members/{id}", { DELETE: withPreconditions(deleteMember) }, FOR_ADMINS);
 
 export const ENDPOINTS: readonly Endpoint<Service>[] = [
   RAW,
@@ -54,12 +58,14 @@ export const ENDPOINTS: readonly Endpoint<Service>[] = [
   endpoint("/health", { GET: withPreconditions(getHealth) }, { isPublic: true }),
   endpoint("/ready", { GET: withPreconditions(getReady) }, { isPublic: true }),
   endpoint("/leader", { GET: withPreconditions(getLeader) }, { isPublic: true }),
-  endpoint("/members", { GET: withPreconditions(getMembers), POST: withPreconditions(postMembers) }),
-  endpoint("/transfer", { POST: withPreconditions(postTransfer) }),
-  endpoint("/time/reset", { POST: withPreconditions(postTimeReset) }),
+  endpoint("/members", { GET: withPreconditions(getMembers), POST: withPreconditions(postMembers) }, {
+    rights: (method) => isReading(method) ? "read" : "admin",
+  }),
+  endpoint("/transfer", { POST: withPreconditions(postTransfer) }, FOR_ADMINS),
+  endpoint("/time/reset", { POST: withPreconditions(postTimeReset) }, FOR_ADMINS),
   endpoint("/metrics", { GET: withPreconditions(getMetrics) }),
   endpoint("/diagnosis", { GET: withPreconditions(getDiagnosis) }),
-  endpoint("/backup", { GET: withPreconditions(getBackup) }),
+  endpoint("/backup", { GET: withPreconditions(getBackup) }, FOR_ADMINS),
   endpoint("/watch", { GET: withPreconditions(getWatch) }),
   endpoint("/transaction", { POST: withPreconditions(postTransaction) }),
 ];

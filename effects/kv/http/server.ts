@@ -25,6 +25,7 @@ import type { Metric } from "../../runtime/telemetry/metric.ts";
 import { noTracer, type Tracer } from "../../runtime/telemetry/tracer.ts";
 import { formatAddress, isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../cannot_listen.ts";
+import { currentOf, type ServerCertificate } from "../server_certificate.ts";
 import type { KvNode, Service } from "./call.ts";
 import { collectOverview } from "./endpoints/cluster.ts";
 import { HttpMetrics } from "./http_metrics.ts";
@@ -45,6 +46,10 @@ export interface HttpServerOptions {
    * Returns the bearer token that clients must send. Called on every request, so it can be rotated. Default: no token.
    */
   readonly token?: () => Option<string>;
+  /** Returns a token that only allows reading. Default: none. */
+  readonly readToken?: () => Option<string>;
+  /** Returns the token that membership changes, backups and other administration require. Default: `token` allows them. */
+  readonly adminToken?: () => Option<string>;
   /**
    * Origins whose web pages may send requests (CORS), such as `https://shop.example`, or `*` for all. Default: none.
    */
@@ -64,8 +69,8 @@ export interface HttpServerOptions {
   readonly limits?: Partial<HttpLimits>;
   /** Returns additional metrics for `/metrics`. */
   readonly metrics?: () => readonly Metric[];
-  /** A PEM certificate and private key, to serve HTTPS. Client certificates are not supported: use the token. */
-  readonly tls?: { readonly certificate: string; readonly key: string };
+  /** The certificate, to serve HTTPS. A function is called again by `closeIdle`, which rotates it. Default: no TLS. */
+  readonly tls?: ServerCertificate | (() => ServerCertificate);
 }
 
 /** A running HTTP server. */
@@ -89,6 +94,7 @@ export interface HttpServer {
 /** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound. */
 export function httpServer(options: HttpServerOptions): Either<Problem, HttpServer> {
   const { listen, clock, hosts = [], origins = [], logger = errorLogger, token = () => O.none, tls } = options;
+  const { adminToken, readToken } = options;
   const at = parseAddress(listen);
   if (E.isLeft(at)) return cannotListen(listen, at.left);
   const metrics = new HttpMetrics();
@@ -103,7 +109,7 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
   };
   const handle = frontEnd({
     service,
-    access: { token, hosts, origins, insecure: !isLoopback(at.right.hostname) },
+    access: { token, readToken, adminToken, hosts, origins, insecure: !isLoopback(at.right.hostname) },
     findEndpoint,
     pathHint: `Valid paths: ${ENDPOINTS.map(({ route }) => route).join(", ")}.`,
     clock,
@@ -123,7 +129,8 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
   // The listen address already decides which machines can connect, so the client's address is not looked up.
   const handler = (request: Request): Promise<Response> => handle(request);
   const serve = (port: number): HttpListener => {
-    const options = { ...settings, port, ...tls === undefined ? {} : { cert: tls.certificate, key: tls.key } };
+    const secure = tls && currentOf(tls);
+    const options = { ...settings, port, ...secure && { cert: secure.certificate, key: secure.key } };
     return "Deno" in globalThis ? Deno.serve(options, handler) : serveInNode(options, handler);
   };
   try {
@@ -152,7 +159,7 @@ function serviceOf(options: HttpServerOptions, httpMetrics: HttpMetrics): Servic
     node,
     dataDir,
     isCaughtUp: singleFlight(() => isCaughtUp(node, READY_TIMEOUT_MS)),
-    overview: singleFlight(() => collectOverview(service, token?.() ?? O.none, tls === undefined ? "http" : "https")),
+    overview: singleFlight(() => collectOverview(service, token?.() ?? O.none, tls && currentOf(tls))),
     limits: all,
     admission,
     replies,

@@ -33,8 +33,10 @@ export function* answerQuery(space: KeySpace, query: Exclude<KvQuery, Read | Get
   switch (query.type) {
     case "Scan":
       return yield* scan(space, query);
-    case "CountKeys":
-      return { type: "Size", count: yield* space.count(query.cf) };
+    case "CountKeys": {
+      const size = { type: "Size", count: yield* space.count(query.cf) } as const;
+      return query.withTtls && query.cf === "default" ? { ...size, ttls: yield* space.ttls() } : size;
+    }
     case "AskAll": {
       const answers: Answers["answers"][number][] = [];
       let bytes = 0;

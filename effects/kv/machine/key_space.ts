@@ -28,6 +28,8 @@ import { StoredLimits } from "./cluster_limits.ts";
 const EXPIRED_PER_SWEEP = 1_000;
 const PAGES_PER_SWEEP = 500;
 
+const MAX_AVERAGED = 1_000;
+
 /** The memory of a written row besides its bytes: the undo action and the memtable's entry. */
 const ROW_BYTES = 320;
 /** Clearing a family copies the memtable, which is kept for a rollback. */
@@ -101,14 +103,23 @@ export class KeySpace {
   }
 
   /** The number of keys that have not expired. */
-  *count(cf: ColumnFamily): Steps<number> {
+  *count(cf: ColumnFamily | "due"): Steps<number> {
     let count = yield* awaited(this.store.count(cf));
-    if (cf === "default") {
+    if (cf === "default" || cf === "due") {
       for (const row of this.#expiredRows(Infinity)) {
         row instanceof Promise ? yield row : count--;
       }
     }
     return count;
+  }
+
+  /** The number of keys with a TTL, and their mean TTL if they are few enough to read. */
+  *ttls(): Steps<{ readonly count: number; readonly meanMs: number }> {
+    const count = this.#nextDeadline === Infinity ? 0 : yield* this.count("due");
+    if (count <= 0 || count > MAX_AVERAGED) return { count, meanMs: 0 };
+    const { pairs } = yield* awaited(this.store.scan("due", dueRow(this.time + 1, NO_BYTES), count));
+    const total = pairs.reduce((sum, { key }) => sum + decodeDueRow(key).deadline - this.time, 0);
+    return { count, meanMs: Math.round(total / pairs.length) || 0 };
   }
 
   /** Replaces a key of any type and clears its deadline, unless `attributes` has one. */

@@ -64,6 +64,8 @@ export interface Scan extends Tagged<"Scan"> {
 export interface CountKeys extends Tagged<"CountKeys"> {
   /** The column family. */
   readonly cf: ColumnFamily;
+  /** Whether to describe the keys that have a TTL too. Default: false. */
+  readonly withTtls?: boolean;
 }
 
 /** Lists the keys that have expired on this node since it started. Answer: `Expired`. */
@@ -145,6 +147,8 @@ export interface Answers extends Tagged<"Answers"> {
 export interface Size extends Tagged<"Size"> {
   /** The number. */
   readonly count: number;
+  /** If requested, the number of keys with a TTL, and their mean TTL in milliseconds, or 0 for more than 1,000 keys. */
+  readonly ttls?: { readonly count: number; readonly meanMs: number };
 }
 
 /** The result of a `Scan`. */

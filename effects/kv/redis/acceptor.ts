@@ -8,6 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
+import { rightsOf } from "../../runtime/http/token.ts";
 import { errorLogger } from "../../runtime/logging/error_logger.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
@@ -90,7 +91,11 @@ export class Acceptor implements RespServer {
       get port() {
         return listener.addr.port;
       },
-      password: options.password ?? (() => O.none),
+      passwords: {
+        token: options.password ?? (() => O.none),
+        readToken: options.readPassword,
+        adminToken: options.adminPassword,
+      },
       readOnlyDefault: options.readOnlyDefault ?? false,
       info: options.info ?? (() => ({})),
       backend,
@@ -212,7 +217,7 @@ export class Acceptor implements RespServer {
         id: ++this.#lastId,
         address: formatAddress(socket.remoteAddr),
         since: server.clock.now(),
-        authenticated: O.isNone(server.password()),
+        rights: rightsOf(server.passwords, () => false),
         readOnly: server.readOnlyDefault,
       });
       const shared = { commands: this.#commands, flusher: this.#flusher, unread: this.#unread, time: this.#time };

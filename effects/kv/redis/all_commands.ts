@@ -11,6 +11,7 @@ import { commandCommand } from "./commands/command.ts";
 import { CONFIG } from "./commands/config.ts";
 import { dataCommand } from "./commands/data.ts";
 import { INFO, TIME } from "./commands/info.ts";
+import { MONITORING_COMMANDS } from "./commands/monitoring.ts";
 import { RAFT } from "./commands/raft.ts";
 import { ROLE } from "./commands/role.ts";
 import { transactionCommands } from "./commands/transactions.ts";
@@ -24,6 +25,7 @@ export function allCommands(): CommandTable<CommandSpec> {
     ...Object.values(connection),
     ...transactionCommands(() => table),
     ...[CLIENT, CONFIG, INFO, TIME, ROLE, CLUSTER, RAFT, WAIT],
+    ...MONITORING_COMMANDS,
     ...Object.values(publish),
     commandCommand(() => table),
   ];

@@ -251,7 +251,7 @@ export class BlockedClients {
     grace?.cancel();
     line.grace = undefined;
     if (others.size === 0 || line.skipsAhead || line.waiters.size === 0) return;
-    const started: Line["grace"] = line.grace = {
+    const started: NonNullable<Line["grace"]> = line.grace = {
       tickets: others,
       isOver: false,
       cancel: this.#access.clock.after(GRACE_MS, () => {

@@ -6,6 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import type { Rights } from "../../runtime/http/token.ts";
 import type { WatchedKey } from "../engine/call.ts";
 import type { Protocol, RespReply } from "../engine/reply.ts";
 import type { Expectation } from "../machine/command.ts";
@@ -23,8 +24,8 @@ export interface Client {
   readonly since: number;
   /** When data last arrived. */
   lastInputAt: number;
-  /** True after `AUTH`, or if no password was set when the client connected. */
-  authenticated: boolean;
+  /** What the password of `AUTH` allowed at that time, or what no password allowed when the client connected. */
+  rights: Rights;
   protocol: Protocol;
   /** Whether `CLIENT TRACKING` is on. */
   tracking: boolean;
@@ -55,9 +56,9 @@ export interface Client {
 }
 
 export function newClient(
-  { id, address, since, authenticated, readOnly }: Pick<
+  { id, address, since, rights, readOnly }: Pick<
     Client,
-    "id" | "address" | "since" | "authenticated" | "readOnly"
+    "id" | "address" | "since" | "rights" | "readOnly"
   >,
 ): Client {
   return {
@@ -65,7 +66,7 @@ export function newClient(
     address,
     since,
     lastInputAt: since,
-    authenticated,
+    rights,
     protocol: 2,
     tracking: false,
     readOnly,

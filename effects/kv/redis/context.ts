@@ -6,6 +6,7 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Tokens } from "../../runtime/http/token.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { CommandInfo } from "../engine/command_table.ts";
@@ -51,8 +52,8 @@ export interface ServerContext {
   /** The start time, by the monotonic clock. */
   readonly startedAt: number;
   readonly port: number;
-  /** The current password, if any. It can change, so callers must not cache it. */
-  readonly password: () => Option<string>;
+  /** The current passwords. They can change, so callers must not cache them. */
+  readonly passwords: Tokens;
   /** Whether connections begin in `READONLY` mode. */
   readonly readOnlyDefault: boolean;
   /** The address of a node for clients, if it is known. */

@@ -1,24 +1,38 @@
 /**
- * The equivalent of `Deno.listen` for Node and Bun.
+ * The equivalent of `Deno.listen` for Node and Bun. It also serves TLS in Deno, whose own TLS listener can neither rotate
+ * its certificate nor disable Nagle's algorithm.
  *
  * @module
  */
 import { on, once } from "node:events";
-import { createServer, type Socket as NetSocket } from "node:net";
+import { createServer, type Server, type Socket as NetSocket } from "node:net";
+import { createServer as createTlsServer } from "node:tls";
 import type { Bytes } from "../../../core/entry.ts";
 import type { HostAndPort } from "../../runtime/transport/address.ts";
+import { currentOf } from "../server_certificate.ts";
 import type { AcceptedSocket, Listener } from "./acceptor.ts";
+import type { RespServerOptions } from "./options.ts";
+
+/** A client that has closed its sending side still expects its replies. */
+const OPTIONS = { allowHalfOpen: true };
+const HANDSHAKE_MS = 10_000;
+/** Connections count towards the server's limit only after their handshake. */
+const MAX_HANDSHAKES = 1_000;
 
 export class NodeListener implements Listener {
   readonly #at: HostAndPort;
-  // A client that has closed its sending side still expects its replies.
-  readonly #server = createServer({ allowHalfOpen: true });
+  readonly #server: Server;
+  readonly #event: "connection" | "secureConnection";
   readonly #closing = new AbortController();
-  #connections = this.#next();
-  readonly listening: Promise<unknown> = once(this.#server, "listening");
+  #connections: AsyncIterator<NetSocket[]>;
+  readonly listening: Promise<unknown>;
 
-  constructor(at: HostAndPort) {
+  constructor(at: HostAndPort, tls?: RespServerOptions["tls"]) {
     this.#at = at;
+    this.#server = tls === undefined ? createServer(OPTIONS) : tlsServer(tls, this.#closing.signal);
+    this.#event = tls === undefined ? "connection" : "secureConnection";
+    this.#connections = this.#next();
+    this.listening = once(this.#server, "listening");
     this.#server.listen(at.port, at.hostname);
   }
 
@@ -45,8 +59,38 @@ export class NodeListener implements Listener {
 
   /** Iterates over new connections until an accept fails. */
   #next(): AsyncIterator<NetSocket[]> {
-    return on(this.#server, "connection", { signal: this.#closing.signal });
+    return on(this.#server, this.#event, { signal: this.#closing.signal });
   }
+}
+
+function tlsServer(tls: NonNullable<RespServerOptions["tls"]>, closing: AbortSignal): Server {
+  let { certificate: cert, key } = currentOf(tls);
+  const server = createTlsServer({ ...OPTIONS, cert, key });
+  /** The connections in their handshake, by remote address, oldest first. */
+  const pending = new Map<string, { readonly socket: NetSocket; readonly timer: ReturnType<typeof setTimeout> }>();
+  const nameOf = ({ remoteAddress, remotePort }: NetSocket): string => `${remoteAddress} ${remotePort}`;
+  const forget = (name: string): void => {
+    clearTimeout(pending.get(name)?.timer);
+    pending.delete(name);
+  };
+  const drop = (name: string): void => {
+    pending.get(name)?.socket.destroy();
+    forget(name);
+  };
+  server.prependListener("connection", (socket: NetSocket) => {
+    const [current, name] = [currentOf(tls), nameOf(socket)];
+    if (current.certificate !== cert || current.key !== key) {
+      ({ certificate: cert, key } = current);
+      server.setSecureContext({ cert, key });
+    }
+    if (pending.size >= MAX_HANDSHAKES) pending.keys().take(1).forEach(drop);
+    socket.setNoDelay(true).once("close", () => forget(name));
+    pending.set(name, { socket, timer: setTimeout(() => drop(name), HANDSHAKE_MS) });
+  });
+  server.on("secureConnection", (socket: NetSocket) => forget(nameOf(socket.on("error", () => {}))));
+  server.on("tlsClientError", (_, socket: NetSocket) => socket.destroy());
+  closing.addEventListener("abort", () => [...pending.keys()].forEach(drop));
+  return server;
 }
 
 class NodeSocket implements AcceptedSocket {

@@ -11,6 +11,7 @@ import type { Logger } from "../../runtime/logging/logger.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
+import type { ServerCertificate } from "../server_certificate.ts";
 import type { InfoSections, RespCounters } from "./context.ts";
 import type { RespLimits } from "./limits.ts";
 import type { RespNode } from "./node_access.ts";
@@ -26,6 +27,12 @@ export interface RespServerOptions {
    * Default: none.
    */
   readonly password?: () => Option<string>;
+  /** Returns a password that only allows reading. Default: none. */
+  readonly readPassword?: () => Option<string>;
+  /** Returns the password that `RAFT` changes and other administration require. Default: `password` allows them. */
+  readonly adminPassword?: () => Option<string>;
+  /** The certificate, to serve TLS. A function is called for each connection, so it can rotate. Default: no TLS. */
+  readonly tls?: ServerCertificate | (() => ServerCertificate);
   /** Whether connections start in `READONLY` mode, in which reads may be stale. Default: false. */
   readonly readOnlyDefault?: boolean;
   /**
@@ -54,11 +61,11 @@ export interface RespServerOptions {
 
 /** A running Redis server. */
 export interface RespServer {
-  /** The bound address. In Node and Bun, a port that the system picks is known only after `listening` resolves. */
+  /** The bound address. In Node and Bun, and with TLS, a port that the system picks is known only after `listening` resolves. */
   readonly address: Address;
   /**
-   * Resolves to the bound address, or to the error that closed the server. In Deno, `respServer` itself returns bind
-   * errors.
+   * Resolves to the bound address, or to the error that closed the server. In Deno without TLS, `respServer` itself
+   * returns bind errors.
    */
   readonly listening: Promise<Either<Problem, Address>>;
   /** The number of connected clients. */

@@ -8,6 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { allows, lackOf, type Rights } from "../../runtime/http/token.ts";
 import { type CommandTable, findSubcommand, fitsArity, type FoundCommand } from "../engine/command_table.ts";
 import { unknownCommand, unknownSubcommand, wrongArity } from "../engine/errors.ts";
 import { error } from "../engine/reply.ts";
@@ -118,7 +119,7 @@ export class RequestHandler {
 
   #next(): Option<DeferredRequest> {
     const { server, client } = this.#context;
-    const request = this.#parser.next(client.authenticated, server.backend.maxWords);
+    const request = this.#parser.next(client.rights !== "none", server.backend.maxWords);
     if (O.isSome(request)) {
       server.counters.requests++;
       const queued = client.transaction;
@@ -161,10 +162,23 @@ export class RequestHandler {
     }
     const { spec, fullName } = found.value;
     if (!fitsArity(spec, request.length)) return E.left(answer(wrongArity(fullName)));
-    if (!client.authenticated && !spec.flags.includes("no_auth")) return E.left(answer(NO_AUTH));
+    if (client.rights !== "admin") {
+      const needed = rightsFor(found.value);
+      if (client.rights === "none" && needed !== "none") return E.left(answer(NO_AUTH));
+      if (!allows(client.rights, needed)) return E.left(answer(error(`NOPERM '${fullName}' ${lackOf(needed)}`)));
+    }
     const refused = refusalOf(spec, client, server.clock.now);
     return O.isSome(refused) ? E.left(refused.value) : E.right(found.value);
   }
+}
+
+/** Commands that Redis flags as administration, but that only show something. */
+const SHOWING: ReadonlySet<string> = new Set(["raft|status", "config|get"]);
+
+function rightsFor({ fullName, spec: { data, flags } }: FoundCommand<CommandSpec>): Rights {
+  if (flags.includes("no_auth")) return "none";
+  if (flags.includes("admin") && !SHOWING.has(fullName)) return "admin";
+  return data?.isWrite || fullName === "client|unblock" ? "write" : "read";
 }
 
 const HANG_UP: Action = { type: "Close", reply: O.none };

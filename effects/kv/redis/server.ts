@@ -18,11 +18,13 @@ import type { RespServer, RespServerOptions } from "./options.ts";
  * effects of earlier ones.
  */
 export function respServer(options: RespServerOptions): Either<Problem, RespServer> {
-  const { listen } = options;
+  const { listen, tls } = options;
   const at = parseAddress(listen);
   if (E.isLeft(at)) return cannotListen(listen, at.left);
   try {
-    const listener = "Deno" in globalThis ? Deno.listen(at.right) : new NodeListener(at.right);
+    const listener = "Deno" in globalThis && tls === undefined
+      ? Deno.listen(at.right)
+      : new NodeListener(at.right, tls);
     return E.right(new Acceptor(listener, { ...options, memoryBytes: options.memoryBytes ?? containerMemory() }));
   } catch (cause) {
     return cannotListen(listen, cause);

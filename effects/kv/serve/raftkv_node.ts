@@ -36,12 +36,12 @@ import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
 import { announcedAddresses, withConfiguredHost } from "./announced_addresses.ts";
 import { ClientLimit } from "./client_limit.ts";
+import { clientSecurity } from "./client_security.ts";
 import { logLimitIn, segmentBytesOf } from "./log_limit.ts";
 import { NodeHistograms } from "./node_histograms.ts";
 import { whileServingReason } from "./waiting_server.ts";
 import { openFiles } from "./open_files.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
-import { tokenFile } from "../../runtime/http/token_file.ts";
 import { discoverCluster } from "../../runtime/node/discovery.ts";
 import { memoryShares } from "../../runtime/node/memory_budget.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "../http/limits.ts";
@@ -166,7 +166,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
   return pipe(
     TE.Do,
     TE.tap(() => TE.fromEither(createDataDir(settings.data, "--data"))),
-    TE.bindW("token", () => TE.fromEither(tokenOf(settings, logger))),
+    TE.bindW("security", () => TE.fromEither(clientSecurity(settings, clock, logger))),
     TE.bindW("meters", () => TE.right(new NodeHistograms())),
     TE.bindW("store", () => keep(openStore(settings))),
     TE.bindW(
@@ -179,10 +179,10 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
     ),
     TE.bindW(
       "placed",
-      ({ settings, token }) =>
+      ({ security, settings }) =>
         attempt(() =>
           whileServingReason(
-            { clock, listen: settings.http, logger, token },
+            { clock, listen: settings.http, logger, security },
             (onWait) => place(settings, context, onWait),
           )
         ),
@@ -200,7 +200,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         attempt(() => startNode({ ...placed, ...nodeSettings(settings, { ...context, ...parts, clients }) })),
       );
     }),
-    TE.bindW("http", ({ bound, meters, node, token, tracer }) => {
+    TE.bindW("http", ({ bound, meters, node, security: { adminToken, readToken, tls, token }, tracer }) => {
       const metrics = (): readonly Metric[] => meters.metrics();
       const options = {
         clock,
@@ -211,7 +211,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         metrics,
         node,
         origins: settings.cors,
-        token,
+        ...{ token, readToken, adminToken, tls },
         tracer,
       };
       return pipe(
@@ -221,26 +221,37 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
     }),
     TE.bindW("clients", ({ http }) => TE.right(clientLimitOf(logger, () => http.closeIdle?.()))),
     TE.tapIO(({ clients }) => () => opened.push({ close: () => clients?.close() })),
-    TE.bindW("resp", ({ bound, clients, node, token: password }) => {
+    TE.bindW("resp", ({ bound, clients, node, security: { adminToken, readToken, tls, token } }) => {
       const { memoryBytes } = settings;
       const limits = {
         ...clientLimits(memoryBytes).resp,
         maxConnections: Math.min(clients?.max ?? Infinity, DEFAULT_RESP_LIMITS.maxConnections),
       };
-      const options = { limits, logger, memoryBytes, node, password, hasRoom: () => clients?.hasRoom() ?? true };
+      const passwords = { password: token, readPassword: readToken, adminPassword: adminToken };
+      const options = {
+        ...passwords,
+        limits,
+        logger,
+        memoryBytes,
+        node,
+        tls,
+        hasRoom: () => clients?.hasRoom() ?? true,
+      };
       return pipe(
         keep(serverAt(settings.resp, (listen) => respServer({ ...options, listen }))),
         TE.tapIO(({ address }) => () => bound.resp = withConfiguredHost(settings.resp, address)),
       );
     }),
     TE.bindW("budget", ({ node }) => TE.right(keepSharingBudget(node, settings.memoryBytes, clock))),
-    TE.map(({ budget, clients, http, node, resp, store }) => ({
+    TE.bindW("reloading", ({ http, security }) => TE.right(security.watch(() => http.closeIdle?.()))),
+    TE.map(({ budget, reloading, clients, http, node, resp, store }) => ({
       node,
       resp: resp.address,
       http: http.address,
       async close(): Promise<void> {
         garbageLimit.close();
         budget.close();
+        reloading.close();
         clients?.close();
         await Promise.all([resp.close(), http.close()]);
         await node.close();
@@ -270,10 +281,6 @@ function allowedHosts({ advertiseHttp, allowHost, http }: RaftKvSettings): reado
   const [bound, advertised] = [http, advertiseHttp].map((address) => parseAddress(address ?? ""));
   const isProxied = E.isRight(bound) && isLoopback(bound.right.hostname) && E.isRight(advertised);
   return isProxied ? [...allowHost ?? [], advertised.right.hostname] : allowHost;
-}
-
-function tokenOf({ token, tokenFile: path }: RaftKvSettings, logger: Logger): Either<Problem, () => Option<string>> {
-  return path === undefined ? E.right(() => O.fromNullable(token)) : tokenFile(path, systemClock, logger);
 }
 
 /** Tracing follows Deno's `OTEL_DENO=true`. The OpenTelemetry package is loaded only then. */
@@ -308,13 +315,17 @@ const NO_SERVER: ClientServer = { address: O.none, close: () => {} };
 
 function serverAt(
   listen: Address | undefined,
-  serve: (listen: Address) => Either<Problem, { readonly address: Address; closeIdle?(): void } & Closable>,
+  serve: (
+    listen: Address,
+  ) => Either<Problem, { readonly listening: Promise<Either<Problem, Address>>; closeIdle?(): void } & Closable>,
 ): TaskEither<Problem, ClientServer> {
   if (listen === undefined) return TE.right(NO_SERVER);
   return pipe(
-    TE.fromEither(serve(listen)),
-    TE.map((server) => ({
-      address: O.some(server.address),
+    TE.Do,
+    TE.bindW("server", () => TE.fromEither(serve(listen))),
+    TE.bindW("address", ({ server }) => () => server.listening),
+    TE.map(({ address, server }) => ({
+      address: O.some(address),
       close: () => server.close(),
       closeIdle: () => server.closeIdle?.(),
     })),

@@ -44,6 +44,11 @@ export interface RaftKvSettings {
   readonly tokenFile: string | undefined;
   /** The client token, used if there is no token file. */
   readonly token?: string;
+  /** The paths of the files that hold the read-only token and the admin token. */
+  readonly readTokenFile?: string;
+  readonly adminTokenFile?: string;
+  /** Certificate file paths for TLS on the client ports. `ca` verifies the other members' HTTP ports. */
+  readonly clientTls?: { readonly ca: string; readonly cert: string; readonly key: string };
   /** Further Host names that the HTTP server accepts. */
   readonly allowHost?: readonly string[];
   /** The origins allowed by CORS. */

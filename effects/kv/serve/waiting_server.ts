@@ -5,25 +5,25 @@
  * @module
  */
 import { createServer, type Server } from "node:http";
+import { createServer as createSecureServer } from "node:https";
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import type { Clock } from "../../runtime/clock/clock.ts";
-import { isAuthorized } from "../../runtime/http/token.ts";
+import { isAuthorized, rightsOf } from "../../runtime/http/token.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
+import type { ClientSecurity } from "./client_security.ts";
 
 /** An ordinary start waits less than this, and opens the port only once. */
 const DELAY_MS = 3_000;
 
 /** Runs `discover`, which reports each reason for waiting, and frees the port before returning. */
 export async function whileServingReason<A>(
-  { clock, listen, logger, token }: {
+  { clock, listen, logger, security }: {
     readonly clock: Clock;
     readonly listen: Address | undefined;
     readonly logger: Logger;
-    readonly token: () => Option<string>;
+    readonly security: ClientSecurity;
   },
   discover: (onWait: (reason: string) => void) => Promise<A>,
 ): Promise<A> {
@@ -33,10 +33,10 @@ export async function whileServingReason<A>(
   let opening: Promise<Server | null> | undefined;
   const open = (hostname: string, port: number): Promise<Server | null> =>
     new Promise((resolve) => {
-      const server = createServer(({ headers }, response) => {
-        const maySee = O.match(() => true, (secret: string) => isAuthorized(headers.authorization ?? null, secret))(
-          token(),
-        );
+      const tls = security.tls?.();
+      const server = tls === undefined ? createServer() : createSecureServer({ cert: tls.certificate, key: tls.key });
+      server.on("request", ({ headers }, response) => {
+        const maySee = rightsOf(security, (token) => isAuthorized(headers.authorization ?? null, token)) !== "none";
         const message = `The node is empty and has no id yet. ${
           maySee ? `It waits because ${reason}.` : "Send the token for details."
         }`;

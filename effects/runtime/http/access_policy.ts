@@ -10,10 +10,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isLoopback } from "../transport/address.ts";
 import { type HttpProblem, problem, quote } from "./http_problem.ts";
-import { authorize } from "./token.ts";
+import { authorize, type Rights, type Tokens } from "./token.ts";
 
-export interface AccessRules {
-  readonly token: () => Option<string>;
+export interface AccessRules extends Tokens {
   /** Whether other machines are served without a token. */
   readonly insecure: boolean;
   /** Host names that are served without a token, in addition to loopback names. */
@@ -27,7 +26,7 @@ export interface AccessRequest {
   readonly authority: string;
   /** The second argument that the HTTP server passed to its handler. */
   readonly connection: unknown;
-  readonly needsToken: boolean;
+  readonly needed: Rights;
 }
 
 export class AccessPolicy {
@@ -40,12 +39,12 @@ export class AccessPolicy {
   }
 
   /** Returns the error to respond with, or none if the request is allowed. */
-  check({ request, authority, connection, needsToken }: AccessRequest): Option<HttpProblem> {
+  check({ request, authority, connection, needed }: AccessRequest): Option<HttpProblem> {
     const origin = request.headers.get("origin");
     if (origin !== null && !this.#allowsOrigin(origin, request, authority)) return O.some(forbiddenOrigin(origin));
-    const token = this.#rules.token();
+    const denied = authorize(request, this.#rules, needed);
     // A rebinding page does not know the token, so the Host needs no check.
-    if (O.isSome(token)) return needsToken ? authorize(request, token) : O.none;
+    if (O.isSome(denied) || O.isSome(this.#rules.token())) return denied;
     if (!this.#rules.insecure && isRemote(request, connection)) return O.some(FORBIDDEN_CLIENT);
     const hostname = hostnameOf(authority);
     return this.#allowsHost(hostname) ? O.none : O.some(forbiddenHost(hostname));

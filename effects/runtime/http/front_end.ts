@@ -20,6 +20,7 @@ import type { LargeReplies } from "./large_replies.ts";
 import type { RequestLimits } from "./limits.ts";
 import { splitOnce } from "./query_string.ts";
 import { emptyReply, problemReply } from "./reply.ts";
+import type { Rights } from "./token.ts";
 
 /** State shared by all requests to one node. */
 export interface HttpService {
@@ -52,6 +53,8 @@ export interface Endpoint<Service> {
   readonly handlers: ReadonlyMap<string, HttpHandler<Service>>;
   /** Whether it is served without the token, as health probes are. */
   readonly isPublic?: boolean;
+  /** The rights that a request needs. Default: `read` for `GET` and `HEAD`, otherwise `write`. */
+  readonly rights?: (method: string, query: string) => Rights | undefined;
   /** The body of a 401 for browsers, which cannot send a bearer token when they navigate. */
   readonly signInPage?: () => Response;
 }
@@ -96,8 +99,10 @@ export function frontEnd<Service extends HttpService>(
     const span = service.tracer?.request(`${method} ${route}`, request.headers.get("traceparent") ?? undefined);
     let result: Either<HttpProblem, Response>;
     try {
-      const needsToken = !endpoint?.isPublic && !isPreflight(request);
-      const denied = policy.check({ request, authority, connection, needsToken });
+      const needed = endpoint?.isPublic || isPreflight(request)
+        ? "none"
+        : endpoint?.rights?.(request.method, query) ?? (isReading(request.method) ? "read" : "write");
+      const denied = policy.check({ request, authority, connection, needed });
       result = O.isSome(denied)
         ? E.left(denied.value)
         : await dispatch(options, path, endpoint, { service, request, parts, query, span });
@@ -118,11 +123,15 @@ export function frontEnd<Service extends HttpService>(
     if (span !== undefined) endSpan(span, completed);
     if (status === 401) denials.log("warn", "Denied an HTTP request: missing or wrong token.", { route, status });
     if (status === 403) {
-      denials.log("warn", "Denied an HTTP request: client, Host or Origin not allowed.", { route, status });
+      denials.log("warn", "Denied an HTTP request: client, token, Host or Origin not allowed.", { route, status });
     }
     logger.log("debug", "Served an HTTP request.", { method, route, status, ms });
     return response;
   };
+}
+
+export function isReading(method: string): boolean {
+  return method === "GET" || method === "HEAD";
 }
 
 /** Other methods share one label, so that clients cannot inflate the cardinality of the metrics. */

@@ -291,8 +291,8 @@ Deno.test("CLIENT INFO and CLIENT LIST describe connections", async () => {
   );
   assertEquals(await redis.ask("CLIENT SETINFO foo bar"), "-ERR Unrecognized option 'foo'\r\n");
   await redis.ask("CLIENT SETNAME me");
-  const line = "id=7 addr=127.0.0.1:9999 name=me age=12 flags=N db=0 cmd=client|info user=default lib-name=lib " +
-    "lib-ver=1.2 resp=2\n";
+  const line = "id=7 addr=127.0.0.1:9999 name=me age=12 idle=12 flags=N db=0 sub=0 psub=0 cmd=client|info " +
+    "user=default lib-name=lib lib-ver=1.2 resp=2\n";
   assertEquals(await redis.ask("CLIENT INFO"), `$${line.length}\r\n${line}\r\n`);
   await redis.ask("READONLY");
   const listed = line.replace("client|info", "client|list").replace("flags=N", "flags=r");
@@ -555,7 +555,7 @@ Deno.test("INFO describes the server in sections", async () => {
   const all = await info(redis);
   const headings = all.filter((line) => line.startsWith("# "));
   assertEquals(headings, [
-    ..."Server Clients Memory Persistence Stats Replication Raft Storage Keyspace".split(" ").map((name) =>
+    ..."Server Clients Memory Persistence Stats Replication CPU Cluster Raft Storage Keyspace".split(" ").map((name) =>
       `# ${name}`
     ),
   ]);
@@ -582,7 +582,7 @@ Deno.test("INFO describes the server in sections", async () => {
       "db0:keys=2,expires=0,avg_ttl=0",
     ]
   ) assert(all.includes(line), line);
-  assertEquals(redis.node.consistencies, ["stale"]); // INFO must work without a leader.
+  assertEquals(redis.node.consistencies, ["stale", "stale"]); // INFO must work without a leader.
   for (const word of ["all", "default", "everything"]) {
     assertEquals(headings.length, countHeadings(await info(redis, word)));
   }

@@ -68,7 +68,7 @@ export class TestClient {
       logger: options.logger ?? silentLogger,
       startedAt: 0,
       port: 6379,
-      password,
+      passwords: { token: password },
       readOnlyDefault: options.readOnlyDefault ?? false,
       clientAddress: options.clientAddress ?? (() => O.none),
       info: options.info ?? (() => ({})),
@@ -83,7 +83,7 @@ export class TestClient {
       id: 7,
       address: "127.0.0.1:9999",
       since: 0,
-      authenticated: O.isNone(password()),
+      rights: O.isNone(password()) ? "admin" : "none",
       readOnly: this.server.readOnlyDefault,
     });
     clients.set(7, this.client);

@@ -18,6 +18,7 @@ import type { ClusterStatus } from "../../../runtime/status/cluster_status.ts";
 import { statusPage } from "../../../runtime/status/page.ts";
 import { summarize } from "../../../runtime/status/summarize.ts";
 import { formatAddress, isLoopback, parseAddress } from "../../../runtime/transport/address.ts";
+import { fetchTrusting, type ServerCertificate } from "../../server_certificate.ts";
 import type { Call, HttpResult, Service } from "../call.ts";
 import { reportJson } from "./diagnosis.ts";
 
@@ -40,7 +41,7 @@ const SELF = "self";
 export async function collectOverview(
   service: Service,
   token: Option<string>,
-  scheme: "http" | "https",
+  tls: ServerCertificate | undefined,
 ): Promise<ClusterStatus> {
   const own = reportJson(service);
   const { members } = service.node.status();
@@ -52,7 +53,11 @@ export async function collectOverview(
       const member = members.find(({ clients }) => url.startsWith(`http://${clients?.["http"]}/`));
       if (member === undefined) return Promise.reject(new Error(`node ${own.id} does not know this address`));
       const get = (address: string) =>
-        fetch(`${scheme}://${address}/diagnosis`, { headers, signal, redirect: "error" });
+        fetchTrusting(tls?.ca, `${tls ? "https" : "http"}://${address}/diagnosis`, {
+          headers,
+          signal,
+          redirect: "error",
+        });
       const [advertised, inner] = [member.clients?.["http"] ?? "", containerAddressOf(member)];
       return get(advertised).catch((error) => inner === null ? Promise.reject(error) : get(inner));
     },

@@ -36,6 +36,12 @@ export function postRaw(call: Call): HttpResult {
   );
 }
 
+/** Whether a request with this query string changes nothing. */
+export function onlyReads(query: string): boolean {
+  const parameters = parseQuery(query, ["action", ...LIST_PARAMETERS]);
+  return E.isRight(parameters) && ["get", "list"].includes(parameters.right.get("action") ?? "get");
+}
+
 type KeyHandler = (key: Bytes) => HttpResult;
 
 const ACTIONS = {

@@ -3,14 +3,26 @@
  *
  * @module
  */
+import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../engine/errors.ts";
 import { parseSafe } from "../../engine/integer.ts";
-import { error, integer, NIL, NO_LIST, OK, oneIf, type RespReply, text, verbatim } from "../../engine/reply.ts";
-import { asLatin1, isWord } from "../../engine/words.ts";
+import {
+  error,
+  type ErrorReply,
+  integer,
+  NIL,
+  NO_LIST,
+  OK,
+  oneIf,
+  type RespReply,
+  text,
+  verbatim,
+} from "../../engine/reply.ts";
+import { asLatin1, fromLatin1, isWord } from "../../engine/words.ts";
 import { type Action, answer } from "../action.ts";
-import type { Client } from "../client_state.ts";
+import { type Client, isSubscribed } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { container, optional, token } from "./container.ts";
@@ -32,6 +44,13 @@ const REPLIES: readonly (readonly [word: string, reply: RespReply])[] = [
 ];
 
 const ON_OR_OFF: Argument = { name: "enabled", type: "oneof", arguments: [token("ON"), token("OFF")] };
+
+const FILTER: Argument = {
+  name: "filter",
+  type: "oneof",
+  multiple: true,
+  arguments: ["ID", "ADDR", "TYPE", "USER", "SKIPME"].map((token) => ({ name: "value", type: "string", token })),
+};
 
 export const CLIENT: CommandSpec = container(
   { name: "client", summary: "Inspects and configures connections", since: "2.4.0", group: "connection" },
@@ -62,7 +81,12 @@ export const CLIENT: CommandSpec = container(
       [],
       (_, { server, client }) => verbatim(describe(client, server.clock.now())),
     ),
-    subcommand("list", -2, "Describes every connection", [], listClients),
+    subcommand("list", -2, "Describes this node's connections", [optional(FILTER)], listClients),
+    {
+      ...subcommand("kill", -3, "Closes matching connections of this node", [FILTER], () => OK),
+      flags: ["admin", "noscript", "loading", "stale"],
+      interpret: kill,
+    },
     subcommand("unblock", -3, "Ends the blocking command of a client on this node", [
       { name: "client-id", type: "integer" },
       { name: "reason", type: "oneof", optional: true, arguments: [token("TIMEOUT"), token("ERROR")] },
@@ -111,10 +135,48 @@ function setInfo(request: RespRequest, { client }: CommandContext): RespReply {
   return OK;
 }
 
-function listClients(request: RespRequest, { server }: CommandContext): RespReply {
-  if (request.length > 2) return SYNTAX_ERROR;
-  const now = server.clock.now();
-  return verbatim([...server.clients.values()].map((client) => describe(client, now)).join(""));
+function listClients(request: RespRequest, context: CommandContext): RespReply {
+  const [first, ...ids] = request.slice(2).map((word) => asLatin1(word));
+  const found = first?.toLowerCase() === "id" && ids.length > 0
+    ? ids.flatMap((id) => context.server.clients.get(Number(id)) ?? [])
+    : matching(request.slice(2), context, false);
+  if ("type" in found) return found;
+  const now = context.server.clock.now();
+  return verbatim(found.map((client) => describe(client, now)).join(""));
+}
+
+/** The old form takes one address and replies with OK. A client that kills itself still gets the reply. */
+function kill(request: RespRequest, context: CommandContext): Action {
+  const isOldForm = request.length === 3;
+  const found = matching(isOldForm ? [fromLatin1("addr"), request[2]] : request.slice(2), context, !isOldForm);
+  if ("type" in found) return answer(found);
+  for (const other of found) if (other !== context.client) other.disconnect();
+  const reply = !isOldForm ? integer(found.length) : found.length > 0 ? OK : error("ERR No such client");
+  return found.includes(context.client) && !context.isInTransaction
+    ? { type: "Close", reply: O.some(reply) }
+    : answer(reply);
+}
+
+/** The clients that pass every pair of a filter name and a value. */
+function matching(words: RespRequest, { client, server }: CommandContext, skipsSelf: boolean): Client[] | ErrorReply {
+  let found = [...server.clients.values()];
+  if (words.length % 2 !== 0) return SYNTAX_ERROR;
+  for (let i = 0; i < words.length; i += 2) {
+    const [name, value] = [asLatin1(words[i], 8).toLowerCase(), asLatin1(words[i + 1], 128)];
+    const lower = value.toLowerCase();
+    if (name === "id") {
+      if (!(parseSafe(words[i + 1], 0, value.length) > 0)) return error("ERR client-id should be greater than 0");
+      found = found.filter(({ id }) => id === Number(value));
+    } else if (name === "type") {
+      if (!/^(normal|pubsub|master|replica|slave)$/.test(lower)) return error(`ERR Unknown client type '${value}'`);
+      found = found.filter((one) => (isSubscribed(one) ? "pubsub" : "normal") === lower);
+    } else if (name === "user") {
+      if (value !== "default") return error(`ERR No such user '${value}'`);
+    } else if (name === "addr") found = found.filter(({ address }) => address === value);
+    else if (name === "skipme" && (lower === "yes" || lower === "no")) skipsSelf = lower === "yes";
+    else return SYNTAX_ERROR;
+  }
+  return found.filter((one) => !skipsSelf || one !== client);
 }
 
 function unblock([, , word, reason, extra]: RespRequest, { server }: CommandContext): RespReply {
@@ -150,11 +212,15 @@ function cache(_: RespRequest, { client }: CommandContext): RespReply {
 }
 
 function describe(client: Client, now: number): string {
-  const { id, address, name, since, readOnly, lastCommand, library, libraryVersion, protocol } = client;
-  return `id=${id} addr=${address} name=${name} age=${Math.floor((now - since) / 1000)} flags=${
-    readOnly ? "r" : "N"
-  } ` +
-    `db=0 cmd=${lastCommand} user=default lib-name=${library} lib-ver=${libraryVersion} resp=${protocol}\n`;
+  const { id, address: addr, name, since, lastInputAt, topics, lastCommand: cmd, protocol: resp } = client;
+  const [age, idle] = [since, lastInputAt].map((time) => Math.max(0, Math.floor((now - time) / 1_000)));
+  const states = { P: isSubscribed(client), x: O.isSome(client.transaction), b: client.unblock, r: client.readOnly };
+  const flags = Object.entries(states).flatMap(([flag, isSet]) => isSet ? [flag] : []).join("") || "N";
+  const fields = {
+    ...{ id, addr, name, age, idle, flags, db: 0, sub: topics.channel.size, psub: topics.pattern.size, cmd },
+    ...{ user: "default", "lib-name": client.library, "lib-ver": client.libraryVersion, resp },
+  };
+  return `${Object.entries(fields).map((field) => field.join("=")).join(" ")}\n`;
 }
 
 function subcommand(

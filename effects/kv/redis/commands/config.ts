@@ -70,6 +70,8 @@ function settings({ limits, port }: ServerContext, stored: ClusterLimits | undef
     appendfsync: "always",
     "cluster-enabled": "no",
     databases: "1",
+    "latency-monitor-threshold": "0",
+    "latency-tracking": "no",
     maxclients: String(limits.maxConnections),
     maxmemory: "0",
     "maxmemory-policy": "noeviction",
@@ -81,6 +83,7 @@ function settings({ limits, port }: ServerContext, stored: ClusterLimits | undef
     save: "",
     "script-max-instructions": String(stored?.instructions ?? DEFAULT_INSTRUCTIONS),
     "slave-read-only": "no",
+    "slowlog-log-slower-than": "-1",
     timeout: "0",
   };
 }

@@ -5,6 +5,7 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
+import { rightsOf } from "../../../runtime/http/token.ts";
 import { pong } from "../../commands/server.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { NO_SUCH_DATABASE, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from "../../engine/errors.ts";
@@ -61,7 +62,8 @@ export const AUTH: CommandSpec = connectionCommand("auth", -2, "Authenticates th
   arguments: [{ ...USERNAME, optional: true }, PASSWORD],
   interpret(request, context) {
     if (request.length > 3) return answer(SYNTAX_ERROR);
-    if (request.length === 2 && O.isNone(context.server.password())) return answer(NO_PASSWORD);
+    const hasPassword = Object.values(context.server.passwords).some((read) => O.isSome(read?.() ?? O.none));
+    if (request.length === 2 && !hasPassword) return answer(NO_PASSWORD);
     return answer(
       authenticate(request.length === 3 ? O.some(request[1]) : O.none, request[request.length - 1], context),
     );
@@ -118,7 +120,7 @@ export const RESET: CommandSpec = connectionCommand("reset", 1, "Resets the conn
   since: "6.2.0",
   flags: BEFORE_AUTH,
   interpret(_, { server, client }) {
-    client.authenticated = O.isNone(server.password());
+    client.rights = rightsOf(server.passwords, () => false);
     client.readOnly = server.readOnlyDefault;
     client.transaction = client.databaseRefusedAt = O.none;
     client.watched = [];
@@ -157,7 +159,7 @@ function hello(request: RespRequest, context: CommandContext): RespReply {
       if (!isClientName(name)) return WRONG_NAME;
     } else return error(`ERR Syntax error in HELLO option '${asLatin1(request[i])}'`);
   }
-  if (!client.authenticated) return HELLO_NEEDS_AUTH;
+  if (client.rights === "none") return HELLO_NEEDS_AUTH;
   if (name !== undefined) client.name = asLatin1(name);
   client.protocol = protocol;
   const facts = map([
@@ -171,11 +173,10 @@ function hello(request: RespRequest, context: CommandContext): RespReply {
 
 /** As in Redis, any password is accepted for the default user if none is configured. */
 function authenticate(username: O.Option<Bytes>, given: Bytes, { server, client }: CommandContext): RespReply {
-  const password = server.password();
+  const rights = rightsOf(server.passwords, (password) => isPassword(given, password));
   const isUser = O.isNone(username) || asLatin1(username.value) === "default";
-  const isRight = O.isNone(password) || isPassword(given, password.value);
-  if (isUser && isRight) {
-    client.authenticated = true;
+  if (isUser && rights !== "none") {
+    client.rights = rights;
     return OK;
   }
   server.counters.authenticationFailures++;

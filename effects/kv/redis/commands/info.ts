@@ -5,12 +5,14 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import process from "node:process";
 import type { Status } from "../../../runtime/node/raft_node.ts";
 import { timeReply } from "../../commands/server.ts";
 import { type RespReply, verbatim } from "../../engine/reply.ts";
 import { REDIS_VERSION } from "../../engine/version.ts";
 import { asLatin1 } from "../../engine/words.ts";
-import { answer } from "../action.ts";
+import type { KvAnswer, KvQuery } from "../../machine/query.ts";
+import { alone, answer } from "../action.ts";
 import type { CommandSpec, InfoSections, ServerContext } from "../context.ts";
 import { clusterTime } from "../node_access.ts";
 import { clientAddressOf, leaderAddress, replicas } from "./role.ts";
@@ -31,12 +33,16 @@ export const INFO: CommandSpec = {
     const named = request.slice(1).map((name) => asLatin1(name).toLowerCase());
     const wants = (section: string): boolean =>
       named.length === 0 || named.includes(section) || named.some((name) => ALL.includes(name));
-    if (!wants(KEYSPACE) && !wants("memory")) return answer(render(sections(server), wants));
-    return {
-      type: "RunAlone",
-      run: async () =>
-        render({ ...sections(server), memory: await memory(server), [KEYSPACE]: await keyspace(server) }, wants),
-    };
+    if (![KEYSPACE, "memory", "stats"].some(wants)) return answer(render(sections(server), wants));
+    return alone(async () => {
+      const all = sections(server);
+      return render({
+        ...all,
+        memory: wants("memory") ? await memory(server) : {},
+        stats: wants("stats") ? { ...all.stats, expired_keys: await expiredKeys(server) } : {},
+        [KEYSPACE]: wants(KEYSPACE) ? await keyspace(server) : {},
+      }, wants);
+    });
   },
 };
 
@@ -54,7 +60,7 @@ export const TIME: CommandSpec = {
 function render(sections: InfoSections, wants: (section: string) => boolean): RespReply {
   const blocks = Object.entries(sections).filter(([name]) => wants(name.toLowerCase())).map(([name, fields]) => {
     const lines = Object.entries(fields).map(([field, value]) => `${field}:${oneLine(String(value))}\r\n`);
-    return `# ${name.slice(0, 1).toUpperCase()}${name.slice(1)}\r\n${lines.join("")}`;
+    return `# ${name === "cpu" ? "CPU" : name.slice(0, 1).toUpperCase() + name.slice(1)}\r\n${lines.join("")}`;
   });
   return verbatim(blocks.join("\r\n"));
 }
@@ -72,6 +78,8 @@ function sections(server: ServerContext): InfoSections {
     persistence: { loading: 0, aof_enabled: 1 },
     stats: statsSection(server),
     replication: replicationSection(server, status),
+    cpu: cpuSection(),
+    cluster: { cluster_enabled: 0 },
     raft: raftSection(status),
     ...server.info(),
   };
@@ -84,13 +92,14 @@ function serverSection({ clock, startedAt, port }: ServerContext, status: Status
     redis_version: REDIS_VERSION,
     redis_mode: "standalone",
     run_id: `${status.cluster}${status.incarnation}`,
+    process_id: process.pid,
     tcp_port: port,
     uptime_in_seconds: uptime,
     uptime_in_days: Math.floor(uptime / 86_400),
   };
 }
 
-function statsSection({ counters }: ServerContext): Record<string, number> {
+function statsSection({ counters, subscriptions }: ServerContext): Record<string, number> {
   return {
     total_connections_received: counters.connectionsReceived,
     rejected_connections: counters.connectionsRejected,
@@ -98,6 +107,9 @@ function statsSection({ counters }: ServerContext): Record<string, number> {
     total_error_replies: counters.errorReplies,
     total_net_input_bytes: counters.bytesReceived,
     total_net_output_bytes: counters.bytesSent,
+    evicted_keys: 0,
+    pubsub_channels: subscriptions.names("channel").length,
+    pubsub_patterns: subscriptions.names("pattern").length,
     protocol_errors: counters.protocolErrors,
     authentication_failures: counters.authenticationFailures,
   };
@@ -156,17 +168,46 @@ function clocksAhead({ members }: Status): string {
   );
 }
 
-/** Uses a stale read, so that `INFO` works without a quorum. */
-async function keyspace({ node }: ServerContext): Promise<Record<string, string>> {
-  const size = await node.read({ type: "CountKeys", cf: "default" }, { consistency: "stale" });
-  if (E.isLeft(size) || size.right.type !== "Size" || size.right.count === 0) return {};
-  return { db0: `keys=${size.right.count},expires=0,avg_ttl=0` };
+async function keyspace(server: ServerContext): Promise<Record<string, string>> {
+  const size = await ask(server, { type: "CountKeys", cf: "default", withTtls: true });
+  if (size?.type !== "Size" || size.count === 0) return {};
+  // Log time stands still on an idle cluster.
+  const lag = Math.max(0, clusterTime(server) - (server.node.status().time ?? Infinity));
+  return {
+    db0: `keys=${size.count},expires=${size.ttls?.count ?? 0},avg_ttl=${
+      Math.max(0, Math.round((size.ttls?.meanMs ?? 0) - lag))
+    }`,
+  };
 }
 
-async function memory({ node }: ServerContext): Promise<Record<string, string | number>> {
-  const found = await node.read({ type: "Read", cf: "default", calls: [] }, { consistency: "stale" });
-  const scripts = E.isRight(found) && found.right.type === "Replies" ? found.right.scripts : 0;
-  return { number_of_cached_scripts: scripts ?? 0, maxmemory_policy: "noeviction" };
+async function expiredKeys(server: ServerContext): Promise<number> {
+  const found = await ask(server, { type: "GetExpired", cf: "default", after: Infinity });
+  return found?.type === "Expired" ? found.count : 0;
+}
+
+/** The memory of the process. With the SQLite store, the data is on disk, so no limit applies to it. */
+async function memory(server: ServerContext): Promise<Record<string, string | number>> {
+  const found = await ask(server, { type: "Read", cf: "default", calls: [] });
+  const { external, heapUsed, rss } = process.memoryUsage();
+  const sizes = Object.entries({ used_memory: heapUsed + external, used_memory_rss: rss, maxmemory: 0 });
+  return {
+    ...Object.fromEntries(
+      sizes.flatMap(([name, bytes]) => [[name, bytes], [`${name}_human`, `${(bytes / 2 ** 20).toFixed(2)}M`]]),
+    ),
+    number_of_cached_scripts: found?.type === "Replies" ? found.scripts ?? 0 : 0,
+    maxmemory_policy: "noeviction",
+  };
+}
+
+function cpuSection(): Record<string, string> {
+  const { system, user } = process.cpuUsage();
+  return { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) };
+}
+
+/** Uses a stale read, so that `INFO` works without a quorum. */
+async function ask({ node }: ServerContext, query: KvQuery): Promise<KvAnswer | undefined> {
+  const found = await node.read(query, { consistency: "stale" });
+  return E.isRight(found) ? found.right : undefined;
 }
 
 function oneLine(value: string): string {

@@ -35,8 +35,8 @@ export interface Credentials {
   readonly chain: readonly X509Certificate[];
 }
 
-/** Reads and validates the files. A `Left` is a message for the operator. */
-export function readCredentials(files: TlsFiles, id: NodeId): Either<string, Credentials> {
+/** Reads and validates the files of node `id`, or of a client port for null. A `Left` is a message for the operator. */
+export function readCredentials(files: TlsFiles, id: NodeId | null): Either<string, Credentials> {
   return pipe(
     E.Do,
     E.apSW("ca", readPem(files.ca)),
@@ -67,9 +67,10 @@ export function readCredentials(files: TlsFiles, id: NodeId): Either<string, Cre
 }
 
 /** Checks that node `id` can authenticate with `certificate`. */
-function check(certificate: X509Certificate, key: KeyObject, files: TlsFiles, id: NodeId): Either<string, void> {
+function check(certificate: X509Certificate, key: KeyObject, files: TlsFiles, id: NodeId | null): Either<string, void> {
   const cannot = `Cannot use the certificate in ${files.cert}`;
   if (!certificate.checkPrivateKey(key)) return E.left(`${cannot}: it does not match the private key in ${files.key}.`);
+  if (id === null) return E.right(undefined);
   const missing = missingUsages(certificate.raw);
   if (missing.length > 0) {
     return E.left(
@@ -92,10 +93,10 @@ export class CredentialSource {
   /** The credentials for new connections. */
   current: Credentials;
   readonly #files: TlsFiles;
-  readonly #id: NodeId;
+  readonly #id: NodeId | null;
   readonly #logs: CredentialLogs;
 
-  constructor(current: Credentials, { files, id, ...logs }: { files: TlsFiles; id: NodeId } & CredentialLogs) {
+  constructor(current: Credentials, { files, id, ...logs }: { files: TlsFiles; id: NodeId | null } & CredentialLogs) {
     this.current = current;
     this.#files = files;
     this.#id = id;

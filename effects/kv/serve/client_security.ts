@@ -1,0 +1,78 @@
+/**
+ * Loads the tokens and the certificate of a node's client ports, and reloads them when their files change.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
+import type { Tokens } from "../../runtime/http/token.ts";
+import { tokenFile } from "../../runtime/http/token_file.ts";
+import { BadInput } from "../../runtime/input/bad_input.ts";
+import type { Logger } from "../../runtime/logging/logger.ts";
+import { limitRepeats } from "../../runtime/logging/repeats.ts";
+import type { Problem } from "../../runtime/problem.ts";
+import { CredentialSource, readCredentials } from "../../runtime/transport/tls/credentials.ts";
+import type { ServerCertificate } from "../server_certificate.ts";
+import type { RaftKvSettings } from "./settings.ts";
+
+/** As for peer certificates. */
+const RELOAD_MS = 10_000;
+
+export interface ClientSecurity extends Tokens {
+  /** Returns the current certificate. Undefined without TLS. */
+  readonly tls: (() => ServerCertificate) | undefined;
+  /** Reloads the certificate until the result is closed, and calls `changed` with each new one. */
+  watch(changed: () => void): { close(): void };
+}
+
+export function clientSecurity(
+  settings: RaftKvSettings,
+  clock: Clock,
+  logger: Logger,
+): Either<Problem, ClientSecurity> {
+  const tokenIn = (path: string | undefined, otherwise?: string): Either<Problem, () => Option<string>> =>
+    path === undefined ? E.right(() => O.fromNullable(otherwise)) : tokenFile(path, clock, logger);
+  return pipe(
+    E.Do,
+    E.apSW("token", tokenIn(settings.tokenFile, settings.token)),
+    E.apSW("readToken", tokenIn(settings.readTokenFile)),
+    E.apSW("adminToken", tokenIn(settings.adminTokenFile)),
+    E.apSW("source", certificateSource(settings, clock, logger)),
+    E.filterOrElseW(
+      ({ adminToken, readToken, token }) => {
+        const secrets = [token, readToken, adminToken].flatMap((read) => O.toUndefined(read()) ?? []);
+        return new Set(secrets).size === secrets.length;
+      },
+      () => new BadInput("The token, the read-only token and the admin token must differ."),
+    ),
+    E.map(({ source, ...tokens }): ClientSecurity => ({
+      ...tokens,
+      tls: source && (() => ({ certificate: source.current.cert, key: source.current.key, ca: source.current.ca })),
+      watch(changed) {
+        const reload = (): void => {
+          if (source?.refresh()) changed();
+          cancel = clock.after(RELOAD_MS, reload);
+        };
+        let cancel: Cancel = source === undefined ? () => {} : clock.after(RELOAD_MS, reload);
+        return { close: () => cancel() };
+      },
+    })),
+  );
+}
+
+function certificateSource(
+  { clientTls: files }: RaftKvSettings,
+  clock: Clock,
+  logger: Logger,
+): Either<Problem, CredentialSource | undefined> {
+  if (files === undefined) return E.right(undefined);
+  const log = limitRepeats(logger, { clock, everyMs: 60_000 });
+  return pipe(
+    readCredentials(files, null),
+    E.bimap((why) => new BadInput(why), (first) => new CredentialSource(first, { files, id: null, log, logger })),
+  );
+}
