@@ -8,7 +8,7 @@ import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { right, some } from "../../either.ts";
 import { httpOf, inWorld, leaderOf, read, values, type World, write } from "./world.ts";
-import { isThorough, longTest } from "../../long.ts";
+import { longTest } from "../../long.ts";
 
 const IDS = ["1", "2", "3"];
 
@@ -72,7 +72,6 @@ longTest(
       assertEquals(await read(joined, 60), values(60));
       some(joined.node.status().lead);
 
-      if (!isThorough) return;
       // The lost nodes return and form a separate cluster, which must not affect this one.
       const lost = await Promise.all(
         IDS.filter((lost) => lost !== `${id}`).map((id) => world.start({ id, cluster })),

@@ -10,7 +10,7 @@ import { left, right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { errorIn } from "./world.ts";
-import { isThorough, longTest } from "../../long.ts";
+import { longTest } from "../../long.ts";
 import { fileURLToPath } from "node:url";
 
 /** Registers a test, by default a long one, with a temporary directory. Its processes are killed afterwards. */
@@ -163,13 +163,11 @@ test("a cluster keeps its data across Ctrl-C and a restart", async (folder, made
   first.tellGroup("SIGINT");
   assertEquals(await first.ended(), [0, ""], "every node has ended with exit code 0 too");
 
-  if (isThorough) { // an earlier test covers restarting a single node
-    const second = start();
-    await second.line();
-    assertEquals(await ask(`127.0.0.1:${port + 2}`, "GET", "key"), "value");
-    second.tellGroup("SIGTERM"); // as `timeout` and systemd do
-    assertEquals(await second.ended(), [0, ""]);
-  }
+  const second = start();
+  await second.line();
+  assertEquals(await ask(`127.0.0.1:${port + 2}`, "GET", "key"), "value");
+  second.tellGroup("SIGTERM"); // as `timeout` and systemd do
+  assertEquals(await second.ended(), [0, ""]);
 
   const moved = new CapturedOutput();
   assertEquals(await main(["start", "--data", folder, "--port", `${port + 20}`], moved), 1);
