@@ -107,11 +107,6 @@ function* inOrder(...parts: readonly Iterable<SystemRecord>[]): Generator<System
 }
 
 /** Encodes `records` in chunks of about `chunkSize` bytes. Every snapshot starts with these chunks. */
-export function encodeRecords(records: Iterable<SystemRecord>, chunkSize: number): readonly Bytes[] {
-  return [...chunksOf(records, chunkSize)];
-}
-
-/** The lazy form of {@linkcode encodeRecords}. */
 export function* chunksOf(records: Iterable<SystemRecord>, chunkSize: number): Generator<Bytes> {
   let writer = new Writer();
   for (const { key, value } of records) {
@@ -125,7 +120,7 @@ export function* chunksOf(records: Iterable<SystemRecord>, chunkSize: number): G
   if (writer.length > 0) yield writer.copy();
 }
 
-/** Decodes one chunk from {@linkcode encodeRecords}. */
+/** Decodes one chunk from {@linkcode chunksOf}. */
 export function decodeRecords(chunk: Bytes): readonly SystemRecord[] {
   const reader = new Reader(chunk);
   const records: SystemRecord[] = [];

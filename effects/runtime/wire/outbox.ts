@@ -4,13 +4,12 @@
  * @module
  */
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
-import type { Effect, Outbox } from "../../../core/outbox.ts";
+import type { Effect } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { BOOLEAN, BYTES, type Codec, list, option, OPTIONAL_VARINT, union, VARINT } from "./codec.ts";
 import { readEntries, writeEntries } from "./entry.ts";
 import { Enumeration } from "./enumeration.ts";
 import { readHardState, writeHardState } from "./hard_state.ts";
-import { readList, writeList } from "./list.ts";
 import { readMessage, readPeerMessage, writeMessage } from "./message.ts";
 import { REJECT_REASONS, ROLE_NAMES } from "./names.ts";
 import type { Reader } from "./reader.ts";
@@ -61,15 +60,6 @@ const EFFECT: Codec<Effect> = union<Effect>(
     Fault: { reason: FAULT_REASON },
   },
 );
-
-export function writeOutbox(writer: Writer, outbox: Outbox): void {
-  writeList(writer, outbox, writeEffect);
-}
-
-/** Reads the effects of a step. Byte fields are views of the input. */
-export function readOutbox(reader: Reader): Outbox {
-  return readList(reader, readEffect);
-}
 
 export function writeEffect(writer: Writer, effect: Effect): void {
   EFFECT.write(writer, effect);

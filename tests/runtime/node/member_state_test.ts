@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { Log } from "../../../core/log.ts";
 import { clusterOf, identify } from "../../../effects/runtime/node/metadata.ts";
-import { decodeRecords, encodeRecords, SystemState } from "../../../effects/runtime/node/system_state.ts";
+import { chunksOf, decodeRecords, SystemState } from "../../../effects/runtime/node/system_state.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import type { Found } from "../../../effects/runtime/storage/storage.ts";
 import { left, right } from "../../either.ts";
@@ -56,7 +56,7 @@ Deno.test("the system state round-trips through multiple chunks", () => {
   const state = new SystemState();
   state.setMembers({ ...NO_MEMBERS, voters: [1, 2, 3] }, { addresses: MEMBERS });
   for (let index = 1; index <= 100; index++) state.sessions.judge({ type: "Open", nonce: new Uint8Array(8) }, index);
-  const chunks = encodeRecords(state.records(), 64);
+  const chunks = [...chunksOf(state.records(), 64)];
   assertGreater(chunks.length, 10);
   const copy = new SystemState();
   copy.restore(chunks.flatMap((chunk) => decodeRecords(chunk)));

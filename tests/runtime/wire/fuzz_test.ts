@@ -16,11 +16,9 @@ import {
   endFrame,
   readMessage,
   readNode,
-  readOutbox,
   WireError,
   writeMessage,
   writeNode,
-  writeOutbox,
   Writer,
 } from "../../../effects/runtime/wire/mod.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
@@ -28,6 +26,7 @@ import { anyMessage } from "./arbitraries.ts";
 import { type Codec, observable } from "./round_trip.ts";
 import { EFFECTS, MESSAGES, NODES } from "./samples.ts";
 import { times } from "../../long.ts";
+import { readOutbox, writeOutbox } from "./outbox_codec.ts";
 import { FrameCollector } from "./frame_collector.ts";
 
 const ROUNDS = times(40_000);

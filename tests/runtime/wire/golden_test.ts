@@ -25,7 +25,6 @@ import {
   readHardState,
   readMessage,
   readNode,
-  readOutbox,
   readProposals,
   readSnapshot,
   writeAnnouncement,
@@ -37,7 +36,6 @@ import {
   writeHardState,
   writeMessage,
   writeNode,
-  writeOutbox,
   writeProposals,
   Writer,
   writeSnapshot,
@@ -45,6 +43,7 @@ import {
 import { right } from "../../either.ts";
 import { isGranted, testsThatNeed } from "../../permissions.ts";
 import { type Codec, observable } from "./round_trip.ts";
+import { readOutbox, writeOutbox } from "./outbox_codec.ts";
 import * as samples from "./samples.ts";
 
 const test = testsThatNeed("read");

@@ -6,15 +6,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import fc from "fast-check";
 import { type Effect, type Outbox, type RejectReason, type RoleName, step } from "../../../core/mod.ts";
-import {
-  decode,
-  encode,
-  readEffect,
-  readOutbox,
-  writeEffect,
-  writeMessage,
-  writeOutbox,
-} from "../../../effects/runtime/wire/mod.ts";
+import { decode, encode, readEffect, writeEffect, writeMessage } from "../../../effects/runtime/wire/mod.ts";
 import { plausibleMessages } from "../../core/properties/messages.ts";
 import { nodesOfEachRole } from "../../core/properties/pool.ts";
 import { PROFILES, schedules } from "../../core/properties/schedule.ts";
@@ -23,6 +15,7 @@ import { World } from "../../core/properties/world.ts";
 import { right } from "../../either.ts";
 import { assertRefused, assertRoundTrip, type Codec } from "./round_trip.ts";
 import { EFFECTS, FAULT_REASONS, MESSAGES, REFUSED_REASONS, ROLE_CHANGE_REASONS } from "./samples.ts";
+import { readOutbox, writeOutbox } from "./outbox_codec.ts";
 import { times } from "../../long.ts";
 
 const outboxes: Codec<Outbox> = { write: writeOutbox, read: readOutbox };

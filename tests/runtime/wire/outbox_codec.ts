@@ -1,0 +1,18 @@
+/**
+ * Encodes a whole outbox. The product encodes one effect at a time.
+ *
+ * @module
+ */
+import type { Outbox } from "../../../core/outbox.ts";
+import { readList, writeList } from "../../../effects/runtime/wire/list.ts";
+import { readEffect, writeEffect } from "../../../effects/runtime/wire/outbox.ts";
+import type { Reader } from "../../../effects/runtime/wire/reader.ts";
+import type { Writer } from "../../../effects/runtime/wire/writer.ts";
+
+export function writeOutbox(writer: Writer, outbox: Outbox): void {
+  writeList(writer, outbox, writeEffect);
+}
+
+export function readOutbox(reader: Reader): Outbox {
+  return readList(reader, readEffect);
+}
