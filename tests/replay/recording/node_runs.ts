@@ -4,16 +4,7 @@
  * @module
  */
 import fc from "fast-check";
-import {
-  bootstrap,
-  DEFAULT_OPTIONS,
-  type Message,
-  type Node,
-  type NodeId,
-  type Outbox,
-  proposal,
-  step,
-} from "../../../core/mod.ts";
+import { bootstrap, DEFAULT_OPTIONS, type Node, type NodeId, type Outbox, proposal } from "../../../core/mod.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import type { Disk } from "../../../effects/runtime/disk/disk.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
@@ -34,16 +25,10 @@ import type { Check } from "../../core/properties/check.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
 import type { Setup } from "../../core/properties/setup.ts";
 import { setups } from "../../core/properties/setups.ts";
-import { idsOf } from "../../../effects/runtime/host/host.ts";
 import { World } from "../../core/properties/world.ts";
 import { right } from "../../either.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
-
-export interface NodeRunStep {
-  readonly message: Message;
-  readonly after: Node;
-  readonly outbox: Outbox;
-}
+import { InstantHost, type NodeRunStep } from "./instant_host.ts";
 
 /** One run of a node, with the outcome of every step. */
 export interface NodeRun {
@@ -130,30 +115,12 @@ export function singleNodeRun(
   { commands, bytes = 20, compactEvery = Infinity, first = newNode() }: SingleNodeWorkload,
 ): NodeRun {
   const steps: NodeRunStep[] = [];
-  let node = first;
-  const tell = (message: Message): void => {
-    const [after, outbox] = step(node, message);
-    node = after;
-    steps.push({ message, after, outbox });
-    for (const effect of outbox) {
-      if (effect.type === "Persist") effect.then.forEach(tell);
-      if (effect.type === "Apply") tell({ type: "Applied", index: effect.entries[effect.entries.length - 1].index });
-    }
-  };
-  tell({ type: "Campaign" });
+  const host = new InstantHost(first, (step) => steps.push(step));
+  host.tell({ type: "Campaign" });
   for (let i = 1; i <= commands; i++) {
-    tell({ type: "Propose", ticket: i, entries: [proposal(Uint8Array.from({ length: bytes }, (_, at) => i + at))] });
-    if (i % compactEvery === 0) {
-      const { applied: index, configuration, term } = node;
-      tell({
-        type: "SnapshotAvailable",
-        index,
-        term,
-        configuration: idsOf(configuration),
-        data: Uint8Array.of(i & 255),
-      });
-      tell({ type: "Compact", index: index - 3 });
-    }
+    const data = Uint8Array.from({ length: bytes }, (_, at) => i + at);
+    host.tell({ type: "Propose", ticket: i, entries: [proposal(data)] });
+    if (i % compactEvery === 0) host.compact(Uint8Array.of(i & 255), 3);
   }
   return { id: 1, first, outbox: [], steps };
 }

@@ -27,7 +27,8 @@ import { idsOf } from "../../../effects/runtime/host/host.ts";
 import { anyMessage } from "../../runtime/wire/arbitraries.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { MESSAGES } from "../../runtime/wire/samples.ts";
-import { type NodeRunStep, randomNodeRuns, record, recordsOn } from "./node_runs.ts";
+import type { NodeRunStep } from "./instant_host.ts";
+import { randomNodeRuns, record, recordsOn } from "./node_runs.ts";
 import { longTest, times } from "../../long.ts";
 
 /** Tracks which variants each field has taken: present or absent, true or false, empty or not, or which tag. */

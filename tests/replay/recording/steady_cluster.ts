@@ -3,18 +3,7 @@
  *
  * @module
  */
-import {
-  bootstrap,
-  type Bytes,
-  type ConfigurationIds,
-  type Message,
-  type Node,
-  type NodeId,
-  options,
-  type Outbox,
-  proposal,
-  step,
-} from "../../../core/mod.ts";
+import { bootstrap, type Bytes, type Message, type NodeId, options, proposal } from "../../../core/mod.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { Disk, DiskFile } from "../../../effects/runtime/disk/disk.ts";
@@ -23,6 +12,7 @@ import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
 import { right } from "../../either.ts";
+import { InstantHost } from "./instant_host.ts";
 
 /** The workload. */
 export interface SteadyWorkload {
@@ -115,7 +105,7 @@ class Cluster {
   readonly #clock = new ManualClock();
   readonly #random: Random = seededRandom(1);
   readonly #ids: readonly NodeId[];
-  readonly #nodes: Node[];
+  readonly #hosts: readonly InstantHost[];
   readonly #counts: number[];
   readonly #disks: readonly ChunkDisk[];
   readonly #recorders: readonly Recorder[];
@@ -127,11 +117,18 @@ class Cluster {
     this.#compactEvery = compactEvery;
     this.#ids = Array.from({ length: nodes }, (_, i) => i + 1);
     const settings = right(options({ maxSizePerMsg: 1 << 20, maxInflightMsgs: 256 }));
-    this.#nodes = this.#ids.map((id) => right(bootstrap({ id, options: settings }, this.#ids)));
     this.#counts = this.#ids.map(() => 0);
     this.#disks = this.#ids.map(() => new ChunkDisk());
     this.#recorders = this.#disks.map(({ disk }) => fileRecorder({ disk, clock: this.#clock, ...recorder }));
-    this.#recorders.forEach((recorder, i) => recorder.begin(this.#nodes[i], []));
+    this.#hosts = this.#ids.map((id, i) => {
+      const node = right(bootstrap({ id, options: settings }, this.#ids));
+      this.#recorders[i].begin(node, []);
+      return new InstantHost(node, ({ after, message, outbox }) => {
+        this.#recorders[i].folded(message, after, outbox);
+        this.steps++;
+        this.#counts[i]++;
+      });
+    });
   }
 
   /** Replicates proposal `i`, with periodic ticks and compactions. */
@@ -140,21 +137,13 @@ class Cluster {
     this.tell(1, { type: "Propose", ticket: i, entries: [proposal(data)] });
     if (i % 8 === 0) this.#clock.pass(1);
     if (i % 64 === 0) { for (const id of this.#ids) this.tell(id, { type: "Tick", random: this.#random.next() }); }
-    if (i % this.#compactEvery === 0) { for (const id of this.#ids) this.#compact(id); }
+    if (i % this.#compactEvery === 0) { for (const host of this.#hosts) host.compact(Uint8Array.of(1), 16); }
   }
 
   /** Delivers a message and executes all resulting effects. */
   tell(id: NodeId, message: Message): void {
-    const inbox: [id: NodeId, message: Message][] = [[id, message]];
-    for (let at = 0; at < inbox.length; at++) {
-      const [to, message] = inbox[at];
-      const [after, outbox] = step(this.#nodes[to - 1], message);
-      this.#nodes[to - 1] = after;
-      this.#recorders[to - 1].folded(message, after, outbox);
-      this.steps++;
-      this.#counts[to - 1]++;
-      deliver(outbox, to, inbox);
-    }
+    const inFlight = [...this.#hosts[id - 1].tell(message)];
+    for (const next of inFlight) if ("to" in next) inFlight.push(...this.#hosts[next.to - 1].tell(next));
   }
 
   async close(): Promise<readonly Recorded[]> {
@@ -170,32 +159,5 @@ class Cluster {
       const segments = [...this.#disks[i].files].map(([name, chunks]) => ({ name, chunks }));
       return { id, segments, steps: this.#counts[i] };
     });
-  }
-
-  #compact(id: NodeId): void {
-    const { applied: index, configuration, log } = this.#nodes[id - 1];
-    const { voters, votersOutgoing, learners, learnersNext, autoLeave } = configuration;
-    const ids: ConfigurationIds = { voters, votersOutgoing, learners, learnersNext, autoLeave };
-    this.tell(id, {
-      type: "SnapshotAvailable",
-      index,
-      term: log.termAt(index),
-      configuration: ids,
-      data: Uint8Array.of(1),
-    });
-    this.tell(id, { type: "Compact", index: Math.max(0, index - 16) });
-  }
-}
-
-function deliver(outbox: Outbox, self: NodeId, inbox: [NodeId, Message][]): void {
-  for (const effect of outbox) {
-    if (effect.type === "Send") inbox.push([effect.message.to, effect.message]);
-    if (effect.type === "Persist") {
-      for (const then of effect.then) inbox.push(["to" in then ? then.to : self, then]);
-    }
-    if (effect.type === "Apply") {
-      const { index } = effect.entries[effect.entries.length - 1];
-      inbox.push([self, { type: "Applied", index }]);
-    }
   }
 }

@@ -3,40 +3,19 @@
  *
  * @module
  */
-import {
-  bootstrap,
-  type Bytes,
-  DEFAULT_OPTIONS as options,
-  type Message,
-  type Node,
-  proposal,
-  step,
-} from "../../../core/mod.ts";
+import { bootstrap, type Bytes, DEFAULT_OPTIONS as options, type Message, proposal } from "../../../core/mod.ts";
 import { type Run, runOf } from "../../../effects/replay/run/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { right } from "../../either.ts";
+import { InstantHost } from "../recording/instant_host.ts";
 import { timelineOf } from "./chaos.ts";
 
 /** Runs the node on the given messages. Disk writes and applies complete immediately. */
 export function singleNodeRun(inputs: readonly Message[]): Run {
   const first = right(bootstrap({ id: 1, options }, [1]));
-  let node: Node = first;
   const messages: Message[] = [];
-  const waiting: Message[] = [];
-  for (const message of inputs) {
-    waiting.push(message);
-    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      const [after, outbox] = step(node, next);
-      messages.push(next);
-      node = after;
-      for (const effect of outbox) {
-        if (effect.type === "Persist") waiting.push(...effect.then);
-        if (effect.type === "Apply") {
-          waiting.push({ type: "Applied", index: effect.entries[effect.entries.length - 1].index });
-        }
-      }
-    }
-  }
+  const host = new InstantHost(first, ({ message }) => messages.push(message));
+  for (const message of inputs) host.tell(message);
   return runOf(first, messages);
 }
 
