@@ -112,7 +112,9 @@ test("a flipped bit that changes a line's meaning is reported with file and line
         assert(timeline.left.message.startsWith(`${path}:`), timeline.left.message);
         refusals++;
       } else {
-        assertEquals(serializeStates(timeline.right), expected);
+        const at = damaged.findIndex((byte, i) => byte !== whole[i]);
+        const near = new TextDecoder().decode(damaged.subarray(Math.max(0, at - 40), at + 40));
+        assertEquals(serializeStates(timeline.right), expected, `with a flip at byte ${at}: ${near}`);
       }
     }
     assert(refusals > times(160, 10), `${refusals} refusals`);

@@ -3,7 +3,9 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { proposal } from "../../../core/entry.ts";
+import { SUPPORTED_VERSION } from "../../../effects/runtime/node/cluster_record.ts";
 import { jsonCodec } from "../../../effects/runtime/node/json_codec.ts";
+import type { Profile } from "../../../effects/runtime/node/metadata.ts";
 import { decodeResponse, encodeRequest } from "../../../effects/runtime/node/peer_rpc.ts";
 import { systemRandom } from "../../../effects/runtime/random/random.ts";
 import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
@@ -13,9 +15,14 @@ import { Cluster } from "./cluster.ts";
 Deno.test("a forwarded proposal from another term is rejected", async () => {
   const cluster = await Cluster.started(1);
   const leader = await cluster.leader();
-  const { address, cluster: name, term } = leader.status();
+  const { address, cluster: name, clusterId = null, term } = leader.status();
   // A hand-written peer, so that the test can send a delayed request.
   const local = { cluster: name, id: 2, incarnation: "00000000000000aa", address: O.none, clock: cluster.clock };
+  const profile: Profile = {
+    ...{ version: SUPPORTED_VERSION, appVersion: 0, lineage: { id: clusterId, origin: "", epoch: 0 } },
+    ...{ identifiedAt: 0, applied: 0, isEmpty: true, isRecorded: false, rolledBack: false },
+    ...{ starts: 1, startTokens: [], refusedToken: null, recipientRemoved: false },
+  };
   const handler = {
     admit: () => E.right(undefined),
     receive: () => {},
@@ -25,7 +32,7 @@ Deno.test("a forwarded proposal from another term is rejected", async () => {
     unreachable: () => {},
   };
   const opening = cluster.network.transport("node-2").open(
-    { ...local, random: systemRandom, logger: { log: () => {} } },
+    { ...local, profile: () => JSON.stringify(profile), random: systemRandom, logger: { log: () => {} } },
     handler,
   );
   const peer = right(await cluster.waitFor(opening));

@@ -8,9 +8,9 @@ Deno.test("a fully overridden rule is discarded", () => {
     conditions.set({ maxDelayMs: i }, { from: 1 });
     conditions.set({ maxDelayMs: i }, { to: 1 });
   }
-  assertEquals([conditions.size, conditions.of(1, 2).maxDelayMs, conditions.of(2, 1).maxDelayMs], [2, 100, 100]);
+  assertEquals([conditions.size, conditions.of(1, 2).mostDelayMs, conditions.of(2, 1).mostDelayMs], [2, 100, 100]);
   conditions.set({ maxDelayMs: 7, loss: 0.5 }, {});
-  assertEquals([conditions.size, conditions.of(1, 2).maxDelayMs], [1, 7]);
+  assertEquals([conditions.size, conditions.of(1, 2).mostDelayMs], [1, 7]);
 });
 
 Deno.test("a partly overridden rule keeps its other settings and links", () => {
