@@ -19,7 +19,8 @@ export const HEAD_BYTES = 64;
 export async function kindOfContent(head: Bytes, firstLine: () => Promise<string>): Promise<FileKind> {
   if (startsWithMagic(head, FORMATS.recording.magic, 4)) return "segment";
   const text = new TextDecoder(encodingOf(head)).decode(head).trimStart();
-  if (text.startsWith(`{"${HEADER_FIELD}":{`)) return "lines";
+  // The second line identifies a recording with a corrupt header, which would otherwise pass for a message log.
+  if (text.startsWith(`{"${HEADER_FIELD}":{`) || text.includes('\n{"segment":{')) return "lines";
   if (text.includes("\0")) return "other";
   if (/^(\{|$)/.test(text) && isEtcdHeader(await firstLine())) return "etcd";
   return text.startsWith('{"run"') ? "other" : "log";
