@@ -25,7 +25,7 @@ export async function dumpKeys(http: string, ask: Ask): Promise<Record<string, s
   };
   for (const family of ["default", "lock", "write"]) {
     for (let start: string | null = ""; start !== null;) {
-      const query = new URLSearchParams({ start, limit: "200", consistency: "stale" });
+      const query: URLSearchParams = new URLSearchParams({ start, limit: "200", consistency: "stale" });
       const { next, pairs }: Page = await (await fetch(`http://${http}/raw/${family}?${query}`)).json();
       for (const { expires, key, value } of pairs) {
         add(family, atob(key), value.length > 80 ? hash(Uint8Array.fromBase64(value)) : atob(value), expires);

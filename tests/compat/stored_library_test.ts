@@ -70,7 +70,7 @@ interface StoredQuickstart {
   readonly state: readonly unknown[];
   readonly fence: number;
   /** Of the three stores, then of the three jobs. */
-  readonly clusterIds: readonly string[];
+  readonly clusterIds: string[];
 }
 
 test("replicate gets its state of 660a114 back, and the fence of runOnLeader increases", () =>
@@ -150,7 +150,7 @@ function diary(): StateMachine<string, number, null, readonly Line[]> {
   return {
     codec: { command: jsonCodec(t.string), reply: jsonCodec(t.number) },
     due,
-    apply({ commands, time }) {
+    apply({ commands, time = 0 }) {
       if (time >= (due() ?? Infinity)) lines.push(["alarm", time]);
       return commands.map((text) => lines.push([text, time]));
     },
