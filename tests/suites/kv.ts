@@ -38,6 +38,7 @@ import "../kv/redis/client_connection_test.ts";
 import "../kv/redis/commands_test.ts";
 import "../kv/redis/errors_test.ts";
 import "../kv/redis/memory_test.ts";
+import "../kv/redis/monitoring_test.ts";
 import "../kv/redis/node_listener_test.ts";
 import "../kv/redis/parts_test.ts";
 import "../kv/redis/pipeline_test.ts";
