@@ -9,7 +9,7 @@ import { NO_ENTRIES, sameId } from "./entry.ts";
 import { type Handled, persistThen } from "./handled.ts";
 import type { Message } from "./message.ts";
 import type { Node } from "./node.ts";
-import { type Effect, type HardState, NO_EFFECTS, type Outbox } from "./outbox.ts";
+import { type Effect, type HardState, NO_EFFECTS, type Outbox, type Persist } from "./outbox.ts";
 import { isRoleChanged, roleChanged } from "./role_changed.ts";
 
 /** Completes a handler's result with the effects that follow from its change of state. */
@@ -18,24 +18,26 @@ export function deriveEffects(before: Node, message: Message, handled: Handled):
   if (after === before) return handled;
   const head = effects.at(0);
   if (head?.type === "Refused" || head?.type === "Fault") return [before, effects];
-  const persisted = withPersist(before, after, effects);
-  const applied = toApply(before, after);
-  const reported = isRoleChanged(before, after) ? reportRoleChange(before, message, after) : NO_EFFECTS;
-  return [after, applied.length + reported.length === 0 ? persisted : [...persisted, ...applied, ...reported]];
+  const begun = head?.type === "Persist" ? head : null;
+  const persist = toPersist(before, after, begun);
+  const outbox: Effect[] = persist === null ? [] : [persist];
+  for (const effect of effects) if (effect !== begun) outbox.push(effect);
+  for (const effect of toApply(before, after)) outbox.push(effect);
+  if (isRoleChanged(before, after)) return [after, [...outbox, ...reportRoleChange(before, message, after)]];
+  return [after, outbox];
 }
 
-/** Puts the changed state into a leading `Persist`. If the handler began one, its messages wait for this write. */
-function withPersist(before: Node, after: Node, effects: Outbox): Outbox {
+/** The step's one `Persist`, with the changed state. If the handler began one, its messages wait for this write. */
+function toPersist(before: Node, after: Node, begun: Persist | null): Persist | null {
   const voted = after.term !== before.term || !sameId(after.vote, before.vote);
   const moved = voted || after.commit !== before.commit;
   const entries = after.log === before.log ? NO_ENTRIES : after.log.written;
   const snapshot = after.pendingSnapshot === before.pendingSnapshot ? O.none : after.pendingSnapshot;
   const sync = voted || entries.length > 0 || O.isSome(snapshot);
-  if (!moved && !sync) return effects;
-  const head = effects.at(0);
-  const [{ then }, others] = head?.type === "Persist" ? [head, effects.slice(1)] : [persistThen(after, null), effects];
+  if (!moved && !sync) return begun;
+  const { then } = begun ?? persistThen(after, null);
   const hardState = moved ? O.some(hardStateOf(after)) : O.none;
-  return [{ type: "Persist", hardState, entries, snapshot, sync, then }, ...others];
+  return { type: "Persist", hardState, entries, snapshot, sync, then };
 }
 
 function hardStateOf({ term, vote, commit }: Node): HardState {
