@@ -378,7 +378,8 @@ function findTimingError(
       return `\`${name}\` must be a positive number of milliseconds, got ${formatValue(ms)}.`;
     }
   }
-  if (2 * heartbeatMs <= electionMs && electionTick < Infinity) return null;
+  // Released versions rounded the ratio, so they accepted up to two thirds.
+  if (1.5 * heartbeatMs <= electionMs && electionTick < Infinity) return null;
   return `\`heartbeatMs\` must be at most half of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
 }
 

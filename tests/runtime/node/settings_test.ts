@@ -36,6 +36,7 @@ for (const [overrides, message] of REFUSED) {
 const UNUSUAL: readonly Wishes[] = [
   { requestTimeoutMs: 1_000 / 3 },
   { requestTimeoutMs: Infinity },
+  { electionMs: 150, heartbeatMs: 100 },
   { sessions: { entries: 10, sessions: 10, rememberMs: 60_000.5 } },
   { electionMs: 1_000 / 3, heartbeatMs: 100 / 3 },
   { peers: { 2: "node-2", 3: "node-3" } }, // a plain object, like `cluster`
