@@ -159,9 +159,9 @@ export const RUNTIME: readonly Mutant[] = [
     }],
     description: "A nearly full disk neither rejects writes nor has its log compacted, so its node stops.",
     detector: only({}, {
-      plan: { seconds: 20, clients: 40, nodes: 3, electionMs: 500 },
+      plan: { seconds: 45, clients: 40, nodes: 3, electionMs: 500 },
       compaction: { entries: 100_000, keep: 1_000 },
-      events: [{ type: "lowDisks", at: 2_000, node: "leader", forMs: 18_000 }],
+      events: [{ type: "lowDisks", at: 2_000, node: "leader", forMs: 43_000 }],
     }),
     expected: ["Nodes do not stop by themselves", "Nodes start"],
   },
