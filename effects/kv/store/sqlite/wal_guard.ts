@@ -92,6 +92,13 @@ export class WalGuard {
     this.#end = scanWal(`${this.#path}-wal`, this.#end);
   }
 
+  /** Frees the space after the last commit. A transaction that has filled the disk would otherwise keep it. */
+  trim(): void {
+    this.changed();
+    const [path, size] = [`${this.#path}-wal`, Math.max(this.#end.bytes, WAL_HEADER)];
+    if (fs.statSync(path).size > size) fs.truncateSync(path, size);
+  }
+
   /** Call before a checkpoint. The WAL is synced first, so that a power failure cannot leave it behind the mark. */
   beginCheckpoint(): void {
     fsyncFile(`${this.#path}-wal`);

@@ -152,6 +152,7 @@ export class WritingConnection {
       } catch {
         // SQLite has already rolled the transaction back.
       }
+      this.#wal.trim();
       this.#tables = new Tables(this.#database); // Discards the buffered rows and their counts.
       return false;
     }
@@ -160,6 +161,8 @@ export class WritingConnection {
   #checkpoint(): void {
     if (this.#wal.isCheckpointed) return;
     try {
+      // The unused end of the WAL may be the only room for the database to grow.
+      if (this.#scratchBytes() === MIN_SCRATCH_BYTES) this.#wal.trim();
       this.#wal.beginCheckpoint();
       const row = this.#database.prepare("PRAGMA wal_checkpoint(PASSIVE)").get();
       // SQLite fsyncs the database only after a checkpoint that covers the whole WAL.
