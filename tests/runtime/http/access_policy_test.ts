@@ -6,7 +6,7 @@ import { AccessPolicy, type AccessRules } from "../../../effects/runtime/http/ac
 function statusOf(authority: string, rules: Partial<AccessRules> = {}, headers: HeadersInit = {}): number {
   const policy = new AccessPolicy({ token: () => O.none, insecure: false, hosts: [], origins: [], ...rules });
   const request = new Request("http://localhost/", { headers });
-  return O.toUndefined(policy.check({ request, authority, connection: undefined, needsToken: true }))?.status ?? 200;
+  return O.toUndefined(policy.check({ request, authority, connection: undefined, needed: "write" }))?.status ?? 200;
 }
 
 describe("AccessPolicy", () => {
