@@ -39,7 +39,7 @@ import type {
 } from "./command.ts";
 import { addDecimals, formatDecimal, parseDecimal } from "./decimal.ts";
 import { formatInt64, isInt64, parseInt64 } from "./int64.ts";
-import { newDeadline, withDetails } from "./key_changes.ts";
+import { type DetailedCount, newDeadline } from "./key_changes.ts";
 import type { KeySpace } from "./key_space.ts";
 import { Tree } from "./tree.ts";
 
@@ -118,7 +118,7 @@ function* setMany(space: KeySpace, { type, cf, pairs }: SetMany | SetNew): Steps
   return type === "SetNew" ? WRITTEN : count(pairs.length);
 }
 
-function* remove(space: KeySpace, { cf, keys }: Delete): Steps<Count> {
+function* remove(space: KeySpace, { cf, keys }: Delete): Steps<DetailedCount> {
   const removed: Bytes[] = [];
   for (const key of keys) {
     if (space.has(cf, key)) {
@@ -127,7 +127,7 @@ function* remove(space: KeySpace, { cf, keys }: Delete): Steps<Count> {
     }
     yield;
   }
-  return removed.length === keys.length ? count(keys.length) : withDetails(count(removed.length), { removed });
+  return removed.length === keys.length ? count(keys.length) : { ...count(removed.length), removed };
 }
 
 function overwrite(space: KeySpace, command: AppendValue | SetRange): Count | Failed {
@@ -142,14 +142,14 @@ function overwrite(space: KeySpace, command: AppendValue | SetRange): Count | Fa
   return count(result.length);
 }
 
-function setBit(space: KeySpace, { cf, key, offset, on }: SetBit): Count | Failed {
+function setBit(space: KeySpace, { cf, key, offset, on }: SetBit): DetailedCount | Failed {
   const [at, bit] = [Math.floor(offset / 8), 0x80 >> offset % 8];
   if (at >= MAX_VALUE_LENGTH) return failed("TooLong");
   const value = grown(space, O.toUndefined(space.getString(cf, key)) ?? NO_BYTES, at + 1);
   const wasOn = (value[at] & bit) !== 0;
   value[at] = on ? value[at] | bit : value[at] & ~bit;
   space.update(cf, key, value);
-  return withDetails(count(wasOn ? 1 : 0), { length: value.length });
+  return { ...count(wasOn ? 1 : 0), length: value.length };
 }
 
 function increment(space: KeySpace, { cf, key, by }: Increment): SingleReply {
@@ -184,7 +184,7 @@ function take(space: KeySpace, { cf, key }: Take): Written {
   return { type: "Written", written: O.isSome(old), old };
 }
 
-function* copy(space: KeySpace, { cf, key, to, replace, remove }: Copy): Steps<Count | Failed> {
+function* copy(space: KeySpace, { cf, key, to, replace, remove }: Copy): Steps<DetailedCount | Failed> {
   if (!space.has(cf, key)) return failed("NoKey");
   if (!replace && space.has(cf, to)) return failed("Exists");
   const value = O.toUndefined(space.get(cf, key)) ?? NO_BYTES;
@@ -196,7 +196,7 @@ function* copy(space: KeySpace, { cf, key, to, replace, remove }: Copy): Steps<C
     }
     space.put(cf, to, value, attributes);
   }
-  return withDetails(count(value.length), { isCollection: attributes.type !== "string" });
+  return attributes.type === "string" ? count(value.length) : { ...count(0), isCollection: true };
 }
 
 function* copyTrees({ elements, journal }: KeySpace, from: number): Steps<number> {

@@ -16,30 +16,33 @@ import { isQuery } from "./transaction_codec.ts";
 
 export type { AllDeleted, KeyChange } from "./events.ts";
 
-/** What watchers need beyond a `Count`. */
-interface Details {
+/** A `Count` with what its events need beyond the command. It stays in the state machine and its watch events. */
+export interface DetailedCount extends Count {
   /** `Delete`: the keys that existed, if not all did. */
   readonly removed?: readonly Bytes[];
   /** `SetBit`: the new length of the value. */
   readonly length?: number;
-  /** `Copy`. */
-  readonly isCollection?: boolean;
+  /** `Copy`: set for a collection. */
+  readonly isCollection?: true;
 }
-
-/** Kept beside the reply, because the fields of `Count` are public. */
-const DETAILS = new WeakMap<KvReply, Details>();
 
 const UNCHANGED: Failed = { type: "Failed", reason: "NoKey" };
 const DONE: Written = { type: "Written", written: true, old: O.none };
 const EVENT_BYTES = 256;
 
-export function withDetails(reply: Count, details: Details): Count {
-  DETAILS.set(reply, details);
-  return reply;
+/** The reply for the proposer, whose fields are public. */
+export function withoutDetails(reply: KvReply): KvReply {
+  if (reply.type === "Executed") return { ...reply, replies: reply.replies.map(plainCount) };
+  return plainCount(reply);
+}
+
+function plainCount<A extends KvReply | Executed["replies"][number]>(reply: A): A | Count {
+  const isDetailed = reply.type === "Count" && ("removed" in reply || "length" in reply || "isCollection" in reply);
+  return isDetailed ? { type: "Count", count: reply.count } : reply;
 }
 
 /** The part of a reply that {@linkcode eventsOf} needs: undefined if it needs none, null if nothing changed. */
-export function toWatchers(command: KvCommand, reply: KvReply): KvReply | null | undefined {
+export function toWatchers(command: KvCommand, reply: Exclude<KvReply, Count> | DetailedCount): KvReply | null | undefined {
   switch (reply.type) {
     case "Failed":
       return null;
@@ -51,9 +54,9 @@ export function toWatchers(command: KvCommand, reply: KvReply): KvReply | null |
     case "Count":
       if (command.type === "Publish") return undefined;
       if (command.type === "SetRange") return command.value.length === 0 ? null : reply;
-      if (command.type === "SetBit") return { type: "Count", count: DETAILS.get(reply)?.length ?? 0 };
+      if (command.type === "SetBit") return { type: "Count", count: reply.length ?? 0 };
       if (command.type === "AppendValue" || command.type === "Copy") return reply;
-      return reply.count === 0 ? null : DETAILS.has(reply) ? reply : undefined;
+      return reply.count === 0 ? null : reply.removed !== undefined ? reply : undefined;
     case "Executed":
       return command.type === "Transaction" && reply.executed ? executedSteps(command, reply) : null;
     case "Ran":
@@ -96,7 +99,8 @@ export function eventsOf({ command, reply, time }: Applied): readonly KvEvent[] 
   const { cf } = command;
   const written = (key: Bytes, value: Bytes): KeySet => ({ type: "Set", cf, key, length: value.length, value });
   const deleted = (key: Bytes): KeyDeleted => ({ type: "Deleted", cf, key });
-  const [length, details] = reply?.type === "Count" ? [reply.count, DETAILS.get(reply)] : [0];
+  const details: DetailedCount | undefined = reply?.type === "Count" ? reply : undefined;
+  const length = details?.count ?? 0;
   switch (command.type) {
     case "Set":
     case "CompareAndSet":

@@ -16,7 +16,7 @@ import { kvCommandCodec } from "./command_codec.ts";
 import { execute } from "./execute.ts";
 import { ExpiredKeys } from "./expired_keys.ts";
 import { mayGrow } from "./growth.ts";
-import { toWatchers, watchedBytes } from "./key_changes.ts";
+import { toWatchers, watchedBytes, withoutDetails } from "./key_changes.ts";
 import { KeySpace } from "./key_space.ts";
 import { kvMerging } from "./merging.ts";
 import type { KvAnswer, KvQuery } from "./query.ts";
@@ -47,6 +47,8 @@ export function kvStateMachine(
   const allPages = [space.elements, space.registries.pages];
   let appliedTime = 0;
   let swept: readonly Bytes[] = [];
+  /** For the last batch, the replies that watchers need more of than the proposer got. */
+  const detailed = new Map<KvReply, KvReply>();
   let hasGarbage = false;
 
   function* applyBatch(batch: Batch<KvCommand, KvReply>): Steps<readonly KvReply[] | Promise<readonly KvReply[]>> {
@@ -56,6 +58,7 @@ export function kvStateMachine(
     swept = stamped ? yield* space.sweep() : [];
     for (const key of swept) expired.add(key);
     const replies: KvReply[] = [];
+    if (detailed.size > 0) detailed.clear();
     for (const command of commands) {
       const work: Work<KvReply> = command.type === "Run"
         ? engine.apply(command)
@@ -64,7 +67,10 @@ export function kvStateMachine(
         : mayAmplify(command)
         ? executeLimited(space, command)
         : execute(space, command);
-      if (replies.push(isSteps(work) ? yield* work : work) < commands.length) yield;
+      const full = isSteps(work) ? yield* work : work;
+      const reply = withoutDetails(full);
+      if (reply !== full) detailed.set(reply, full);
+      if (replies.push(reply) < commands.length) yield;
     }
     for (const pages of allPages) if (pages.isDirty) yield* pages.flush();
     hasGarbage = allPages.some((pages) => pages.hasGarbage);
@@ -109,7 +115,7 @@ export function kvStateMachine(
       const next = Math.min(space.nextDeadline, hasGarbage ? appliedTime + GARBAGE_INTERVAL_MS : Infinity);
       return next < Infinity ? next : null;
     },
-    toWatchers,
+    toWatchers: (command, reply) => toWatchers(command, detailed.get(reply) ?? reply),
     watchedBytes,
     expiredToWatchers: () =>
       swept.length === 0

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { type KvCommand, kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
 import type { Copy, Lifetime, Transaction, TransactionStep } from "../../../effects/kv/machine/command.ts";
-import { keyChanges, toWatchers } from "../../../effects/kv/machine/key_changes.ts";
+import { keyChanges } from "../../../effects/kv/machine/key_changes.ts";
 import { bytes } from "../../bytes.ts";
 import { apply, cas, pairsOf, set } from "../store/kv_support.ts";
 
@@ -108,7 +108,7 @@ Deno.test("key changes describe exactly the effects of each command", async () =
   const machine = kvStateMachine(memoryStore());
   for (const [i, [command, expected]] of CASES.entries()) {
     const [reply] = await apply(machine, i + 1, [command]);
-    const told = toWatchers(command, reply);
+    const told = machine.toWatchers?.(command, reply);
     const changes = told === null ? [] : keyChanges({
       time: 0,
       command,

@@ -10,7 +10,6 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { ofVoters } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { KvCommand, KvReply } from "../../../effects/kv/machine/command.ts";
-import { toWatchers } from "../../../effects/kv/machine/key_changes.ts";
 import type { KvAnswer, KvQuery } from "../../../effects/kv/machine/query.ts";
 import { kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
@@ -181,7 +180,7 @@ export class FakeNode implements RespNode {
     const [reply] = await this.#machine.apply({ commands: [command], index, time, records: () => [] });
     const expired = this.#machine.expiredToWatchers?.();
     if (expired !== undefined) this.emit({ type: "TimePassed", index, time, expired });
-    const kept = toWatchers(command, reply);
+    const kept = this.#machine.toWatchers?.(command, reply);
     if (kept !== null) {
       this.emit({ type: "Applied", index, time, command, ...kept === undefined ? {} : { reply: kept } });
     }
