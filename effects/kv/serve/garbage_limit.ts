@@ -12,7 +12,8 @@ const CHECK_MS = 20;
 
 /** A forced collection pauses the node for tens of milliseconds, so it runs only near the limit and if it can help. */
 export function needsCollection(budget: number, rss: number, growth: number): boolean {
-  return rss > 0.8 * budget && growth > budget / 16;
+  // The allocator keeps freed buffers, so the process shrinks slowly and collections must start well below the limit.
+  return rss > 0.65 * budget && growth > budget / (rss > 0.8 * budget ? 32 : 16);
 }
 
 /** Forces a garbage collection whenever the process approaches `budget` bytes, until it is closed. */
