@@ -42,7 +42,10 @@ function plainCount<A extends KvReply | Executed["replies"][number]>(reply: A): 
 }
 
 /** The part of a reply that {@linkcode eventsOf} needs: undefined if it needs none, null if nothing changed. */
-export function toWatchers(command: KvCommand, reply: Exclude<KvReply, Count> | DetailedCount): KvReply | null | undefined {
+export function toWatchers(
+  command: KvCommand,
+  reply: Exclude<KvReply, Count> | DetailedCount,
+): KvReply | null | undefined {
   switch (reply.type) {
     case "Failed":
       return null;

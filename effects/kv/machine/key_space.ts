@@ -7,6 +7,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { equalBytes } from "../../runtime/bytes.ts";
 import { fail, WRONG_TYPE } from "../engine/errors.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
 import type { ColumnFamily, Pairs, StoredFamily } from "../store/pair.ts";
@@ -35,6 +36,43 @@ const ROW_BYTES = 320;
 /** Clearing a family copies the memtable, which is kept for a rollback. */
 const CLEAR_BYTES = 1 << 20;
 
+const MAX_HOT_KEYS = 2_048;
+const MAX_HOT_KEY_BYTES = 256;
+
+/** The stored attributes of recently used keys, or null for a key without rows. A script uses few keys many times. */
+class HotKeys {
+  readonly #byHash = new Map<number, { readonly key: Bytes; readonly attributes: Attributes | null }>();
+
+  get(key: Bytes): Attributes | null | undefined {
+    const found = this.#mayHave(key) ? this.#byHash.get(smallHash(key)) : undefined;
+    return found !== undefined && equalBytes(found.key, key) ? found.attributes : undefined;
+  }
+
+  add(key: Bytes, attributes: Attributes | null): void {
+    if (this.#byHash.size >= MAX_HOT_KEYS) this.clear();
+    if (key.length <= MAX_HOT_KEY_BYTES) this.#byHash.set(smallHash(key), { key: key.slice(), attributes });
+  }
+
+  delete(key: Bytes): void {
+    if (this.#mayHave(key)) this.#byHash.delete(smallHash(key));
+  }
+
+  clear(): void {
+    this.#byHash.clear();
+  }
+
+  #mayHave({ length }: Bytes): boolean {
+    return this.#byHash.size > 0 && length <= MAX_HOT_KEY_BYTES;
+  }
+}
+
+/** FNV-1a, cut to a size that V8 stores without allocating. */
+function smallHash(key: Bytes): number {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key[i], 0x01000193);
+  return hash >>> 2;
+}
+
 export class KeySpace {
   readonly journal: Journal = new Journal();
   readonly elements: Pages;
@@ -44,6 +82,7 @@ export class KeySpace {
   time = 0;
   /** A lower bound of all stored deadlines. */
   #nextDeadline = 0;
+  readonly #hot = new HotKeys();
 
   constructor(readonly store: PairStore) {
     this.elements = new Pages(store, "elements", this.journal);
@@ -59,9 +98,13 @@ export class KeySpace {
 
   /** The type, deadline and root of a key in the `default` family, if it exists. */
   describe(key: Bytes): Attributes | undefined {
-    const attributes = this.#attributesOf("default", key);
-    if (attributes !== PLAIN_STRING) return attributes.deadline > this.time ? attributes : undefined;
-    return O.isSome(this.#storedLength("default", key)) ? attributes : undefined;
+    let known = this.#hot.get(key);
+    if (known === undefined) {
+      const attributes = this.#attributesOf("default", key);
+      known = attributes !== PLAIN_STRING || O.isSome(this.#storedLength("default", key)) ? attributes : null;
+      this.#hot.add(key, known);
+    }
+    return known !== null && known.deadline > this.time ? known : undefined;
   }
 
   /** The value of a string; none for a missing key or a collection. */
@@ -163,6 +206,8 @@ export class KeySpace {
       this.elements.reset();
     }
     this.journal.keep(CLEAR_BYTES);
+    this.#hot.clear();
+    this.journal.undo?.push(() => this.#hot.clear());
     for (const family of families) {
       const undo = this.store.clear(family);
       this.journal.undo?.push(undo);
@@ -191,6 +236,7 @@ export class KeySpace {
   /** Drops everything cached. Call after the store was restored. */
   reset(): void {
     this.journal.commit();
+    this.#hot.clear();
     this.elements.reset();
     this.registries.pages.reset();
     this.#nextDeadline = this.store.keepsAttributes !== true || this.store.count("due") === 0 ? Infinity : 0;
@@ -234,6 +280,8 @@ export class KeySpace {
 
   #attributesOf(cf: ColumnFamily, key: Bytes): Attributes {
     if (cf !== "default" || this.#nextDeadline === Infinity && !this.elements.isUsed) return PLAIN_STRING;
+    const known = this.#hot.get(key);
+    if (known !== undefined) return known ?? PLAIN_STRING;
     const row = this.store.get("attributes", key);
     return O.isSome(row) ? decodeAttributes(row.value) : PLAIN_STRING;
   }
@@ -256,11 +304,13 @@ export class KeySpace {
   }
 
   #write(family: StoredFamily, key: Bytes, value: Bytes | null): void {
+    const isKey = family === "default" || family === "attributes";
     if (this.journal.undo !== null) {
-      const previous = O.toNullable(this.store.get(family, key));
+      const previous = isKey && this.#hot.get(key) === null ? null : O.toNullable(this.store.get(family, key));
       this.journal.keep(ROW_BYTES + (previous?.length ?? 0) + WRITE_COPIES * (key.length + (value?.length ?? 0)));
       this.journal.undo.push(() => this.#write(family, key, previous));
     }
+    if (isKey) this.#hot.delete(key);
     if (value === null) this.store.remove(family, key);
     else this.store.put(family, key, value);
   }

@@ -10,7 +10,7 @@ import { formatDouble } from "../../engine/doubles.ts";
 import { error, type Protocol, type RespReply } from "../../engine/reply.ts";
 import type { Steps } from "../../engine/steps.ts";
 import { REDIS_VERSION } from "../../engine/version.ts";
-import { asText, fromLatin1 } from "../../engine/words.ts";
+import { asLatin1, asText, fromLatin1 } from "../../engine/words.ts";
 import { WORD_BYTES } from "../../machine/cluster_limits.ts";
 import { type Arguments, type Library, LuaError, type Task, toNumber, toText } from "../arguments.ts";
 import { meter } from "../meter.ts";
@@ -37,6 +37,11 @@ const [MAJOR, MINOR, PATCH] = REDIS_VERSION.split(".").map(Number);
 const REPL_ALL = 3;
 const COMMAND_COST = 25;
 const STEP_COST = 10;
+
+const sharedWords = new Map<string, Bytes>();
+const [MAX_SHARED_WORDS, MAX_SHARED_LENGTH] = [4_096, 64];
+/** V8 copies shorter substrings. */
+const MIN_SLICE_LENGTH = 13;
 
 export const REDIS: Library<RedisState> = {
   ...{ LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 },
@@ -99,7 +104,7 @@ function* execute(values: readonly Value[], state: RedisState): Task<RespReply> 
     const word = typeof value === "number" ? formatDouble(value) : value;
     if (typeof word !== "string") return error("ERR Lua redis lib command arguments must be strings or integers");
     meter.allocate(word.length, word.length + WORD_BYTES);
-    request.push(fromLatin1(word));
+    request.push(bytesOf(word));
   }
   meter.execute(COMMAND_COST);
   state.isInCommand = true;
@@ -111,6 +116,19 @@ function* execute(values: readonly Value[], state: RedisState): Task<RespReply> 
   }
   state.isInCommand = false;
   return next.value;
+}
+
+/** Scripts repeat their command names, fields and keys, and allocating bytes for them costs more than a lookup. */
+function bytesOf(word: string): Bytes {
+  if (word.length > MAX_SHARED_LENGTH) return fromLatin1(word);
+  let bytes = sharedWords.get(word);
+  if (bytes === undefined) {
+    if (sharedWords.size >= MAX_SHARED_WORDS) sharedWords.clear();
+    bytes = fromLatin1(word);
+    // `word` may be a slice that keeps a long string alive.
+    sharedWords.set(word.length < MIN_SLICE_LENGTH ? word : asLatin1(bytes), bytes);
+  }
+  return bytes;
 }
 
 function replyTable({ values }: Arguments, fields: (text: string) => Record<string, Value>): Table {
