@@ -24,6 +24,7 @@ import "../replay/findings/backlogs_test.ts";
 import "../replay/findings/findings_test.ts";
 import "../replay/foreign/figure2_test.ts";
 import "../replay/foreign/libraries_test.ts";
+import "../replay/foreign/pasted_test.ts";
 import "../replay/foreign/readers_test.ts";
 import "../replay/fork/fork_test.ts";
 import "../replay/hints/find_hints_test.ts";

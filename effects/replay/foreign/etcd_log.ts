@@ -10,7 +10,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { NodeStatus, RefusalReason } from "../message_log/log_event.ts";
 import { describePosition, isNewer } from "../safety/leader_logs.ts";
 import { violation } from "../safety/rules.ts";
-import type { Reading } from "./fields.ts";
+import { MALFORMED, type Reading } from "./fields.ts";
 
 const ID = String.raw`([\da-f]{1,20})`;
 const NUMBER = String.raw`(\d{1,15})`;
@@ -179,7 +179,7 @@ export class EtcdLogReader {
     granted: boolean,
     { from, last, term }: { readonly from: NodeId; readonly term: number; readonly last: EntryId },
   ): readonly Reading[] {
-    const isPreVote = text.includes("PreVote");
+    const isPreVote = saysPreVote(text);
     const request = voteRequest(isPreVote, from, node, term, last);
     const type = isPreVote ? "RequestPreVoteResponse" : "RequestVoteResponse";
     const readings: Reading[] = [
@@ -217,7 +217,7 @@ export class EtcdLogReader {
 
 /** A pattern whose first group is the id before it, if there is one. */
 function rule(parts: TemplateStringsArray, ...values: readonly string[]): RegExp {
-  return new RegExp(String.raw`(?:(?<![\w.:-])([\da-f]{1,16}) )?${String.raw(parts, ...values)}`);
+  return new RegExp(String.raw`(?:(?<![\w.:…-])([\da-f]{1,16}) )?${String.raw(parts, ...values)}`);
 }
 
 const ATTRIBUTES = new Map<string, RegExp>();
@@ -238,6 +238,12 @@ function position(term: string | undefined, index: string | undefined): EntryId 
   return { index: Number(index), term: Number(term) };
 }
 
+/** raft-rs says "vote" for both kinds, and appends the message type, which a line that is cut short has lost. */
+function saysPreVote(text: string): boolean {
+  if (text.includes("raft_id") && !/Msg\w{0,10}Vote/.test(text)) throw MALFORMED;
+  return text.includes("PreVote");
+}
+
 /** A line gives the node's current term, and a pre-vote asks for the next one. */
 function voteRequest(isPreVote: boolean, from: NodeId, to: NodeId, term: number, last: EntryId): PeerMessage {
   return isPreVote
@@ -246,12 +252,12 @@ function voteRequest(isPreVote: boolean, from: NodeId, to: NodeId, term: number,
 }
 
 function sentRequest({ idOf, node, text }: Line, to: string, term: number, last: EntryId): Reading {
-  return { node, happened: { sent: voteRequest(text.includes("PreVote"), node, idOf(to), term, last) } };
+  return { node, happened: { sent: voteRequest(saysPreVote(text), node, idOf(to), term, last) } };
 }
 
 function receivedVote({ idOf, node, text }: Line, voter: string, term: number, granted: boolean): readonly Reading[] {
   const from = idOf(voter);
-  const message: PeerMessage = text.includes("PreVote")
+  const message: PeerMessage = saysPreVote(text)
     ? { type: "RequestPreVoteResponse", from, to: node, term: granted ? term + 1 : term, granted }
     : { type: "RequestVoteResponse", from, to: node, term, granted };
   return from === node ? [] : [{ node, happened: { message } }];

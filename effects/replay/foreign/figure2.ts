@@ -105,7 +105,9 @@ export class Figure2Reader {
   get gap(): string | null {
     const { count, receivers: { size }, runs } = this.#calls;
     const isGrouped = runs === size && (size === 1 || count > 2 * size);
-    return isGrouped && count > 0 ? "its calls are grouped by receiver" : null;
+    return isGrouped && count > 0
+      ? "its calls are grouped by receiver; sort all nodes' lines into one file by time"
+      : null;
   }
 
   /** Call when the next test begins. */

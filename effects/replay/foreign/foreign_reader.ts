@@ -13,6 +13,7 @@ import {
   type LogFormat,
   MAX_LINE_CHARS,
   NodeNames,
+  withoutColors,
 } from "../message_log/log_event.ts";
 import { isFromPeer } from "../run/message_origin.ts";
 import { many } from "../timeline/describe.ts";
@@ -33,8 +34,8 @@ const MAX_WRAPPERS = 2;
 const MAX_DEFAULT_LINE_CHARS = 4_096;
 const MAX_LINES_LISTED = 5;
 
-// deno-lint-ignore no-control-regex
-const COLORS = /\x1b\[[\d;]{0,20}m/g;
+/** A number before an ellipsis or a pager's mark may have lost digits. */
+const CUT_NUMBER = /(?<!\d)\d+(?=\.\.\.|…|>\s*$)/g;
 /** raft-rs logs a message before it sets the sender and, except in votes, the term. */
 const RAFT_RS_SEND = /\bSending from (\d{1,20}) to \d/;
 const FIGURE_2_FIELD = /\b(?:prev_?log_?(?:index|entry)|last_?log_?index|vote_?granted)["']?[:=]/i;
@@ -62,7 +63,7 @@ export class ForeignReader implements EventReader {
     this.#transcript = new TranscriptReader((text) => names.idOf(text));
     this.#figure2 = new Figure2Reader(names.idOf);
     this.#etcdLog = new EtcdLogReader({ idOf: names.idOf, nameOf: names.nameOf, fromHex: this.#fromHex });
-    this.#hashicorpLog = new HashicorpLogReader(names.idOf);
+    this.#hashicorpLog = new HashicorpLogReader(names);
   }
 
   get format(): LogFormat {
@@ -106,7 +107,7 @@ export class ForeignReader implements EventReader {
     try {
       if (raw.length >= MAX_LINE_CHARS) throw MALFORMED;
       // Text that was copied from a web page may have no-break spaces.
-      const text = (raw.includes("\x1b") ? raw.replace(COLORS, "") : raw).replaceAll("\u00a0", " ");
+      const text = withoutColors(raw).replaceAll("\u00a0", " ");
       const readings = this.#readMessages(text) ?? this.#readDefaultLine(text.slice(0, MAX_DEFAULT_LINE_CHARS));
       if (readings === null) return this.#skip(text);
       const at = readings.length === 0 ? null : timeOf(text);
@@ -189,6 +190,8 @@ export class ForeignReader implements EventReader {
       return event === null ? [] : this.#count("etcd-trace", [event], "message" in event.happened ? 1 : 0);
     }
     const sender = text.includes("Sending from") ? RAFT_RS_SEND.exec(text)?.[1] : undefined;
+    // Every logger of raft-rs has the node's id, so a line without it is incomplete.
+    if (sender !== undefined && !text.includes("raft_id")) throw MALFORMED;
     if (sender !== undefined && fields.get("from")?.[0] === undefined) fields.set("from", [sender]);
     const found = translateMessage(fields, idOf);
     const format = isEtcd ? "etcd" : sender !== undefined || text.includes("msg_type: ") ? "raft-rs" : "tinykv";
@@ -214,12 +217,15 @@ export class ForeignReader implements EventReader {
     return readings;
   }
 
-  #readDefaultLine(text: string): readonly Reading[] | null {
+  #readDefaultLine(whole: string): readonly Reading[] | null {
+    const text = whole.replace(CUT_NUMBER, "");
     const etcd = this.#etcdLog.read(text, this.#line);
     const readings = etcd ?? this.#hashicorpLog.read(text);
+    if (readings === null && text !== whole && / at term (?!\d)/.test(text)) throw MALFORMED;
     if (readings === null) return null;
     this.#defaultFormat ??= etcd === null ? "hashicorp-log" : this.#etcdLog.isRaftRs ? "raft-rs-log" : "etcd-log";
-    if (readings.length > 0) this.#defaultLines++;
+    if (readings.length === 0) return null;
+    this.#defaultLines++;
     if (this.#messageFormat === null) return readings;
     // Tests set roles directly, and solutions adapt etcd's lines freely. Only a start is still certain.
     if (this.#messageFormat === "tinykv" || this.#messageFormat === "figure-2" || this.#isGoTest) {

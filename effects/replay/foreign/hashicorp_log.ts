@@ -7,7 +7,7 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import type { RefusalReason, Remark } from "../message_log/log_event.ts";
+import type { NodeNames, RefusalReason, Remark } from "../message_log/log_event.ts";
 import type { Reading } from "./fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";
 
@@ -20,6 +20,7 @@ const MESSAGE = new RegExp(
     "(?<granted>(?:pre-)?vote granted)",
     "(?<won>election won)",
     "(?<quorum>failed to contact quorum)",
+    "(?<excluded>(?:heartbeat timeout reached, )?not part of (?:a )?stable configuration)",
     "(?<failed>failed to (?:make requestVote RPC|appendEntries to|heartbeat to))",
     "(?<resumed>pipelining replication)",
     "rejecting (?:pre-)?vote (?:request )?(?:from \\S{1,255} )?since (?<refusal>we have|our last|node is not)",
@@ -31,6 +32,9 @@ const SERVER =
 const PEER = /\b(?:peer|from|candidate)(?:"?[=:]"?| (?=[^=]{1,255}$))([^\s",]{1,255})| to ([^\s",]{1,255}): /;
 const TERM = /(?<![-\w])term(?:"?[=:]| )(\d{1,15})\b/;
 
+/** The host or container at the start of a line without its time, as journald, Docker Compose and kubectl print it. */
+const HOST = /^[\s>]{0,20}(?:\[(pod\/[^\s\]]{1,255})\]|([A-Za-z][\w.-]{0,254})(?= ))/;
+
 const REFUSALS: Readonly<Record<string, RefusalReason>> = {
   "we have": "leader",
   "our last": "log",
@@ -38,6 +42,10 @@ const REFUSALS: Readonly<Record<string, RefusalReason>> = {
 };
 
 interface Source {
+  /** What to call its node until a line names it. */
+  readonly label: string;
+  /** The node that stepped down before any line named it, or 0. Its next role line has the name. */
+  steppedDown: NodeId;
   /** The node that the source named last. */
   node: NodeId;
   /** Whether it has named several nodes, so that `node` is only a guess. */
@@ -49,13 +57,15 @@ interface Source {
 }
 
 export class HashicorpLogReader {
+  readonly #names: NodeNames;
   readonly #idOf: (name: string) => NodeId;
   readonly #sources = new Map<string, Source>();
   /** The node of each server id. */
   readonly #servers = new Map<string, NodeId>();
 
-  constructor(idOf: (name: string) => NodeId) {
-    this.#idOf = idOf;
+  constructor(names: NodeNames) {
+    this.#names = names;
+    this.#idOf = names.idOf;
   }
 
   /** Returns null for an unrelated line. */
@@ -63,7 +73,7 @@ export class HashicorpLogReader {
     const match = MESSAGE.exec(text);
     // Other programs also say "vote granted" or "election won", but not after a log level in this form.
     if (match?.groups === undefined || !/\[(?:TRACE|DEBUG|INFO|WARN|ERR(?:OR)?)\]|"@level"/.test(text)) return null;
-    const { failed, granted, quorum, refusal, resumed, role, self, start, won } = match.groups;
+    const { excluded, failed, granted, quorum, refusal, resumed, role, self, start, won } = match.groups;
     const source = this.#sourceOf(text, match.index);
     const rest = text.slice(match.index);
     const servers = Array.from(rest.matchAll(SERVER), ([, a, b, id = a, address = b]) => {
@@ -81,7 +91,11 @@ export class HashicorpLogReader {
     const peer = (): NodeId => servers[0] ?? this.#servers.get(name) ?? this.#idOf(name);
     const hasPeer = servers.length > 0 || name !== undefined;
     const remark = (remark: Remark): readonly Reading[] => [{ node: this.#nodeOf(source), happened: { remark } }];
-    if (quorum !== undefined) return remark({ type: "lostQuorum" });
+    if (excluded !== undefined) return remark({ type: "notVoter" });
+    if (quorum !== undefined) {
+      if (source.node === 0) source.steppedDown = this.#nodeOf(source);
+      return remark({ type: "lostQuorum" });
+    }
     if (refusal !== undefined && hasPeer) {
       return remark({ type: "refusedVote", peer: peer(), why: REFUSALS[refusal.toLowerCase()] });
     }
@@ -104,6 +118,10 @@ export class HashicorpLogReader {
 
   #readRole(source: Source, role: string, text: string, term: number): readonly Reading[] {
     const address = /Node at (\S{1,255}) \[/.exec(text)?.[1];
+    if (source.steppedDown !== 0 && address !== undefined && role === "follower") {
+      this.#names.rename(source.steppedDown, address);
+    }
+    source.steppedDown = 0;
     const node = address === undefined ? this.#nodeOf(source) : this.#idOf(address);
     source.isShared ||= source.node !== 0 && source.node !== node;
     source.node = node;
@@ -124,15 +142,20 @@ export class HashicorpLogReader {
   }
 
   #nodeOf(source: Source): NodeId {
-    return source.node || this.#idOf("(unnamed)");
+    return source.node || this.#idOf(source.label);
   }
 
   #sourceOf(text: string, end: number): Source {
     const json = text.indexOf('{"@');
     const prefix = json < 0 ? text.slice(0, end) : text.slice(0, json) + /"@module":"[^"]*"/.exec(text)?.[0];
     // Log levels, process ids and positions in the source code vary between the lines of one node.
-    const key = prefix.replace(TIMESTAMP, "").replace(/\[\w*\]|\w{1,40}\.go:\d+|\s/g, "");
-    const source = this.#sources.get(key) ?? { node: 0, isShared: false, candidates: new Map(), starting: null };
+    const untimed = prefix.replace(TIMESTAMP, "");
+    const key = untimed.replace(/\[\w*\]|\w{1,40}\.go:\d+|\s/g, "");
+    const [, pod, host] = HOST.exec(untimed) ?? [];
+    // The Z of a time in UTC is not part of the timestamp's pattern.
+    const label = pod ?? (host === undefined || host === "Z" ? "(unnamed)" : host);
+    const source = this.#sources.get(key) ??
+      { label, steppedDown: 0, node: 0, isShared: false, candidates: new Map(), starting: null };
     this.#sources.set(key, source);
     return source;
   }

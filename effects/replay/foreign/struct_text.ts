@@ -17,6 +17,9 @@ const STRUCT_START = /[{(] ?'?[A-Za-z]\w{0,63}'?(?::| ?=)/g;
 const WORD = /[^\s,<>{}[\]()"]*/y;
 /** Text after a message that still has the message's fields, and so shows that parsing stopped too early. */
 const UNREAD_FIELDS = /^[^",\]]{0,999}?\b(?:entries|commit|reject|index|log_?term|term|snapshot) ?[:{<=]/i;
+/** The rest of a line that a terminal, a pager or a person has cut: the start of a name, then perhaps a mark. */
+const CUT_END = /^([a-z_]{0,16}) ?(\[?(?:\.\.\.|…)\]?|>)?\s*$/i;
+const FIELD_NAMES = ["from", "term", "logterm", "index", "entries", "commit", "snapshot", "rejecthint"];
 /** A line holds a request, its response, and perhaps the logger's own fields. */
 const MAX_STRUCTS = 4;
 const ESCAPE = /\\(?:([0-7]{1,3})|x([\da-fA-F]{1,2})|u([\da-fA-F]{4})|U(00(?:0[\da-fA-F]|10)[\da-fA-F]{4})|(.))/gs;
@@ -71,8 +74,14 @@ class Parser {
     if (this.#accept("{")) return this.struct("}", 0);
     // Unless the message itself uses commas, a comma starts the logger's own fields.
     const usesCommas = /^\S+ ?\w*,/.test(this.#text.slice(this.#at, this.#at + 64));
+    const isBracketed = this.#text[this.#at - 1] === "<";
     const fields = this.#fields(0, usesCommas ? "" : ",");
-    if (UNREAD_FIELDS.test(this.#text.slice(this.#at, this.#at + 1_024))) throw MALFORMED;
+    const rest = this.#text.slice(this.#at, this.#at + 1_024);
+    if (UNREAD_FIELDS.test(rest)) throw MALFORMED;
+    // Zero values are omitted, so a refusal that has lost its end would read as consent.
+    const [, word = "", mark] = CUT_END.exec(rest) ?? [];
+    if (mark !== undefined && !(isBracketed && mark === ">")) throw MALFORMED;
+    if (word !== "" && FIELD_NAMES.some((name) => name.startsWith(normalizeName(word)))) throw MALFORMED;
     return fields;
   }
 

@@ -46,6 +46,8 @@ interface Candidacy {
   last: EntryId | null;
   /** Logs show a campaign in different ways, so each way is counted, and `rounds` is the highest count. */
   readonly counts: Map<string, { count: number; term: number }>;
+  /** All terms in which the node asked for real votes. `rounds` is at least their number. */
+  readonly terms: Set<number>;
   rounds: number;
   /** The first lines of the last two rounds. */
   roundLines: readonly [previous: number, latest: number];
@@ -100,7 +102,8 @@ export function findElectionHints(group: LogGroup): readonly Hint[] {
   for (const event of group.events) elections.take(event);
   const current = elections.diagnose(elections.outage);
   // Operators often bring the log of an outage that has ended.
-  return current.length > 0 || elections.longestOutage === null ? current : elections.diagnose(elections.longestOutage);
+  const ended = current.length > 0 ? null : elections.longestOutage;
+  return [...ended === null ? current : elections.diagnose(ended), ...elections.nonVoterHints()];
 }
 
 function newOutage(): Outage {
@@ -126,6 +129,8 @@ class Elections {
   /** The last line on which the latest leader got a response from a follower. */
   #leaderActiveLine = 0;
   #voters: readonly NodeId[] | null = null;
+  /** The nodes whose latest word is that they may not campaign, with that line. */
+  readonly #nonVoters = new Map<NodeId, number>();
   /** An upper bound on each node's last entry. A node that is absent has shown no log. */
   readonly #logs = new Map<NodeId, EntryId>();
 
@@ -150,6 +155,8 @@ class Elections {
 
   #takeStatus(node: NodeId, { leader, role, term = 0, voters }: NodeStatus, line: number): void {
     if (voters !== undefined && voters.length > 0) this.#voters = voters;
+    if (role === "leader" || leader) this.#nonVoters.clear();
+    else if (role === "candidate") this.#nonVoters.delete(node);
     if (role === "leader" || leader) {
       this.#noteLeader(leader || node, term, line);
       this.outage.candidacies.delete(node);
@@ -165,6 +172,7 @@ class Elections {
   #takeRemark(node: NodeId, remark: Remark, line: number): void {
     // A leader that was cut off may step down after its successor is elected.
     if (remark.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
+    if (remark.type === "notVoter") this.#nonVoters.set(node, line);
     if (remark.type === "refusedVote") {
       const voter = this.#voter(this.#countRound(remark.peer, `refused by ${node}`, 0, line), node);
       Object.assign(voter, { sent: 0, delivered: 0, failed: 0, answer: { line, term: 0, verdict: remark.why } });
@@ -261,6 +269,7 @@ class Elections {
       term: 0,
       last: null,
       counts: new Map(),
+      terms: new Set(),
       rounds: 0,
       roundLines: [line, line],
       voters: new Map(),
@@ -274,8 +283,11 @@ class Elections {
       candidacy.term = Math.max(candidacy.term, term);
       entryOf(entryOf(this.outage.terms, term, () => new Map()), node, () => line);
     }
-    if (++seen.count > candidacy.rounds) {
-      candidacy.rounds = seen.count;
+    // Each voter's log may show different campaigns.
+    if (term > 0) candidacy.terms.add(term);
+    const rounds = Math.max(++seen.count, candidacy.terms.size);
+    if (rounds > candidacy.rounds) {
+      candidacy.rounds = rounds;
       candidacy.roundLines = [candidacy.roundLines[1], line];
     }
     return candidacy;
@@ -306,6 +318,18 @@ class Elections {
       [[line, "it steps down"]],
       NO_QUORUM_CAUSE,
     )];
+  }
+
+  nonVoterHints(): readonly Hint[] {
+    return [...this.#nonVoters].slice(0, 1).map(([node, line]) =>
+      hint(
+        "not-a-voter",
+        `${nodesIn(this.#group, node)} hears from no leader, and does not campaign because it is not a voter`,
+        [[line, "it does not campaign"]],
+        "This is normal for a non-voter, and for a node that is still joining. Otherwise the node was removed, or its " +
+          "id or address differs from the one in its stored configuration, as when a container gets a new host name.",
+      )
+    );
   }
 
   #unclaimedWin({ node, term, voters, wonTerms }: Candidacy): readonly Hint[] {

@@ -42,7 +42,7 @@ export function hasFailed({ test }: LogGroup): boolean {
 }
 
 /** Whether the log has only what a library logs by default, which excludes appends and heartbeats. */
-export function isDefaultLog({ format }: LogGroup): boolean {
+export function isDefaultLog({ format }: Pick<LogGroup, "format">): boolean {
   return format.endsWith("-log");
 }
 

@@ -8,6 +8,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { findHints } from "../hints/find_hints.ts";
+import { isDefaultLog } from "../hints/hint.ts";
 import { RecordingError } from "../recording/record.ts";
 import type { Deviation, DeviationKind } from "../safety/figure_2.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
@@ -151,7 +152,11 @@ function checkSection(
     const groups = splitGroups(row);
     if (!isUnit && groups.length > 1) {
       const where = test === null ? "The log" : test.name;
-      notes.add(`${where} has ${many(groups.length, "Raft group")}, each checked separately.`);
+      // A default log rarely names a node's peers, so the parts may well be one cluster.
+      const parts = isDefaultLog(log)
+        ? `${groups.length} sets of nodes that no line connects`
+        : many(groups.length, "Raft group");
+      notes.add(`${where} has ${parts}, each checked separately.`);
     }
     return groups.flatMap(check);
   });

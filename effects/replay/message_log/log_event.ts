@@ -29,6 +29,11 @@ export type LogFormat =
 /** The limit for a line of a foreign log, and for a JSON object that spans several lines. */
 export const MAX_LINE_CHARS: number = 1 << 24;
 
+export function withoutColors(line: string): string {
+  // deno-lint-ignore no-control-regex
+  return line.includes("\x1b") ? line.replace(/\x1b\[[\d;]{0,20}[mK]/g, "") : line;
+}
+
 /** The neutral line, which any implementation can log. */
 export const LINE_TO_ADD: string = "For any other Raft, log one line at the end of each RPC handler: " +
   '{"from":"a","to":"b","request":{"term":2,"candidateId":"a","lastLogIndex":0,"lastLogTerm":0},"response":{"term":2,"voteGranted":true}}' +
@@ -103,6 +108,8 @@ export type Remark =
   | { readonly type: "refusedVote"; readonly peer: NodeId; readonly why: RefusalReason }
   /** A request to `peer` failed, or replication to it resumed. */
   | { readonly type: "unreachable" | "reachable"; readonly peer: NodeId }
+  /** The node has no leader, but does not campaign because it is not a voter. */
+  | { readonly type: "notVoter" }
   /** The leader stepped down for lack of a quorum, the log lacks acknowledged entries, or the disk or CPU is slow. */
   | { readonly type: "lostQuorum" | "lostEntries" | "slow" };
 
@@ -144,6 +151,13 @@ export class NodeNames {
     this.#ids.set(name, id);
     return id;
   };
+
+  /** Gives the real name to a node that had a provisional one. If the name is taken, both nodes are shown with it. */
+  rename(id: NodeId, name: string): void {
+    this.#ids.delete(this.nameOf(id));
+    this.#names[id - ALIAS_BASE - 1] = name;
+    if (!this.#ids.has(name)) this.#ids.set(name, id);
+  }
 
   readonly nameOf = (id: NodeId): string => this.#names[id - ALIAS_BASE - 1] ?? String(id);
 

@@ -13,7 +13,7 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { type GroupViolation, MAX_VIOLATIONS } from "./check_group.ts";
 import { type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "./check_log.ts";
 import type { GoTest } from "./go_tests.ts";
-import type { LogFormat } from "./log_event.ts";
+import { type LogFormat, withoutColors } from "./log_event.ts";
 
 /** A safety violation with excerpts from the log. Excerpts are truncated and contain no control characters. */
 export interface LogViolation extends SafetyViolation {
@@ -154,7 +154,7 @@ function printable(text: string): string {
 
 /** The `XXX_` fields of generated Go structs take up a third of a line and say nothing. */
 function excerptOf(line: string): string {
-  const text = line.trim().slice(0, 4 * MAX_EXCERPT_CHARS).replace(/ XXX_\w+:(?:\{\}|\[\]|\d+)/g, "");
+  const text = withoutColors(line).trim().slice(0, 4 * MAX_EXCERPT_CHARS).replace(/ XXX_\w+:(?:\{\}|\[\]|\d+)/g, "");
   return printable(text.slice(0, MAX_EXCERPT_CHARS)) + (text.length > MAX_EXCERPT_CHARS ? "…" : "");
 }
 
@@ -178,11 +178,12 @@ export function describeReport(report: LogReport): readonly Sentence[] {
     const earlier = leaders.length > shown.length ? `${many(leaders.length - shown.length, "earlier one")}, then ` : "";
     narrator.say(0, `Leaders: ${earlier}${shown.join(", ")}.`);
   }
+  const skipped = new Set(
+    skippedRules.map(({ reason, rules }) => `Rules skipped because ${reason}: ${rules.join(", ")}.`),
+  );
   const remarks = [
     ...notes,
-    ...tests.length > 1 || skippedRules.length > MAX_SHOWN
-      ? describeSkippedGroups(report)
-      : skippedRules.map(({ reason, rules }) => `Rules skipped because ${reason}: ${rules.join(", ")}.`),
+    ...tests.length > 1 || skipped.size > MAX_SHOWN ? describeSkippedGroups(report) : skipped,
     ...violations.length === 0 ? ["No safety violation is provable from these messages."] : [],
   ];
   if (tests.length > 0) narrateTests(report, narrator);
