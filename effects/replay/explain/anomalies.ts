@@ -165,13 +165,26 @@ function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
   }
 }
 
+/** Whether a leader of a later term was elected after the node's last step, so that its last state is outdated. */
+function wasReplacedAfterItsLastStep({ columns, length, nodes }: Timeline, node: number): boolean {
+  const last = columns.node.lastIndexOf(nodes.indexOf(node));
+  for (let i = last + 1; i < length; i++) {
+    const isElected = (columns.marks[i] & MARKS.role) !== 0 && columns.role[i] === LEADER;
+    if (isElected && columns.term[i] > columns.term[last]) return true;
+  }
+  return false;
+}
+
+/** The value of the timeline's `role` column for a leader. */
+const LEADER = 3;
+
 /** Reports uncommitted entries and lagging followers at the end of the timeline. */
 function narrateEnding(timeline: Timeline, narrator: Narrator): void {
   const states = timeline.state(timeline.length);
   for (
     const { configuration, commit, log, node, own, role } of [...states].map(([node, state]) => ({ ...state, node }))
   ) {
-    if (role !== "leader") continue;
+    if (role !== "leader" || wasReplacedAfterItsLastStep(timeline, node)) continue;
     const [{ index: last }] = [log.last];
     if (commit < last) {
       narrator.say(

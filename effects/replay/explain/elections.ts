@@ -8,6 +8,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, RequestPreVote, RequestVote } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { RoleChanged, RoleChangeReason } from "../../../core/outbox.ts";
+import { type WhyNoVote, whyNoVote } from "../../../core/vote.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
@@ -25,6 +26,8 @@ export interface VoteResponse {
   readonly granted: boolean | null;
   /** Why the voter refused or ignored the request. */
   readonly why: string;
+  /** The type of that reason. Unlike `why`, it does not vary with timers and log positions. */
+  readonly whyType?: WhyNoVote["type"] | undefined;
   /** The step in which the candidate received the response, or null. */
   readonly heard: number | null;
   /** Whether the response is known not to have reached the candidate. */
@@ -48,7 +51,13 @@ export type CampaignOutcome =
   | { readonly how: "stopped"; readonly step: number }
   | { readonly how: "open" };
 
-/** One election or pre-vote round of one candidate. */
+/** The vote requests that a candidate sent in one step. */
+export interface VoteRound {
+  readonly step: number;
+  readonly answers: readonly VoteResponse[];
+}
+
+/** One election or pre-vote of one candidate. */
 export interface Campaign {
   readonly node: NodeId;
   /** The term that the candidate campaigns for. */
@@ -60,6 +69,8 @@ export interface Campaign {
   /** The candidate's last log position, as `index/term`. */
   readonly last: string;
   readonly answers: readonly VoteResponse[];
+  /** The later rounds of a pre-vote. They change neither role nor term, so they are not campaigns of their own. */
+  readonly repeats: readonly VoteRound[];
   readonly end: CampaignOutcome;
 }
 
@@ -106,8 +117,9 @@ interface RoleChangeStep {
 export function collectElections(timeline: Timeline): Elections {
   const all = roleChangesOf(timeline);
   const roleChanges = groupBy(all, ({ node }) => node);
+  const timerSends = preCandidateSends(timeline);
   const campaigns = all.filter(({ change }) => change.to === "candidate" || change.to === "preCandidate")
-    .map((roleChange) => campaignOf(timeline, roleChange, roleChanges));
+    .map((roleChange) => campaignOf(timeline, roleChange, roleChanges, timerSends.get(roleChange.node) ?? []));
   const leading = timeline.runs.filter(({ state, first }) => state.role === "leader" && first > 0);
   const elected = all.filter(({ change }) => change.to === "leader" && change.from !== "leader");
   const leaderships = [
@@ -183,23 +195,35 @@ function firstChangeAfter(roleChanges: readonly RoleChangeStep[], after: number)
   return countUpTo(roleChanges.length, (i) => roleChanges[i].step, after);
 }
 
+/** For each node, the steps in which it sent messages as a pre-candidate, on a `Tick` or `Campaign`. */
+function preCandidateSends({ columns, evidence, nodes }: Timeline): ReadonlyMap<NodeId, readonly number[]> {
+  const triggers = [MESSAGE_TYPES.code("Tick"), MESSAGE_TYPES.code("Campaign")];
+  const sent = evidence?.messages.sent.filter((step) =>
+    columns.role[step - 1] === PRE_CANDIDATE && triggers.includes(columns.message[step - 1])
+  );
+  return groupBy([...new Set(sent)], (step) => nodes[columns.node[step - 1]]);
+}
+
+/** The value of the timeline's `role` column for a pre-candidate. */
+const PRE_CANDIDATE = 1;
+
 function campaignOf(
   timeline: Timeline,
   { node, step, change }: RoleChangeStep,
   roleChanges: RoleChangesByNode,
+  sends: readonly number[],
 ): Campaign {
   const preVote = change.to === "preCandidate";
   const after = timeline.after(step);
   const type = preVote ? "RequestPreVote" : "RequestVote";
   const end = campaignOutcome(timeline, step, nextRoleChange(runAt(timeline, step), roleChanges, step));
-  const answers: VoteResponse[] = [];
-  for (const { fate, ignored, message, received, to } of timeline.step(step).deliveries) {
-    if (message.type !== type) continue;
-    const answer = voteResponseOf(timeline, node, { message, to, received, known: fate !== "unknown", fate, ignored });
-    answers.push(
-      answer.known ? answer : { ...answer, ...responseSeenByCandidate(timeline, { node, voter: to, type, step, end }) },
-    );
-  }
+  const last = end.how === "open" ? timeline.length : end.step;
+  const sendsUpTo = (number: number): number => countUpTo(sends.length, (i) => sends[i], number);
+  const steps = [step, ...preVote ? sends.slice(sendsUpTo(step), sendsUpTo(last)) : []];
+  const [{ answers }, ...repeats] = steps.map((step, i): VoteRound => ({
+    step,
+    answers: answersOf(timeline, { node, type, step, last: steps[i + 1] ?? last }),
+  }));
   return {
     node,
     term: preVote ? change.term + 1 : change.term,
@@ -208,20 +232,38 @@ function campaignOf(
     reason: change.reason,
     last: position(after.log.last),
     answers,
+    repeats,
     end,
   };
+}
+
+/** A round of vote requests that `node` sent in `step`, and whose responses count up to step `last`. */
+interface RoundSpan {
+  readonly node: NodeId;
+  readonly type: VoteRequest["message"]["type"];
+  readonly step: number;
+  readonly last: number;
+}
+
+function answersOf(timeline: Timeline, round: RoundSpan): readonly VoteResponse[] {
+  const answers: VoteResponse[] = [];
+  for (const { fate, ignored, message, received, to } of timeline.step(round.step).deliveries) {
+    if (message.type !== round.type) continue;
+    const request = { message, to, received, known: fate !== "unknown", fate, ignored };
+    const answer = voteResponseOf(timeline, round.node, request);
+    answers.push(answer.known ? answer : { ...answer, ...responseSeenByCandidate(timeline, round, to) });
+  }
+  return answers;
 }
 
 /** Finds a voter's response in the candidate's recording, for voters that have no recording. */
 function responseSeenByCandidate(
   timeline: Timeline,
-  { end, node, step, type, voter }: Pick<Campaign, "end" | "node" | "step"> & Pick<VoteResponse, "voter"> & {
-    readonly type: VoteRequest["message"]["type"];
-  },
+  { last, node, step, type }: RoundSpan,
+  voter: NodeId,
 ): Pick<VoteResponse, "granted" | "heard"> {
   const { columns, nodes } = timeline;
   const [own, answer] = [nodes.indexOf(node), MESSAGE_TYPES.code(`${type}Response`)];
-  const last = end.how === "open" ? timeline.length : end.step;
   for (let number = step + 1; number <= last; number++) {
     if (columns.message[number - 1] !== answer || columns.node[number - 1] !== own) continue;
     const { message } = timeline.step(number);
@@ -285,11 +327,12 @@ function voteResponseOf(
   const nothing = { voter: to, asked: received, known, fate, granted: null, heard: null, isResponseLost: false };
   if (received === null) return { ...nothing, why: "", ...ignored && { ignored } };
   const before = timeline.before(received);
+  const whyType = O.toUndefined(whyNoVote(before, message))?.type;
   const response = timeline.step(received).deliveries.find((delivery) => {
     return delivery.to === candidate && isVoteResponse(delivery.message);
   });
   if (response === undefined || !isVoteResponse(response.message)) {
-    return { ...nothing, why: whyVoteIgnored(before, message) };
+    return { ...nothing, why: whyVoteIgnored(before, message), whyType };
   }
   const { granted } = response.message;
   const isResponseLost = response.ignored === undefined && (response.fate === "lost" || response.fate === "down");
@@ -300,6 +343,7 @@ function voteResponseOf(
     ...response.ignored && { responseIgnored: response.ignored },
     heard: response.received,
     why: granted ? "" : describeNoVote(before, message) ?? "",
+    whyType,
   };
 }
 

@@ -16,6 +16,7 @@ import {
   type Elections,
   type Leadership,
   type VoteResponse,
+  type VoteRound,
 } from "./elections.ts";
 import { describeRunEnd } from "./run_end.ts";
 import {
@@ -85,7 +86,7 @@ function narrateLeaderlessTerms(
       `failed, from step ${from} to step ${to}${formatStepTime(timeline, to)} (use --term for details).`,
     [from, to],
   );
-  const answers = failed.flatMap((campaign) => campaign.answers);
+  const answers = failed.flatMap((campaign) => [campaign, ...campaign.repeats]).flatMap((round) => round.answers);
   const refused = answers.filter(({ granted }) => granted === false).length;
   const unasked = answers.filter(({ asked, ignored, known }) => known && asked === null && ignored === undefined);
   const down = unasked.filter(({ fate }) => fate === "down").length;
@@ -172,7 +173,7 @@ function narrateTerm(
   const events = [
     ...listed.map((campaign) => ({
       step: campaign.step,
-      narrate: () => narrateCampaign(timeline, campaign, narrator),
+      narrate: () => narrateCampaign(timeline, campaign, narrator, isShort),
     })),
     ...leaderships.map((leadership) => ({
       step: leadership.from ?? 0,
@@ -197,8 +198,8 @@ function narrateTerm(
 /** If a term has more campaigns than this, the overview shows only the successful ones. */
 const MAX_CAMPAIGNS = 4;
 
-function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narrator): void {
-  const { node, preVote, reason, step, last, answers, end } = campaign;
+function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narrator, isShort: boolean): void {
+  const { node, preVote, reason, step, last, end } = campaign;
   const what = preVote ? "starts a pre-vote" : "campaigns";
   const why = reason.type === "ElectionTimeout" && !isFirstCampaign(timeline, step)
     ? "its previous campaign timed out"
@@ -213,8 +214,40 @@ function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narra
   if (reason.type === "ElectionTimeout" && isFirstCampaign(timeline, step)) {
     narrateElectionTimeout(timeline, node, step, narrator);
   }
-  narrateVotes(timeline, { answers, preVote }, narrator);
+  narrateRounds(timeline, campaign, narrator, isShort);
   narrateCampaignOutcome(timeline, node, end, narrator);
+}
+
+/** If a pre-vote's result changed more often than this, the overview shows only the first and the latest results. */
+const MAX_RESULTS = 4;
+
+/** Reports the answers to the first round, and to each later round that had another result than the one before it. */
+function narrateRounds(timeline: Timeline, campaign: Campaign, narrator: Narrator, isShort: boolean): void {
+  const groups: VoteRound[][] = [[campaign]];
+  for (const round of campaign.repeats) {
+    const group = groups[groups.length - 1];
+    if (resultOf(round) === resultOf(group[0])) group.push(round);
+    else groups.push([round]);
+  }
+  const omitted = isShort ? groups.splice(1, groups.length - MAX_RESULTS).flat() : [];
+  for (const [i, [{ answers, step }, ...same]] of groups.entries()) {
+    if (i === 1 && omitted.length > 0) {
+      narrator.say(2, `It asks ${many(omitted.length, "more time")} (use --term ${campaign.term} for details).`);
+    }
+    if (i > 0) narrator.say(2, `It asks again in step ${step}${formatStepTime(timeline, step)}.`, [step]);
+    narrateVotes(timeline, { answers, preVote: campaign.preVote }, narrator);
+    if (same.length === 0) continue;
+    const steps = same.map(({ step }) => step);
+    narrator.say(2, `It asks ${many(same.length, "more time")} with the same result (${formatSteps(steps)}).`, steps);
+  }
+}
+
+/** Equal for rounds in which every voter answered alike. */
+function resultOf({ answers }: VoteRound): string {
+  return JSON.stringify(answers.map((answer) => {
+    const { fate, granted, heard, ignored, responseIgnored, voter, whyType } = answer;
+    return [voter, fate, granted, heard === null, whyType, ignored?.reason, responseIgnored?.reason];
+  }));
 }
 
 /** Whether the campaign was started by a follower, rather than retried by a candidate. */

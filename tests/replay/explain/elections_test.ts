@@ -1,6 +1,7 @@
 /** Explaining elections: ignored vote requests, failed pre-votes and leader crashes. */
 import { assert, assertEquals, assertExists, assertStringIncludes } from "@std/assert";
 import type { RequestPreVote } from "../../../core/mod.ts";
+import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
 import { whyVoteIgnored } from "../../../effects/replay/explain/elections.ts";
 import { describeRunEnd } from "../../../effects/replay/explain/run_end.ts";
 import { explainLeadership, explainTerm, linesOfSentences } from "../../../effects/replay/mod.ts";
@@ -83,6 +84,43 @@ Deno.test("describes each way a run can end, including a recording gap", async (
     end([], { end: "gap", leftOut: 1 }),
     "has a recording gap after step 9, where its recorder left out 1 step",
   );
+});
+
+Deno.test("a repeated pre-vote shows each change in the answers, and counts the rounds without one", async () => {
+  const round = [{ type: "campaign", node: 3 }, settle(3)] as const;
+  const timeline = await preVoteTimeline([
+    { type: "campaign", node: 1 },
+    settle(8),
+    { type: "partition", mask: 4, lossy: true },
+    ...round,
+    ...round,
+    ...round,
+    { type: "heal" },
+    ...round,
+  ]);
+  assertEquals(text(timeline, 2).replace(/steps? \d+( and \d+| \(at .*?\))?/g, "step N").split("\n").slice(2, 7), [
+    "    The request never reached nodes 1 and 2.",
+    "    It asks 2 more times with the same result (step N).",
+    "    It asks again in step N.",
+    "    Node 1 does not answer in step N: it is the leader and recently heard from a majority.",
+    "    Node 2 does not answer in step N: it has heard from leader 1 just before, within the election timeout.",
+  ]);
+});
+
+Deno.test("a leader that crashed and was replaced is not reported as a leader at the end", async () => {
+  const timeline = await timelineIn([
+    { type: "campaign", node: 1 },
+    settle(8),
+    { type: "partition", mask: 1, lossy: true },
+    { type: "campaign", node: 2 },
+    settle(8),
+    { type: "crash", node: 2, restart: false },
+    { type: "heal" },
+    { type: "campaign", node: 3 },
+    settle(8),
+  ]);
+  const ending = linesOfSentences(explainOddities(timeline)).filter((line) => line.includes("At the end leader"));
+  assertEquals(ending.map((line) => /leader (\d)/.exec(line)?.[1]), ["3"]);
 });
 
 function text(timeline: Timeline, term: number): string {
