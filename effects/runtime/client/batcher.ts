@@ -73,7 +73,7 @@ const COMMANDS_BEFORE_SESSION = 64;
 
 const MAX_IDLE_SESSIONS = 16;
 
-/** After a node has refused a batch, because it is too old or behind a strict proxy, requests go singly for so long. */
+/** After a node has refused a batch, because it is too old or behind a strict proxy, calls are sent singly this long. */
 const UNBATCHED_MS = 60_000;
 
 export class Batcher {
@@ -161,7 +161,7 @@ export class Batcher {
     settle(E.isLeft(result) ? result : E.right(result.right.body));
   }
 
-  /** Settles every call. Each round settles at least one, and the next round repeats the others. */
+  /** Settles every call. If a response has final results for only some calls, the next round repeats the others. */
   async #sendBatch(calls: readonly Call[], wantsSession: boolean): Promise<void> {
     const { clock, sender } = this.#parts;
     let session = this.#idleSessions.pop();
@@ -196,7 +196,7 @@ export class Batcher {
         [session, key, wantsSession, history] = [undefined, this.#newKey(), true, NO_ATTEMPTS];
       } else if (sent.result.left.type === "Rejected" && history.last.refusesBatches) {
         this.#unbatchedUntil = clock.now() + UNBATCHED_MS;
-        for (const { call } of items) if (!call.signal?.aborted) void this.#sendAlone(call);
+        for (const { call } of items) void this.#sendAlone(call); // also settles an aborted call, without sending it
         break;
       } else {
         for (const { call } of items) call.settle(sent.result);

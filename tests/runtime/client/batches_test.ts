@@ -65,6 +65,25 @@ Deno.test("a node without batches gets single requests", async () => {
   await served.cluster.close();
 });
 
+Deno.test("calls that are aborted just as their batch is refused still end", async () => {
+  const served = await ServedCluster.started(1);
+  for (let microtasks = 0; microtasks < 40; microtasks++) {
+    const controller = new AbortController();
+    const abortAfter = (count: number): void =>
+      count === 0 ? controller.abort() : queueMicrotask(() => abortAfter(count - 1));
+    served.between = (request, node) =>
+      isBatch(request) ? (abortAfter(microtasks), Promise.resolve(refuseBatch())) : node(request);
+    const client = served.client({ random: seededRandom(microtasks) });
+    const calls = [1, 2].map((n) => client.propose(2 * microtasks + n, { signal: controller.signal }));
+    const results = await served.cluster.waitFor(Promise.all(calls));
+    for (const [i, result] of results.entries()) {
+      if (E.isRight(result) || result.left.type !== "Rejected") continue;
+      assertEquals(appliedBy(served).includes(2 * microtasks + i + 1), false);
+    }
+  }
+  await served.cluster.close();
+});
+
 Deno.test("a batch that may have been applied is never repeated as single requests", () =>
   withSession(async (served, client) => {
     let requests = 0;
