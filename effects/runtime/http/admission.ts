@@ -57,13 +57,16 @@ export class Admission {
     return async () => {
       const length = contentLength(request);
       if (length > max) return E.left(tooLarge(max));
-      // Without Content-Length, reserve the maximum size.
-      const reserved = length >= 0 ? length : request.body === null ? 0 : max;
+      // Without Content-Length, reserve the maximum size until the body has been read.
+      let reserved = length >= 0 ? length : request.body === null ? 0 : max;
       if (this.#buffered + reserved > this.#limits.maxBufferedSize) return E.left(BUFFER_LIMIT_REACHED);
       this.#buffered += reserved;
       try {
         const body = await this.#read(request, length, max);
-        return E.isLeft(body) ? body : await use(body.right)();
+        if (E.isLeft(body)) return body;
+        this.#buffered += body.right.length - reserved;
+        reserved = body.right.length;
+        return await use(body.right)();
       } finally {
         this.#buffered -= reserved;
       }

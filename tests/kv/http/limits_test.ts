@@ -71,16 +71,26 @@ serverTest("the total size of buffered bodies is limited, and released afterward
   assertEquals(await buffered(ask), "0");
 }, { limits: { maxBodySize: 60, maxBufferedSize: 100 } });
 
-serverTest("a chunked body reserves the maximum body size", async ({ ask, node }) => {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const arrived = new Promise<void>((resolve) => node.proposing = resolve);
-  node.gate = promise;
-  const first = ask("PUT", "/raw/default/a", { body: chunks(1) });
-  await arrived;
-  await assertProblem(await ask("PUT", "/raw/default/b", { body: new Uint8Array(41) }), 429, "Overloaded");
-  resolve();
-  assertEquals((await first).status, 204);
-}, { limits: { maxBodySize: 60, maxBufferedSize: 100 } });
+serverTest(
+  "a chunked body reserves the maximum body size until it is read, and then its own size",
+  async ({ ask, node }) => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const arrived = new Promise<void>((resolve) => node.proposing = resolve);
+    node.gate = promise;
+    const { readable, writable } = new TransformStream<Uint8Array<ArrayBuffer>, Uint8Array<ArrayBuffer>>();
+    const writer = writable.getWriter();
+    const first = ask("PUT", "/raw/default/a", { body: readable });
+    await writer.write(new Uint8Array(1));
+    await waitForBuffered(ask, (bytes) => bytes === "60");
+    await assertProblem(await ask("PUT", "/raw/default/b", { body: new Uint8Array(41) }), 429, "Overloaded");
+    await writer.close();
+    await arrived;
+    const whileWaiting = await buffered(ask);
+    resolve();
+    assertEquals([(await first).status, whileWaiting, await buffered(ask)], [204, "1", "0"]);
+  },
+  { limits: { maxBodySize: 60, maxBufferedSize: 100 } },
+);
 
 serverTest(
   "excess requests are rejected while status endpoints still respond",
