@@ -5,7 +5,7 @@
  * while a quorum's promises are running. Each promise has the length that its own node reports, so nodes may use
  * different timeouts.
  *
- * `checkQuorum` makes a similar rule, which is too weak for a lease: it counts ticks, which arrive in bursts after a
+ * `checkQuorum` has a similar rule, which is too weak for a lease: it counts ticks, which arrive in bursts after a
  * pause, and it forgets the leader on a restart or in a new term.
  *
  * The reducer knows the time only as of the last `TimeElapsed`. Both sides therefore round in the safe direction: a
@@ -44,7 +44,7 @@ export function renewPromise(follower: Follower): Follower {
   return { ...follower, election: { ...follower.election, isPromiseRenewed: true } };
 }
 
-/** Counts `ms` off the promise, and starts one that was renewed during that time. */
+/** Subtracts `ms` from the promise. If the promise was renewed during that time, its full length starts now. */
 export function agePromise(election: ElectionState, { promiseMs = 0 }: Options, ms: number): ElectionState {
   const promisedMs = Math.max(election.promisedMs - ms, election.isPromiseRenewed ? promiseMs : 0);
   return { ...election, promisedMs, isPromiseRenewed: false };
@@ -80,7 +80,7 @@ export function revokeLease({ options, own: { lease } }: Leader): Lease {
   return makesPromises(options) ? { ...lease, isRevoked: true } : lease;
 }
 
-/** Ages the rounds and grants by `ms`, and notes that later rounds are sent from now on. */
+/** Ages the rounds and grants by `ms`. Records the next read position with age 0, since its round is not sent yet. */
 export function ageLease({ options: { promiseMs = 0 }, own: { lease, reads } }: Leader, ms: number): Lease {
   if (promiseMs === 0) return lease;
   const aged = <A extends { readonly ageMs: number }>(items: readonly A[]): readonly A[] =>
@@ -90,7 +90,10 @@ export function ageLease({ options: { promiseMs = 0 }, own: { lease, reads } }: 
   return { ...lease, rounds: [...sent, { position, ageMs: 0 }].slice(-MAX_ROUNDS), grants: aged(lease.grants) };
 }
 
-/** Records the promise behind a heartbeat response. Only read rounds count, because their position dates them. */
+/**
+ * Records the promise that a heartbeat response implies. Only the heartbeats of a read round count: the response echoes
+ * the round's position, from which the leader knows the earliest time at which it can have sent the heartbeat.
+ */
 export function grantLease(leader: Leader, from: NodeId, position: number): Lease {
   const { lease } = leader.own;
   const known = lease.grants.find((grant) => grant.from === from);

@@ -22,7 +22,7 @@ import { quorumMatch, voteResult } from "./quorum.ts";
 import { Replication } from "./replicate.ts";
 import { send } from "./send.ts";
 
-/** Handles a read request on the leader. */
+/** Handles a read request on the leader. With a single voter it answers at once (see `mayServeReads`). */
 export function stepReadIndex(leader: Leader, request: ReadRequest): Handled {
   if (isSingleton(leader.configuration)) return withEffect(leader, answer(leader, request, leader.commit));
   const after = draftLeader(leader);

@@ -26,7 +26,7 @@ export type WhyRefused =
   | { readonly type: "LeaderKnown"; readonly lead: NodeId }
   | { readonly type: "LogBehind" };
 
-/** Why a node supports a candidate in no way, even if it is that candidate itself. */
+/** Why a node must not help elect a candidate. These reasons also keep the node itself from campaigning. */
 export type WhyUnsupported =
   | { readonly type: "LacksLostEntries"; readonly lost: EntryId }
   | { readonly type: "EmptyLog" }
@@ -55,7 +55,7 @@ export function stepRequestVote(node: Node, request: RequestVote): Handled {
     ));
 }
 
-/** Reports whether the node would grant its vote, without changing any state (thesis §9.6). */
+/** Ignores the request, or reports whether the node would grant its vote, without changing any state (thesis §9.6). */
 export function stepRequestPreVote(node: Node, request: RequestPreVote): Handled {
   return unlessIgnored(node, request, (voter) => respond(voter, request, E.isRight(checkVote(voter, request))));
 }
@@ -100,7 +100,7 @@ function unlessIgnored(node: Node, request: Request, answer: (voter: Node) => Ha
   return pipe(consider(node, request), E.match(() => noEffects(node), answer));
 }
 
-/** The node in the request's term, or the reason to ignore the request. A pre-vote changes no term (thesis §9.6). */
+/** Returns the reason to ignore the request, or else the node, which adopts a higher term except in a pre-vote. */
 function consider(node: Node, request: Request): Either<WhyIgnored, Node> {
   const isNewTerm = request.type === "RequestVote" && request.term > node.term;
   return pipe(
@@ -110,7 +110,10 @@ function consider(node: Node, request: Request): Either<WhyIgnored, Node> {
   );
 }
 
-/** The node's obligation to its leader (§6, thesis §4.2.3). In a transfer, the leader itself wants the election. */
+/**
+ * Why the node ignores the request to protect a leader: it has just heard from one (§6, thesis §4.2.3), or its promise
+ * is still running. Neither applies in a transfer, because the leader itself asked for that election.
+ */
 function whyLoyal(node: Node, request: Request): Option<WhyIgnored> {
   if (request.transfer) return O.none;
   const { electionElapsed, lead, options: { checkQuorum, electionTick } } = node;

@@ -8,7 +8,7 @@ import { leaseMs } from "../../../core/lease.ts";
 import type { LocalState } from "./admission.ts";
 import type { Engine, NodeContext } from "./engine.ts";
 
-/** The share of a lease in which leader work runs. The rest lets aborted work finish, and absorbs late timers. */
+/** The share of a lease in which `whileLeader` work runs. The rest lets aborted work finish, and absorbs late timers. */
 export const WORK_SHARE = 0.75;
 
 /** If the date jumps this far ahead of the monotonic clock, the machine may have been suspended. */

@@ -2,13 +2,14 @@
  * A running node: the shell around the reducer. Read this file first.
  *
  * The node works in turns. A turn starts when a peer's messages arrive, a client makes a request, an fsync completes or
- * the tick timer fires, and it has four stages, which this file shows in order:
+ * the tick timer fires, and runs the first three of these stages. This file shows all four in order:
  *
  * 1. **Receive.** Peer messages and queued client requests enter the inbox.
  * 2. **Step.** Each message goes through the reducer, which returns the next state and a list of effects.
- * 3. **Effects.** Each effect is passed to the component that executes it. At the end of the turn they are flushed
- *    together, so all messages of a turn share one socket write per peer and one fsync.
- * 4. **Tick.** Timeouts and periodic work.
+ * 3. **Effects.** Each effect is passed to the component that executes it. Once the inbox is empty they are flushed
+ *    together, so the messages share socket writes and one fsync. If effects deliver further messages, stages 2 and 3
+ *    repeat.
+ * 4. **Tick.** Timeouts and periodic work. This runs only when the tick timer fires, just before that turn.
  *
  * The constructor builds the components in dependency order: each one holds direct references to earlier components
  * only. A component reaches the reducer through {@linkcode Engine}, which this class implements.
@@ -79,7 +80,7 @@ type Received =
   | { readonly message: PeerMessage; readonly closeConnection: CloseConnection }
   | { readonly message: Message; readonly closeConnection: null };
 
-/** How often one turn drains the inbox before it yields to other work. */
+/** The maximum number of times that one turn drains the inbox before it yields to other work. */
 const MAX_ROUNDS = 8;
 
 /** Owns the reducer's state and the components that execute its effects. It is idle until `run` is called. */
@@ -128,7 +129,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   #ticker: Ticker | null = null;
   #inbox: Received[] = [];
   #lastTicket = 0;
-  /** Who waits for each `Propose` message that the reducer has yet to append or reject. */
+  /** The callback for each `Propose` message that the reducer has yet to append or reject. */
   readonly #appends = new Map<Ticket, (result: AppendResult) => void>();
   /** The index up to which the stored log is compacted. */
   #compacted: number;
@@ -301,7 +302,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     return outbox;
   }
 
-  /** Returns the message, or the record of why the reducer must not see it. */
+  /** Returns the message, or a `MessageIgnored` in its place if the reducer must not act on it. */
   #throughGate({ closeConnection, message }: Received): Message {
     if (closeConnection === null) return message;
     const reason = this.inbound.whyIgnored(message);
@@ -382,7 +383,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.readRounds.prepare();
   }
 
-  /** Tickets are unique, so at most one of these recognizes the rejection. */
+  /** Offers the rejection to appends, read rounds and transfers. Tickets are unique, so at most one of them takes it. */
   #rejected(rejected: Rejected): void {
     if (O.isSome(rejected.ticket)) this.#reportAppend(rejected.ticket.value, E.left(rejected.reason));
     this.readRounds.reject(rejected);

@@ -44,7 +44,7 @@ export class Reads {
   readonly #batches = new Set<ReadBatch>();
   /** The batch that awaits a remote leader's response. */
   #forwarded: ReadBatch | null = null;
-  /** Set after a remote request fails, to delay the retry until the next tick. */
+  /** Set after a request to a remote leader fails, to delay the retry until the next tick. */
   #isBackingOff = false;
   #isClosed = false;
   #size = 0;
@@ -184,8 +184,8 @@ function timedOut(): ReadError {
 // ---- Read rounds ----
 // The leader's side of linearizable reads (thesis §6.4). The reducer names a read index once it has proof that this
 // node still leads (`core/read_index.ts`). The request of a follower or a lease may prove that at once; otherwise it
-// takes a round of heartbeats. Requests that arrive during a round share the next one, since a round only vouches for
-// what was committed when it started.
+// takes a round of heartbeats. Requests that arrive during a round share the next one, because a round's read index
+// covers only the writes that were committed when the round started.
 
 /** The index that a node must apply before it serves a read, or why the leader gave none. */
 export type ReadIndexResult = Either<WhyRejected, number>;
@@ -247,7 +247,7 @@ export class ReadRounds {
     if (this.#round === null) engine.wake();
   }
 
-  /** Requests a round even if nobody reads. */
+  /** Requests a round even if no read is queued, because only a round renews the lease. */
   renewLease(): void {
     this.#wantsRenewal = true;
     this.flush();
@@ -285,7 +285,7 @@ export class ReadRounds {
     return effect?.type === "ReadReady" ? effect.index : null;
   }
 
-  /** Call after the turn's messages are sent. */
+  /** Runs the round's queries early, if the local state is recent enough. Call after the turn's messages are sent. */
   prepare(): void {
     const round = this.#round;
     if (round === null || round.isPrepared || round.requiredTime > 0) return;

@@ -9,8 +9,9 @@
  * 3. **Get the result** (`applied`). The leader does not send results. Every node applies every entry, so the node that
  *    holds the client's request takes the result from its own state machine (`AppendedProposals`).
  *
- * A proposal that was provably not appended, or was overwritten, is retried in order. Any other failure is reported as
- * `Timeout` or `Unknown`, because the write may still take effect.
+ * A proposal that was provably not appended, or was overwritten, is retried in order. It is `Rejected` instead if the
+ * reason is permanent or a later proposal has overtaken it. A proposal that may still take effect fails with `Timeout`
+ * or `Unknown`.
  *
  * @module
  */
@@ -73,7 +74,7 @@ export class Writes<Command, Reply> {
   #retrying: PendingProposal<Reply>[] = [];
   readonly #forwarded = new ForwardedProposals<Reply>();
 
-  /** The latest proposal that may be in the newest leader's log. */
+  /** The term and queue order of the latest proposal that may have been appended. Earlier ones are not retried. */
   #lastAppended = { term: 0, order: 0 };
 
   #closed = false;
@@ -200,7 +201,10 @@ export class Writes<Command, Reply> {
       cluster.heardAt(node.lead.value) > time + settings.electionMs;
   }
 
-  /** Retries go first to keep each client's writes in order, and proposals to an earlier leader may still need one. */
+  /**
+   * To keep each client's writes in order, the queue waits for pending retries. It also waits for proposals of earlier
+   * terms, which may turn out to need a retry.
+   */
   #maySubmitQueue(term: number): boolean {
     return !this.#parts.queue.isEmpty && this.#retrying.length === 0 && !this.#appended.hasUnresolvedBefore(term) &&
       !this.#forwarded.hasUnresolvedBefore(term);
@@ -223,7 +227,7 @@ export class Writes<Command, Reply> {
     });
   }
 
-  /** Rejects configuration changes, because only the leader that validated one may append it. */
+  /** Takes the next batch to forward. Rejects configuration changes: only the leader that validated one may append it. */
   #takeForwardable(): Batch<Reply> {
     const { engine, queue, requests: { rejected } } = this.#parts;
     const taken = queue.take(engine.node.term, MAX_FORWARDED_BYTES);
@@ -466,8 +470,9 @@ export class ForwardedProposals<Reply> {
   }
 
   /**
-   * A leader replaces an undecodable proposal with an entry of type `empty`, which has no tag. Its no-op has another
-   * type. Without a tag, a match is not proof either: another client may have sent the same bytes.
+   * Whether the batch may be committed although its tag was not found. There are three cases: a snapshot skipped
+   * entries; the leader replaced an undecodable proposal, and its tag, with an `empty` entry (a leader's no-op has
+   * another type); or the batch had no tag and an entry has the same bytes, which another client may also have sent.
    */
   #mayBeCommitted(batch: Batch<Reply>): boolean {
     const untagged = this.#forwards.get(batch)?.tagged === null ? batch : [];
