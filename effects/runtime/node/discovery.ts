@@ -52,6 +52,8 @@ export interface DiscoveryOptions {
    * member that has a DNS name without the operator's help.
    */
   readonly address?: Address;
+  /** The `appVersion` that the node will start with. If the cluster requires a higher one, the node does not join. */
+  readonly appVersion?: number;
   /** This node's storage. The assigned id is written to it. */
   readonly storage: Storage;
   /** This node's transport. With TLS, every node needs the shared peer certificate. */
@@ -98,7 +100,8 @@ const DEFAULT_SHARED_EXPECT = 3;
 /**
  * Waits until this node has an id in the cluster formed by `peers`. The first nodes bootstrap the cluster exactly once,
  * later ones join as learners and are promoted, and a node with an empty data directory replaces the member that had
- * its `address`. A node that already has an id returns immediately. Rejects with a `StartFailure` on invalid options.
+ * its `address`. A node that already has an id returns immediately. Rejects with a `StartFailure` on invalid options
+ * or an outdated `appVersion`.
  *
  * @example The same code on every node
  * ```ts ignore
@@ -376,9 +379,9 @@ class Search {
     return (await Promise.all(probes)).flat();
   }
 
-  /** Returns the node's place, or the reason to keep waiting. */
+  /** Returns the node's place, or the reason to keep waiting. Throws a `StartFailure` if waiting cannot help. */
   decide(sightings: readonly Sighting[], transport: OpenTransport): Placement | string {
-    const { address: configured = transport.address, peers } = this.#options;
+    const { address: configured = transport.address, appVersion = Infinity, peers } = this.#options;
     const shared = sharedNameOf(peers, transport);
     const answered = sightings.filter((one): one is Answered => one.answer !== undefined);
     const address = this.#ownAddress(answered, shared);
@@ -414,6 +417,13 @@ class Search {
     this.#request = { ...this.#request, address, cluster, isConfigured: address === configured };
     if (rival !== undefined) {
       return `${ours[0].address} and ${rival[0].address} belong to different clusters; stop the one that is wrong`;
+    }
+    // As a member, the node would be refused by its peers and still hold back every later rollout.
+    const required = Math.max(...ours.map(({ answer }) => answer.minAppVersion ?? 0));
+    if (appVersion < required) {
+      const versions = `application version ${required}, but \`appVersion\` is ${appVersion}`;
+      const message = `Cannot start: the cluster at ${ours[0].address} requires ${versions}. Upgrade the node.`;
+      throw new StartFailure({ type: "Identity", message });
     }
     if (address === null) {
       return "a cluster exists, but this node's own address is not certain: exactly one listed address must reach " +

@@ -50,6 +50,8 @@ export interface ProbeAnswer {
   readonly hasFoundProber?: boolean;
   /** Whether another data directory has used the prober's `claimedId`. */
   readonly isIdTaken?: boolean;
+  /** The lowest `appVersion` that the cluster admits. */
+  readonly minAppVersion?: number;
   /** Why the leader does not add the prober. */
   readonly objection?: string;
   /** Present once the node knows its cluster's id. */
@@ -95,6 +97,7 @@ const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.intersection([
     names: STRINGS,
     hasFoundProber: t.boolean,
     isIdTaken: t.boolean,
+    minAppVersion: NATURAL,
     objection: t.string,
     standing: t.intersection([
       t.type({

@@ -106,6 +106,7 @@ export class DiscoveryServer {
       names: [...settings.seeds, ...system.addresses.values()],
       hasFoundProber: this.#hasFound(request?.incarnation),
       isIdTaken: claimedId === undefined ? undefined : peers.has(claimedId) || system.cluster.removed.has(claimedId),
+      minAppVersion: cluster.local.view.minAppVersion,
       objection: node.role === "leader" ? this.#objections.get(request?.incarnation ?? "") : undefined,
       standing: this.#standing(),
     });

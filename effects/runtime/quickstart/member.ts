@@ -103,7 +103,10 @@ export async function startMember<Command, Reply, Query, Answer>(
   const name = listed === undefined ? `${kind}-${port}` : `${kind}-${listed}-${port}`;
   const storage = options.storage ?? fileStorage(dataDir ?? `raftfold-data/${name}`);
   const transport = options.transport ?? tcpTransport({ listen: bound ?? "", advertise: address, tls, insecure });
-  const placement = await placeMember({ ...settings, storage, transport }, cluster);
+  const placement = await placeMember(
+    { ...settings, appVersion: options.appVersion ?? 0, storage, transport },
+    cluster,
+  );
   return await startNode({ ...settings, ...placement, acceptJoins: options.acceptJoins ?? true, stateMachine });
 }
 

@@ -51,6 +51,26 @@ for (const isNumbered of [true, false]) {
       assertEquals([restarted.node.id, await run(restarted.dispatch(1)), reports], [5, 8, []]);
     });
 
+    it("neither joins nor replaces a member with an outdated appVersion, so the next rollout completes", async () => {
+      const { clock, run, start, stores, wipe } = await started(isNumbered);
+      const rollOut = async (appVersion: number): Promise<void> => {
+        for (const n of [1, 2, 3]) {
+          await run(stores[n - 1].close());
+          stores[n - 1] = await run(start(n, { appVersion }));
+        }
+        await clock.advance(5_000);
+      };
+      await rollOut(1);
+      const refusal = await run(start(4).then(({ stopped }) => stopped).catch((error) => error));
+      await rollOut(2);
+      assertEquals([await run(stores[0].dispatch(1)), refusal instanceof StartFailure], [8, true]);
+      await wipe(1);
+      await run(assertRejects(() => start(1, { appVersion: 1 }), StartFailure, "version 2, but `appVersion` is 1"));
+      await clock.advance(5_000);
+      assertEquals(stores[2].node.status().members.map(({ id }) => id), [1, 2, 3]);
+      assertEquals(await run((await run(start(1, { appVersion: 2 }))).read()), 8);
+    });
+
     it("accepts a fourth process, which stops when it is removed", async () => {
       const { clock, run, start, stores, voters } = await started(isNumbered);
       const fourth = await run(start(4));
@@ -98,7 +118,10 @@ describe("a member without a leader", () => {
       stores[n - 1] = await run(start(n, { appVersion: 2 }));
     }
     await clock.advance(5_000);
-    await run(assertRejects(async () => await (await start(4)).stopped, Error, "the cluster requires 2"));
+    // With `join` there is no discovery, which would have refused the start.
+    const outdated = await run(start(4, { id: 4, join: true }));
+    await run(stores[0].node.changeMembers({ learners: new Map([[4, "10.0.0.4:1"]]) }));
+    await run(assertRejects(() => outdated.stopped, Error, "the cluster requires 2"));
   });
 });
 
