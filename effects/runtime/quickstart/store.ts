@@ -401,7 +401,7 @@ export class Store {
   #run(request: Request, draft: Draft): void {
     const { json, keys } = this.machine;
     const { action, key, result } = request;
-    const digest = key === undefined ? "" : createHash("sha256").update(action).digest("base64").slice(0, 12);
+    const digest = key === undefined ? "" : digestOf(action);
     const known = key === undefined ? undefined : keys.get(key);
     if (known !== undefined) {
       if (known.digest !== digest) return this.#giveUp(request, rejection("KeyReused"));
@@ -587,6 +587,15 @@ function rejection(reason: WhyRejected): ProposeError {
 
 function isOldRelease({ version = 0 }: MemberStatus): boolean {
   return version < CHANGES_VERSION;
+}
+
+/** Ignores the order of properties, because a client or a later release may build the same action in another order. */
+function digestOf(actionJson: string): string {
+  const sorted = JSON.parse(actionJson, (_, value: unknown) => {
+    if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+    return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
+  });
+  return createHash("sha256").update(JSON.stringify(sorted)).digest("base64").slice(0, 12);
 }
 
 function parseResult(json: string | null): unknown {

@@ -193,6 +193,20 @@ describe("replicate", () => {
     assertEquals(await run(restarted.read()), 6);
   });
 
+  it("recognizes a repeated action whose properties come in another order", async () => {
+    const { run, stores: [a, b] } = await started((count: number, _: unknown) => count + 1, 0);
+    const options = { idempotencyKey: "k" };
+    const action = (json: string): unknown => JSON.parse(json);
+    await run(a.dispatch(action('{"x":[1,{"p":1,"q":2}],"__proto__":1}'), options));
+    assertEquals(await run(b.dispatch(action('{"__proto__":1,"x":[1,{"q":2,"p":1}]}'), options)), 1);
+    for (const other of ['{"x":[{"p":1,"q":2},1],"__proto__":1}', '{"x":[1,{"p":1,"q":2}],"__proto__":2}']) {
+      assertEquals(
+        (await run(assertRejects(() => b.dispatch(action(other), options), StoreError))).reason,
+        "KeyReused",
+      );
+    }
+  });
+
   it("forgets only the keys that are both old and in excess", async () => {
     const world = simulatedWorld(1);
     const options = (id: number) => ({ ...world.options(id), sessions: { entries: 1e6, sessions: 2 } });
