@@ -75,7 +75,7 @@ export interface ReleaseTally {
 /**
  * Deploys `releases` in order, one process at a time, under load and faults. It runs on simulated time and needs no
  * permissions. Rejects, naming the seed, if an action is lost or applied twice, a read is stale, the processes disagree,
- * a fence does not grow, the cluster does not recover, or a release fails its own checks.
+ * a fence does not grow, the cluster does not recover, every action is refused, or a release fails its own checks.
  *
  * ```ts
  * import { simulateReleases } from "./simulate_releases.ts";
@@ -275,6 +275,7 @@ class StoreProgram implements Program {
   /** Actions with an idempotency key and an unknown outcome, by release. Any process of the release repeats them. */
   readonly #unresolved: TrackedAction[][];
   #acknowledgedLength = 0;
+  #lastRefusal = "";
   #lastId = 0;
   #isEnding = false;
 
@@ -297,7 +298,7 @@ class StoreProgram implements Program {
     );
     store.subscribe((state) => this.#check(process, state));
     for (let i = 0; i < CLIENTS_PER_PROCESS; i++) {
-      this.#runClient(process, store).catch((error) => this.#world.fail(process, reasonOf(error), error));
+      this.#runClient(process, store).catch((error) => this.#world.fail(process, describe(error), error));
     }
     return store;
   }
@@ -316,6 +317,9 @@ class StoreProgram implements Program {
         const actual = store.state.ids.indexOf(id);
         if (actual === position || position >= store.state.ids.length) continue;
         this.#world.fail(process, position < 0 ? "a rejected action was applied." : "an acknowledged action was lost.");
+      }
+      if (ids.length === 0 && this.#acknowledgedLength === 0) {
+        this.#world.fail(process, `the reducer refused every action, most recently with: ${this.#lastRefusal}`);
       }
     }
   }
@@ -370,19 +374,29 @@ class StoreProgram implements Program {
       if (!(error instanceof StoreError)) throw error;
       if (error.reason !== "OutcomeUnknown" && idempotencyKey === undefined) this.#positions.set(id, -1);
       if (UNAVAILABLE.includes(error.reason)) throw error;
-      if (isRefusal(error)) tally.refused++;
-      else this.#world.fail(process, `the action ${JSON.stringify(action.action)} failed: ${error.message}`, error);
+      if (!isRefusal(error)) {
+        return this.#world.fail(
+          process,
+          `the action ${JSON.stringify(action.action)} failed: ${describe(error)}`,
+          error,
+        );
+      }
+      tally.refused++;
+      this.#lastRefusal = error.message;
     }
   }
 
   #check(process: Process, { ids, user }: Tracked): void {
     if (process.isDead || ids.length === 0) return;
-    const { appVersion = 0, invariant } = this.#releases[process.release];
+    const { appVersion = 0, invariant, migrate } = this.#releases[process.release];
     const [key, json] = [`${appVersion} ${ids.length}`, JSON.stringify(user)];
     const earlier = this.#states.get(key) ?? json;
     this.#states.set(key, json);
+    if (earlier !== json) {
+      const hint = migrate === undefined ? "" : "migrate must be pure, but ";
+      return this.#world.fail(process, `${hint}the same actions gave two states: ${contrast(earlier, json)}`);
+    }
     try {
-      if (earlier !== json) throw new Error(`the same actions gave ${abbreviate(earlier)} before`);
       if (invariant?.(user) === false) throw new Error("the invariant returned false");
     } catch (error) {
       this.#world.fail(process, `${reasonOf(error)}, for the state ${abbreviate(json)}`, error);
@@ -404,6 +418,20 @@ const UNAVAILABLE: readonly StoreError["reason"][] = [
 function isRefusal({ cause, message, reason }: StoreError): boolean {
   const isBug = cause instanceof TypeError || cause instanceof ReferenceError || message.startsWith("migrate failed");
   return reason === "ReducerThrew" && !isBug;
+}
+
+/** The error's message, with paths into the user's state instead of the `Tracked` one. */
+function describe(error: unknown): string {
+  const hasPath = error instanceof StoreError && error.reason === "NotSerializable";
+  return hasPath ? error.message.replace(": state.user", ": state") : reasonOf(error);
+}
+
+/** Shows two different texts from shortly before their first difference. */
+function contrast(a: string, b: string): string {
+  let common = 0;
+  while (a[common] === b[common]) common++;
+  const start = Math.max(0, common - 60);
+  return [a, b].map((text) => (start > 0 ? "…" : "") + abbreviate(text.slice(start))).join(" and ");
 }
 
 function abbreviate(json: string): string {

@@ -1,4 +1,4 @@
-import { assertGreater, assertRejects } from "@std/assert";
+import { assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { type JobRelease, simulateReleases, type StoreRelease } from "../../../effects/testing/sim/mod.ts";
 import { longTest } from "../../long.ts";
@@ -60,6 +60,21 @@ describe("simulateReleases", () => {
   it("reports a missing or broken migration", async () => {
     await fails([first, { ...third, migrate: undefined, invariant: undefined }], "release 2: the action");
     await fails([first, { ...third, migrate: (state) => state.missing.field }], "migrate failed");
+  });
+
+  it("reports a reducer that refuses every action, since nothing was tested", async () => {
+    await fails([{ ...first, action: () => -1 }], "refused every action, most recently with: overdrawn");
+  });
+
+  it("names the path of an invalid value in the program's own state", async () => {
+    await fails([{ ...first, reducer: (state) => ({ ...state, user: undefined }) }], "invalid: state.user must be");
+    await fails([first, { ...third, migrate: () => ({ cents: NaN }) }], "unchanged: state.cents must be");
+  });
+
+  it("shows where the results of an impure migration differ", async () => {
+    const migrate = () => ({ padding: "x".repeat(400), cents: ++calls, log: [] });
+    const { message } = await fails([first, { ...third, migrate }], "migrate must be pure");
+    assertMatch(message, /"cents":\d+.* and .*"cents":\d+/);
   });
 
   it("reports a job that throws or ignores its signal", async () => {
