@@ -197,6 +197,9 @@ function isRolledBack(known: KnownPeer, peer: Peer): boolean {
 // Executes the cluster policies in a running node: admits peers, exchanges profiles with them, and on
 // the leader proposes updates of the cluster record (`cluster_record.ts`).
 
+/** How long a request to join holds back a higher `appVersion`. It spans several rounds of probes. */
+const JOINER_HOLD_MS = 10_000;
+
 interface ClusterGuardParts extends LocalStateParts {
   readonly network: PeerNetwork;
   readonly rpc: PeerClient;
@@ -222,6 +225,8 @@ export class ClusterGuard {
   /** The addresses of nodes that were refused for belonging to another cluster, for `DiscoveryServer` to follow up. */
   readonly strangers = new Map<Address, { readonly at: number; readonly hasDialed: boolean }>();
   readonly #parts: ClusterGuardParts;
+  /** Until when each `appVersion` is in use by a node that is about to join. */
+  readonly #joiners = new Map<number, number>();
   readonly #contacts = new Map<NodeId, Contact>();
   /** Members whose incarnation is written but not yet synced. */
   readonly #unsynced = new Set<NodeId>();
@@ -282,6 +287,16 @@ export class ClusterGuard {
   /** Notes that a member holds the committed log up to `index` durably. */
   holds(id: NodeId, index: number): void {
     this.local.noteDurable(id, index);
+  }
+
+  /**
+   * Notes that an empty node with this `appVersion` asks to join. If it replaces the last member of that version, the
+   * rollout must not complete between the removal and the addition. Followers note it too, since they may lead by then.
+   */
+  noteJoiner(appVersion: number): void {
+    const now = this.#parts.clock.now();
+    for (const [version, until] of this.#joiners) if (until <= now) this.#joiners.delete(version);
+    this.#joiners.set(appVersion, now + JOINER_HOLD_MS);
   }
 
   /** Whether the leader may write timestamps. Once this returns true, peers that cannot read them are refused. */
@@ -387,7 +402,8 @@ export class ClusterGuard {
       this.#isVersionDue = this.#updatedTerm < node.term && raisesVersion(system.cluster, members);
       return;
     }
-    const update = planUpdate(system.cluster, members, newLineage);
+    const joiners = [...this.#joiners].filter(([, until]) => until > this.#parts.clock.now());
+    const update = planUpdate(system.cluster, members, newLineage, joiners.map(([appVersion]) => appVersion));
     if (update === null) return;
     this.#updatedTerm = node.term;
     const version = update.version ?? system.cluster.version;

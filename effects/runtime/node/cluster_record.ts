@@ -137,9 +137,10 @@ export function planUpdate(
   record: ClusterRecord,
   members: readonly SeenMember[],
   newLineage: () => Lineage,
+  joiningAppVersions: readonly number[] = [],
 ): RecordUpdate | null {
   const version = commonVersion(record, members);
-  const appVersion = Math.min(...members.map((member) => member.appVersion));
+  const appVersion = Math.min(...members.map((member) => member.appVersion), ...joiningAppVersions);
   const unrecorded = members.filter(({ id }) => !record.incarnations.has(id));
   const hasRecord = version >= RECORD_VERSION;
   const update: RecordUpdate = {

@@ -354,7 +354,7 @@ class Search {
 
   constructor(options: DiscoveryOptions, self: Pick<ProbeAnswer, "incarnation" | "sawCluster">) {
     const { peers, expect = peers.length } = this.#options = options;
-    this.#request = { incarnation: self.incarnation, address: null };
+    this.#request = { incarnation: self.incarnation, address: null, appVersion: options.appVersion };
     this.answer = {
       ...self,
       ...{ hasId: false, assignedId: null, leader: null, address: null, names: peers },

@@ -24,6 +24,8 @@ export interface ProbeRequest {
   readonly cluster?: string;
   /** The id that the node is configured with, to ask whether it may still use it. */
   readonly claimedId?: NodeId;
+  /** The `appVersion` that the node will start with, in a request to join. */
+  readonly appVersion?: number;
 }
 
 /** The answer to a probe. Older releases omit the optional fields. */
@@ -79,7 +81,7 @@ const INCARNATION = t.refinement(t.string, (value) => /^[0-9a-f]{16}$/.test(valu
 /** The JSON form of a probe. */
 export const PROBE_REQUEST: t.Type<ProbeRequest, unknown> = t.intersection([
   t.type({ incarnation: INCARNATION, address: NULLABLE_STRING }),
-  t.partial({ isConfigured: t.boolean, cluster: t.string, claimedId: NATURAL }),
+  t.partial({ isConfigured: t.boolean, cluster: t.string, claimedId: NATURAL, appVersion: NATURAL }),
 ]);
 
 const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.intersection([

@@ -89,6 +89,7 @@ export class DiscoveryServer {
     const known = [...peers].find(([, peer]) => peer.incarnation === request?.incarnation);
     if (request && !known) {
       this.#isUrgent = true;
+      if (request.appVersion !== undefined) cluster.noteJoiner(request.appVersion);
       if (settings.acceptJoins && node.role === "leader" && !this.#isJoining) {
         this.#isJoining = true;
         void this.#join(request).finally(() => this.#isJoining = false);

@@ -71,6 +71,31 @@ for (const isNumbered of [true, false]) {
       assertEquals(await run((await run(start(1, { appVersion: 2 }))).read()), 8);
     });
 
+    for (const losesLeader of [false, true]) {
+      const fault = losesLeader ? ", even if the leader restarts meanwhile" : "";
+      it(`does not complete a rollout by replacing the last old process${fault}`, async () => {
+        const { clock, run, start, stores, voters, wipe } = await started(isNumbered);
+        const restart = async (n: number, appVersion: number): Promise<void> => {
+          await run(stores[n - 1].close());
+          stores[n - 1] = await run(start(n, { appVersion }));
+        };
+        for (const n of [2, 3]) await restart(n, 1);
+        await clock.advance(5_000);
+        await wipe(1);
+        const rejoining = start(1);
+        rejoining.catch(() => {});
+        if (losesLeader) {
+          await clock.runUntil(() => !voters().includes(1), 20_000);
+          await restart(stores[1].isLeader ? 2 : 3, 1);
+        }
+        stores[0] = await run(rejoining);
+        await clock.advance(30_000);
+        assertEquals([await run(stores[0].dispatch(1)), stores[2].node.status().appVersion], [8, 0]);
+        await restart(1, 1);
+        assertEquals([await run(stores[0].dispatch(1)), stores[2].node.status().appVersion], [9, 1]);
+      });
+    }
+
     it("accepts a fourth process, which stops when it is removed", async () => {
       const { clock, run, start, stores, voters } = await started(isNumbered);
       const fourth = await run(start(4));
