@@ -8,12 +8,13 @@ import type { NodeId } from "../../../core/entry.ts";
 import { diagnose } from "../../runtime/diagnosis/diagnose.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { nextSteps } from "../../runtime/findings/next_steps.ts";
-import type { Timeline } from "../timeline/timeline.ts";
+import { countUpTo } from "../timeline/binary_search.ts";
+import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { withMembership } from "./member_facts.ts";
 import { linkFacts, unrecordedSilences } from "./network_facts.ts";
-import { invalidInputs, processFacts, slowSyncs, transfers } from "./node_facts.ts";
+import { invalidInputs, logRepairs, processFacts, slowSyncs, transfers } from "./node_facts.ts";
 import { backlogs, lags, leaderlessFacts, slowWrites } from "./progress_facts.ts";
-import { hasTicks, indexCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
+import { hasTicks, indexCluster, lastStepUpTo, SHUTDOWN_MS } from "./recorded_cluster.ts";
 
 /** Returns the incidents in a timeline, the most important first. */
 export function findingsOf(timeline: Timeline): readonly Finding[] {
@@ -26,12 +27,20 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
     timeline.nodes.some((node) => node === id)
   );
   const collectors = [
-    ...[invalidInputs, transfers, linkFacts, slowSyncs],
+    ...[invalidInputs, logRepairs, transfers, linkFacts, slowSyncs],
     ...isTimed ? [slowWrites, backlogs, lags, unrecordedSilences] : [],
     ...isTimed && isComplete ? [leaderlessFacts] : [],
   ];
   const facts = withMembership([processFacts, ...collectors].flatMap((collect) => [...collect(cluster)]), cluster);
-  return diagnose({ ...cluster, elections: isTimed ? cluster.elections : [], facts, voters, end: cluster.span.to });
+  const votersAt = votersByTime(timeline);
+  return diagnose({
+    ...cluster,
+    elections: isTimed ? cluster.elections : [],
+    facts,
+    voters,
+    votersAt,
+    end: cluster.span.to,
+  });
 }
 
 /** The next steps for the findings that are still ongoing when the recordings end. */
@@ -45,8 +54,23 @@ export function nextStepsOf(timeline: Timeline, findings: readonly Finding[]): r
   return nextSteps(findings, { voters, hasLeader });
 }
 
-/** The voters at the end, according to the node that has committed the most. */
-function votersOf(timeline: Timeline): readonly NodeId[] {
-  return [...timeline.state(timeline.length).values()].reduce((a, b) => b.commit > a.commit ? b : a).configuration
+/** Looks up the voters at a time. That replays steps, so it is done once for each period without a change. */
+function votersByTime(timeline: Timeline): (at: number) => readonly NodeId[] {
+  const changes = timeline.runs.map(({ first }) => first);
+  for (const [i, marks] of timeline.columns.marks.entries()) if (marks & MARKS.configuration) changes.push(i + 1);
+  changes.sort((a, b) => a - b);
+  const known = new Map<number, readonly NodeId[]>();
+  return (at) => {
+    const next = changes.at(countUpTo(changes.length, (i) => changes[i], lastStepUpTo(timeline, at)));
+    const step = next === undefined ? timeline.length : next - 1;
+    const voters = known.get(step) ?? votersOf(timeline, step);
+    known.set(step, voters);
+    return voters;
+  };
+}
+
+/** The voters after a step, according to the node that has committed the most. */
+function votersOf(timeline: Timeline, step: number = timeline.length): readonly NodeId[] {
+  return [...timeline.state(step).values()].reduce((a, b) => b.commit > a.commit ? b : a).configuration
     .voters;
 }

@@ -10,7 +10,7 @@ import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
 import { MARKS } from "../timeline/timeline.ts";
-import type { RecordedCluster } from "./recorded_cluster.ts";
+import { LEADER, type RecordedCluster } from "./recorded_cluster.ts";
 
 /** The facts that describe a node's contact with the cluster, as opposed to its own process or disk. */
 const CONTACT: readonly Cause["type"][] = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard", "Down"];
@@ -27,7 +27,11 @@ export function withMembership(facts: readonly Fact[], cluster: RecordedCluster)
     if (span === undefined || lengthOf(span) < THRESHOLDS.recoveryTimeouts * cluster.timeoutMs) return [];
     return [fact(cause.type === "Unheard" && span.to < one.to ? { ...cause, isRemoved: true } : cause, span)];
   });
-  return [...trimmed, ...removedNodes(cluster, memberships), ...emptyNodes(cluster, memberships)];
+  return [
+    ...trimmed,
+    ...removedNodes(cluster, memberships),
+    ...withSecondCluster([...emptyNodes(cluster, memberships)], cluster),
+  ];
 }
 
 /** When each node was a member, according to whichever node had applied the most at the time. */
@@ -90,4 +94,22 @@ function* emptyNodes(
       yield fact({ type: "Empty", node }, { from, to: Math.min(removedAt, end >= span.to ? Infinity : end) });
     }
   }
+}
+
+/** Marks the empty nodes that have bootstrapped again: one of them led, and they were a majority of its voters. */
+function withSecondCluster(empty: readonly Fact[], { timeline }: RecordedCluster): readonly Fact[] {
+  const { columns: { at, node, role }, length, nodes } = timeline;
+  const ongoing = empty.filter(({ to }) => to === Infinity);
+  const isEmptyAt = (id: NodeId, time: number): boolean =>
+    ongoing.some(({ cause, from }) => from <= time && nodesOf(cause).includes(id));
+  const led = role.findIndex((code, i) => code === LEADER && isEmptyAt(nodes[node[i]], at[i]));
+  if (led < 0) return empty;
+  const { voters } = timeline.after(led + 1).configuration;
+  if (2 * voters.filter((id) => isEmptyAt(id, at[led])).length <= voters.length) return empty;
+  const atEnd = timeline.state(length);
+  return empty.map((one) =>
+    one.cause.type === "Empty" && ongoing.includes(one) && (atEnd.get(one.cause.node)?.log.last.index ?? 0) > 0
+      ? { ...one, cause: { ...one.cause, isInSecondCluster: true } }
+      : one
+  );
 }

@@ -3,12 +3,17 @@
  *
  * @module
  */
+import * as O from "fp-ts/lib/Option.js";
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, overlaps } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { countUpTo } from "../timeline/binary_search.ts";
 import { describeMessage, describeObjection } from "../timeline/describe.ts";
-import { MARKS } from "../timeline/timeline.ts";
+import { MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
 import { hasTicks, type RecordedCluster } from "./recorded_cluster.ts";
+
+const ENTRIES_LOST = MESSAGE_TYPES.code("EntriesLost");
 
 /** Stalls, wrong clocks, and how each run ended. */
 export function* processFacts(cluster: RecordedCluster): Iterable<Fact> {
@@ -45,10 +50,48 @@ export function* processFacts(cluster: RecordedCluster): Iterable<Fact> {
       const entries = Math.max(0, stable - next.run.state.log.last.index);
       // An empty directory is reported with the membership.
       if (next.run.state.term === 0 || (entries === 0 && next.run.state.term >= term)) continue;
+      // A repair remembers what it has removed, so the node is safe to keep. A repair never lowers the term.
+      if (next.run.state.term >= term && repairStart(timeline, next.run) !== null) continue;
       const hasCaughtUp = timeline.columns.commit[next.run.last - 1] >= commit;
       yield fact({ type: "LostData", node, entries }, { from: next.from, to: hasCaughtUp ? next.from : Infinity });
     }
   }
+}
+
+/** Runs that began without log entries because of corruption, until the node had them again. */
+export function* logRepairs({ timeline, uptimes }: RecordedCluster): Iterable<Fact> {
+  const { at } = timeline.columns;
+  for (const [node, runs] of uptimes) {
+    for (const [i, { from, run }] of runs.entries()) {
+      const start = repairStart(timeline, run);
+      if (start === null) continue;
+      const steps = stepsOf(timeline, run).filter((step) => step >= start);
+      const waiting = countUpTo(steps.length, (k) => Number(O.isNone(timeline.after(steps[k]).election.lost)), 0);
+      const isDone = waiting < steps.length;
+      const what = isDone
+        ? "it lost log entries to corruption, and repaired its log from a peer"
+        : "it lost log entries to corruption and waits for a member that has them. Start every member. If none has " +
+          "them, restore a backup";
+      const to = isDone ? at[steps[waiting] - 1] : runs.at(i + 1)?.from ?? Infinity;
+      yield fact({ type: "Alert", node, what }, { from, to });
+    }
+  }
+}
+
+/** The first step of a run at which the node knew of entries that it had lost, or null. */
+function repairStart(timeline: Timeline, run: TimelineRun): number | null {
+  if (O.isSome(run.state.election.lost)) return run.first;
+  const { message, node } = timeline.columns;
+  for (let i = run.first - 1; i < run.last; i++) {
+    if (message[i] === ENTRIES_LOST && node[i] === node[run.first - 1]) return i + 1;
+  }
+  return null;
+}
+
+function stepsOf({ columns: { node } }: Timeline, { first, last }: TimelineRun): readonly number[] {
+  const steps: number[] = [];
+  for (let step = first; step <= last; step++) if (node[step - 1] === node[first - 1]) steps.push(step);
+  return steps;
 }
 
 /** A node sends itself a message when a write is durable, so that message's delay is the fsync latency. */

@@ -140,7 +140,7 @@ function causeOfSymptom(symptom: Fact, roots: readonly Incident[], evidence: Evi
   const present = roots.filter((root) => root.cause.type in SIDE_EFFECTS && precedes(root, symptom, evidence));
   const victims = (root: Incident): readonly NodeId[] => nearby(root).flatMap(({ cause }) => impairedNodes(cause));
   const needed = [evidence.leaderAt(symptom.from), ...nodesOf(symptom.cause)];
-  const isQuorumAffected = breaksQuorum(present.flatMap(victims), evidence);
+  const isQuorumAffected = breaksQuorum(present.flatMap(victims), votersAt(symptom.from, evidence));
   const suspects = present.filter((root) => isQuorumAffected || victims(root).some((id) => needed.includes(id)));
   if (!accountFor(suspects.flatMap(nearby), symptom, evidence)) return undefined;
   // Among those that last long enough, the fault that began closest to the symptom is its trigger.
@@ -165,7 +165,7 @@ function causeOfElection(election: Election, roots: readonly Incident[], evidenc
   );
   const ofLeader = present.filter((root) => victims(root).some((id) => id === before));
   const outages = ofLeader.filter(({ cause }) => OUTAGES.includes(cause.type));
-  const ofQuorum = breaksQuorum(present.flatMap(victims), evidence) ? present : [];
+  const ofQuorum = breaksQuorum(present.flatMap(victims), votersAt(at, evidence)) ? present : [];
   return transfer ?? closestTo(at, outages) ?? closestTo(at, ofLeader) ?? closestTo(at, ofQuorum);
 }
 
@@ -193,7 +193,11 @@ function impairedNodes(cause: Cause): readonly NodeId[] {
   return isIsolated ? cause.senders : nodesOf(cause);
 }
 
-function breaksQuorum(impaired: readonly NodeId[], { voters }: Evidence): boolean {
+function votersAt(at: number, evidence: Evidence): readonly NodeId[] {
+  return evidence.votersAt?.(at) ?? evidence.voters;
+}
+
+function breaksQuorum(impaired: readonly NodeId[], voters: readonly NodeId[]): boolean {
   return voters.length > 1 && 2 * voters.filter((id) => !impaired.includes(id)).length <= voters.length;
 }
 
@@ -215,8 +219,10 @@ function summarizeSymptoms(
     const out = outages.filter((outage) =>
       overlaps(outage, { from: at, to: at }) && longestDelayMs(outage) >= evidence.timeoutMs
     );
-    return evidence.voters.filter((id) => out.some(({ cause }) => impairedNodes(cause).includes(id)));
-  }).find((nodes) => breaksQuorum(nodes, evidence));
+    const voters = votersAt(at, evidence);
+    const nodes = voters.filter((id) => out.some(({ cause }) => impairedNodes(cause).includes(id)));
+    return breaksQuorum(nodes, voters) ? nodes : undefined;
+  }).find((nodes) => nodes !== undefined);
   const ms = maxOf(symptoms.filter(({ cause }) => cause.type === "WritesWaited"), longestDelayMs);
   const failures = symptoms.map(({ cause }) => cause).filter((cause) => cause.type === "FailedRequests");
   const total = (field: "refused" | "undecided"): number => failures.reduce((sum, one) => sum + one[field], 0);

@@ -28,7 +28,10 @@ export interface Evidence {
   readonly elections: readonly Election[];
   /** The most recent leader known at a time. */
   readonly leaderAt: (at: number) => NodeId | null;
+  /** The voters at the end. */
   readonly voters: readonly NodeId[];
+  /** The voters at an earlier time, if the evidence shows membership changes. */
+  readonly votersAt?: (at: number) => readonly NodeId[];
   /** The longest election timeout of any node. */
   readonly timeoutMs: number;
   /** The time at which the evidence ends. */

@@ -22,11 +22,15 @@ export function describeFinding(finding: Finding): string {
   return [
     ...sentence(effects.filter((effect) => !isElection(effect))),
     describeFault(finding),
-    ...SYMPTOM_TYPES.includes(cause.type) && !("isExplained" in cause || "isRemoved" in cause)
-      ? ["Cause unknown."]
-      : [],
+    ...causeOfSymptom(cause),
     ...sentence(effects.filter(isElection)),
   ].join(" ");
+}
+
+function causeOfSymptom(cause: Cause): readonly string[] {
+  if (!SYMPTOM_TYPES.includes(cause.type) || "isExplained" in cause || "isRemoved" in cause) return [];
+  if (cause.type !== "FailedRequests" || cause.why !== "DiskFull") return ["Cause unknown."];
+  return ["A voter's disk had too little free space."];
 }
 
 /** These kinds become findings of their own only if no fault accounts for them. */
@@ -177,10 +181,13 @@ function detailsOf(cause: Cause): string {
       return cause.isRecorded ? "" : `: its recording is missing`;
     case "Removed":
       return ": it is no longer part of the cluster, so it cannot commit writes or serve linearizable reads";
+    case "Empty":
+      return cause.isInSecondCluster ? ": it belongs to a second cluster, which has none of the earlier data" : "";
     case "LostData":
+      if (cause.entries === 1) return ": 1 entry that it had stored was missing";
       return cause.entries === 0 ? "" : `: ${cause.entries} entries that it had stored were missing`;
     case "Behind":
-      return `: ${cause.entries} entries were missing`;
+      return cause.entries === 1 ? ": 1 entry was missing" : `: ${cause.entries} entries were missing`;
     case "ClockDiffers":
       return `: ${cause.from === undefined ? "it" : `that of node ${cause.node}`} is ${
         durationInWords(Math.abs(cause.byMs))

@@ -54,8 +54,8 @@ export type Cause =
   }
   /** A node was started without some of what it had stored. */
   | { readonly type: "LostData"; readonly node: NodeId; readonly entries: number }
-  /** A node without data ran under a member's id or at its address. */
-  | { readonly type: "Empty"; readonly node: NodeId }
+  /** A node without data ran under a member's id or at its address, and may have bootstrapped a second cluster. */
+  | { readonly type: "Empty"; readonly node: NodeId; readonly isInSecondCluster?: boolean }
   /** A node kept running after its removal from the cluster. */
   | { readonly type: "Removed"; readonly node: NodeId }
   /** A node crashed and was restarted, at the same time as `others`. */

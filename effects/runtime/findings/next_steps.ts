@@ -31,7 +31,9 @@ export function nextSteps(
       .filter((id) => !except.includes(id)).sort((a, b) => a - b);
   const empty = having(({ type }) => type === "Empty");
   const outdated = having(({ type }) => type === "LostData", empty);
-  const lost = [...empty, ...outdated].sort((a, b) => a - b);
+  // These nodes have a quorum of their own, so neither a removal nor a recovery is the next step.
+  const rivals = having((cause) => cause.type === "Empty" && cause.isInSecondCluster === true);
+  const lost = [...empty, ...outdated].filter((id) => !rivals.includes(id)).sort((a, b) => a - b);
   const failed = having((cause) => cause.type === "Refused" && cause.stopped, lost);
   const down = having(({ type }) => type === "Down", [...lost, ...failed]);
   const silent = having(({ type }) => type === "Unheard", [...lost, ...failed, ...down]);
@@ -39,7 +41,7 @@ export function nextSteps(
   const removed = having(({ type }) => type === "Removed");
   const survivors = voters.filter((id) => !lost.includes(id));
   const isMinority = (ids: readonly NodeId[]): boolean =>
-    !hasLeader && voters.length > 0 && 2 * ids.length <= voters.length;
+    !hasLeader && rivals.length === 0 && voters.length > 0 && 2 * ids.length <= voters.length;
   const step = (ids: readonly NodeId[], text: (nodes: string) => string): readonly string[] =>
     ids.length === 0 ? [] : [text(nodesInWords(ids))];
   const recover = (candidates: readonly NodeId[]): string =>
@@ -51,7 +53,7 @@ export function nextSteps(
   const running = survivors.filter((id) => !down.includes(id));
 
   return [
-    ...hasRival
+    ...hasRival || rivals.length > 0
       ? [
         "If both clusters were meant to be one, keep the one with the right data. Stop the nodes of the other, move " +
         "their data directories aside, and add them as new nodes.",
@@ -73,6 +75,10 @@ export function nextSteps(
           "node under a new id; with discovery it joins by itself. Otherwise start the node with its own volume.",
       ),
     ...step(failed, (nodes) => `Remove the cause named in the message of ${nodes}, then restart the process.`),
+    ...step(
+      down.filter((id) => wasFullWhenStopped(id, findings)),
+      (nodes) => `Free some space on ${nodes} first: a node cannot start on a full disk.`,
+    ),
     ...step(down, (nodes) =>
       `Start ${nodes}. ` +
       (isMinority(running) && !isMinority(survivors)
@@ -87,4 +93,13 @@ export function nextSteps(
         "directory.",
     ),
   ];
+}
+
+/** The alert about a node's disk ends soon after the node stops, although the disk is still full. */
+function wasFullWhenStopped(node: NodeId, findings: readonly Finding[]): boolean {
+  const own = findings.filter(({ cause }) => "node" in cause && cause.node === node);
+  const stoppedAt = own.find(({ cause, to }) => cause.type === "Down" && to === null)?.from ?? Infinity;
+  return own.some(({ cause, to }) =>
+    cause.type === "Alert" && cause.what.includes("disk is nearly full") && (to ?? Infinity) >= stoppedAt
+  );
 }

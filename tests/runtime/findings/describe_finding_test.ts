@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";
+import { nextSteps } from "../../../effects/runtime/findings/next_steps.ts";
 
 const at = Date.parse("2026-03-01T00:46:16.147Z");
 
@@ -46,4 +47,22 @@ Deno.test("repeated crashes are counted", () => {
     describeFinding(crashed(6)),
     "Node 3 crashed 6 times from 00:46:16.1 to 00:46:25.1 (9.0 s), and was started again each time.",
   );
+});
+
+Deno.test("requests that were rejected for lack of space have a known cause", () => {
+  const cause = { type: "FailedRequests", node: 1, refused: 10, why: "DiskFull", undecided: 0, index: null } as const;
+  assertEquals(
+    describeFinding({ cause, from: at, to: at, effects: [] }),
+    "Requests to node 1 failed at 00:46:16.1: 10 rejected (DiskFull). A voter's disk had too little free space.",
+  );
+});
+
+Deno.test("a node that stopped on a full disk needs space before it is started", () => {
+  const firstStep = (fullUntil: number): string =>
+    nextSteps([
+      { cause: { type: "Alert", node: 3, what: "its disk is nearly full" }, from: 0, to: fullUntil, effects: [] },
+      { cause: { type: "Down", node: 3, leader: false }, from: at, to: null, effects: [] },
+    ], { voters: [1, 2, 3], hasLeader: true })[0];
+  assertEquals(firstStep(at + 5_000), "Free some space on node 3 first: a node cannot start on a full disk.");
+  assertEquals(firstStep(at - 5_000).startsWith("Start node 3."), true);
 });
