@@ -81,7 +81,8 @@ export function unknownCommand(request: readonly Bytes[]): ErrorReply {
 }
 
 export function unknownSubcommand(container: string, name: Bytes): ErrorReply {
-  return error(`ERR unknown subcommand '${asLatin1(name, MAX_ECHOED)}'. Try ${container.toUpperCase()} HELP.`);
+  const [printed] = asLatin1(name, MAX_ECHOED).split("\0"); // Redis prints C strings.
+  return error(`ERR unknown subcommand '${printed}'. Try ${container.toUpperCase()} HELP.`);
 }
 
 export function wrongArity(fullName: string): ErrorReply {
