@@ -17,7 +17,6 @@ export {
 } from "./redis/mod.ts";
 export type { ServerCertificate } from "./server_certificate.ts";
 export * from "./machine/command.ts";
-export type { ClusterLimits } from "./machine/cluster_limits.ts";
 export { kvCommandCodec, MAX_COMMAND_LENGTH } from "./machine/command_codec.ts";
 export { type MemoryStore, memoryStore, type MemoryStoreOptions } from "./store/memory_store.ts";
 export * from "./machine/query.ts";

@@ -10,8 +10,7 @@ import type { RaftNode } from "../runtime/node/raft_node.ts";
 import type { Call } from "./engine/call.ts";
 import { fromLatin1 } from "./engine/words.ts";
 import type { KvCommand, KvReply } from "./machine/command.ts";
-import type { KvAnswer, KvQuery } from "./machine/query.ts";
-import type { ClusterLimits } from "./machine/cluster_limits.ts";
+import type { ClusterLimits, KvAnswer, KvQuery } from "./machine/query.ts";
 
 /** The cluster version from which `Run` entries may store limits and carry tickets. */
 export const LIMITS_VERSION: number = CHANGES_VERSION;

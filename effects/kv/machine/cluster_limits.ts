@@ -10,18 +10,7 @@
 import { NO_BYTES } from "../../../core/entry.ts";
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
 import type { Page, Pages } from "./pages.ts";
-
-/** The limits on one command, transaction or script. */
-export interface ClusterLimits {
-  /** The maximum estimated memory, in bytes. */
-  readonly memoryBytes: number;
-  /** False if no budget or setting demands the memory limit. It then rejects only what the fixed limits would reject. */
-  readonly isStrict: boolean;
-  /** The number of instructions that any script may execute. */
-  readonly instructions: number;
-  /** The memory budget in bytes of each member that has one, by node id. */
-  readonly budgets: Readonly<Record<string, number>>;
-}
+import type { ClusterLimits } from "./query.ts";
 
 /** The stored form. A missing or zero setting selects its default. */
 export interface LimitSettings {

@@ -8,7 +8,7 @@
  */
 import { LimitExceeded } from "../engine/errors.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
-import type { ClusterLimits } from "./cluster_limits.ts";
+import type { ClusterLimits } from "./query.ts";
 
 /** The limits on data that applied before memory was counted. They still bound the time that a request takes. */
 const BASE_MIB = 256;

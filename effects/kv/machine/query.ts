@@ -10,7 +10,6 @@ import type { Call } from "../engine/call.ts";
 import type { RespReply } from "../engine/reply.ts";
 import type { ColumnFamily, Pairs } from "../store/pair.ts";
 import type { ScriptLog } from "./events.ts";
-import type { ClusterLimits } from "./cluster_limits.ts";
 
 /** Reads values atomically. Answer: `Values`. */
 export interface Get extends Tagged<"Get"> {
@@ -185,3 +184,15 @@ export interface Replies extends Tagged<"Replies"> {
 
 /** An answer. */
 export type KvAnswer = Values | Lengths | Deadlines | Answers | ScannedPairs | Size | Expired | Replies;
+
+/** The limits on one command, transaction or script. */
+export interface ClusterLimits {
+  /** The maximum estimated memory, in bytes. */
+  readonly memoryBytes: number;
+  /** False if no budget or setting demands the memory limit. It then rejects only what the fixed limits would reject. */
+  readonly isStrict: boolean;
+  /** The number of instructions that any script may execute. */
+  readonly instructions: number;
+  /** The memory budget in bytes of each member that has one, by node id. */
+  readonly budgets: Readonly<Record<string, number>>;
+}
