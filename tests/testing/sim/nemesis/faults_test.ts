@@ -111,13 +111,20 @@ Deno.test("a blackout crashes all nodes at once", async () => {
   assertEquals(seen.starts.length, 6);
 });
 
-for (const type of ["failedSyncs", "fullDisks"] as const) {
-  Deno.test(`a node stops when its disk fails, and starts again: ${type}`, async () => {
-    const seen = await see([{ type, at: 3_000, node: 2, forMs: 3_000 }]);
-    assertEquals([counted(seen, type), seen.crashes.map(({ id }) => id)], [1, [2]]);
-    assertEquals(seen.world.hosts[1].incarnation, 2);
-  });
-}
+Deno.test("a node stops when an fsync fails, and starts again", async () => {
+  const seen = await see([{ type: "failedSyncs", at: 3_000, node: 2, forMs: 3_000 }]);
+  assertEquals([counted(seen, "failedSyncs"), seen.crashes.map(({ id }) => id)], [1, [2]]);
+  assertEquals(seen.world.hosts[1].incarnation, 2);
+});
+
+Deno.test("a node whose disk fills up keeps running, and takes entries again once there is room", async () => {
+  const seen = await see([{ type: "fullDisks", at: 3_000, node: 2, forMs: 3_000 }]);
+  assertEquals([counted(seen, "fullDisks"), seen.crashes], [1, []]);
+  const appends = (from: number, to: number) =>
+    seen.steps.filter(({ at, id, type }) => id === 2 && type === "Append" && at > from && at < to).length;
+  assertLess(appends(4_000, 6_000), appends(1_000, 3_000) / 4);
+  assertEquals(seen.world.hosts[1].log().last, seen.world.hosts[0].log().last);
+});
 
 Deno.test("a wiped node is refused under its old ID and replaced", async () => {
   const seen = await see([{ type: "wipedDisks", at: 3_000, node: 2, forMs: 500 }]);
