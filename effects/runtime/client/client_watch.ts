@@ -9,7 +9,7 @@ import { formatEventId } from "../http/event_id.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { Logger } from "../logging/logger.ts";
 import type { WatchEvent, WatchOptions } from "../node/raft_node.ts";
-import { abortable } from "../node/watch.ts";
+import { abortable } from "../abortable.ts";
 import { openEventStream } from "./attempt.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import type { ClientRejected } from "./client_error.ts";

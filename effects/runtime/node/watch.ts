@@ -6,6 +6,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { abortable } from "../abortable.ts";
 import { type Clock, TimeSlice, wait } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
 import { Problem } from "../problem.ts";
@@ -186,27 +187,4 @@ export class StallMonitor {
       isLogged = isStalled;
     }
   }
-}
-
-/**
- * Wraps a generator so that it ends when one of `signals` aborts or the consumer calls `return`. A plain generator
- * would not process `return` until its pending `await` settles.
- */
-export function abortable<A>(
-  generate: (signal: AbortSignal) => AsyncGenerator<A, void, void>,
-  signals: readonly (AbortSignal | undefined)[],
-): AsyncIterable<A> {
-  return {
-    [Symbol.asyncIterator]() {
-      const returned = new AbortController();
-      const events = generate(AbortSignal.any([returned.signal, ...signals.filter((signal) => signal !== undefined)]));
-      return {
-        next: () => events.next(),
-        return() {
-          returned.abort();
-          return events.return();
-        },
-      };
-    },
-  };
 }
