@@ -36,6 +36,8 @@ export class ThreeProcesses {
     const [forPeers, forClients] = [ports.slice(0, 3), ports.slice(3)];
     const source = await Deno.readTextFile(new URL(`docs/examples/${program}`, ROOT));
     const changed = edit(source)
+      // The import map has test-only packages only for files inside the repository.
+      .replace(/from "(hono.*)"/g, (_, name) => `from "${import.meta.resolve(name)}"`)
       .replace(/"127\.0\.0\.1:700(\d)"/g, (_, id) => `"127.0.0.1:${forPeers[id - 1]}"`)
       .replaceAll("7000 + id", `[${forPeers}][id - 1]`)
       .replaceAll("8000 + id", `[${forClients}][id - 1]`)
