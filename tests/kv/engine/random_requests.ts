@@ -11,7 +11,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 /** The commands that read or write keys and exist in Redis. */
 export const KEYED_COMMANDS: readonly DataCommand[] = DATA_COMMANDS.all.filter(({ group, name, subcommands }) =>
   subcommands === undefined && group !== "scripting" &&
-  !["cas", "savecursor", "watch", "select", "info", "time"].includes(name)
+  !["cas", "config", "savecursor", "watch", "select", "info", "time"].includes(name)
 );
 
 const GROUPS = ["string", "hash", "list", "set", "sorted-set", "stream"];

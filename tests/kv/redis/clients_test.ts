@@ -26,6 +26,11 @@ async function withServer(body: (port: number, node: FakeNode) => Promise<void>)
   }
 }
 
+/** What the node was asked, except the queries of INFO, which ioredis sends when it connects. */
+function withoutInfo(node: FakeNode): FakeNode["asked"] {
+  return node.asked.filter(({ type }) => type !== "CountKeys" && type !== "GetExpired");
+}
+
 /** A test with a program that may not be installed. */
 function testWith(
   program: string,
@@ -232,7 +237,7 @@ longTest(
       await other.connect();
       assertEquals(await io.multi().incr("n").del("k").exec(), [[null, 1], [null, 0]]);
       assertEquals<unknown>(await other.multi().incr("n").get("n").exec(), [2, "2"]);
-      assertEquals(node.asked.filter(({ type }) => type !== "CountKeys").map(({ type }) => type), [
+      assertEquals(withoutInfo(node).map(({ type }) => type), [
         "Run",
         "Run",
       ]);
@@ -294,7 +299,7 @@ longTest(
       const client = new Redis({ port, password: PASSWORD, db: 1, maxRetriesPerRequest: 0 });
       client.on("error", () => {});
       await assertRejects(() => client.set("k", "v"), Error, "SELECT was rejected");
-      assertEquals(node.asked.filter(({ type }) => type !== "CountKeys"), []); // ioredis asks for INFO
+      assertEquals(withoutInfo(node), []);
       client.disconnect();
     }),
 );

@@ -4,6 +4,7 @@
  */
 import { assertEquals } from "@std/assert";
 import fc from "fast-check";
+import * as O from "fp-ts/lib/Option.js";
 import {
   entryAt,
   type EntryType,
@@ -22,13 +23,14 @@ import { hexadecimal, type PlacedRecord, replayRecords, stateHash } from "../../
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { canonical, hashOf } from "../../core/properties/canonical.ts";
 import { arbitraries } from "../../core/properties/messages.ts";
-import { LARGEST } from "../../core/properties/setups.ts";
+import { NODE_PROFILES, schedules } from "../../core/properties/schedule.ts";
+import { LARGEST, nodeSetups } from "../../core/properties/setups.ts";
 import { idsOf } from "../../../effects/runtime/host/host.ts";
 import { anyMessage } from "../../runtime/wire/arbitraries.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { MESSAGES } from "../../runtime/wire/samples.ts";
 import type { NodeRunStep } from "./instant_host.ts";
-import { randomNodeRuns, record, recordsOn } from "./node_runs.ts";
+import { nodeRunsOf, randomNodeRuns, record, recordsOn } from "./node_runs.ts";
 import { longTest, times } from "../../long.ts";
 
 /** Tracks which variants each field has taken: present or absent, true or false, empty or not, or which tag. */
@@ -77,10 +79,16 @@ function isInflights(value: object): value is Inflights {
   return "front" in value && "back" in value;
 }
 
+/** Runs with the rules of a running node, which have leases, promises and successors. */
+const RULED_RUNS = NODE_PROFILES.flatMap((profile) =>
+  fc.sample(fc.tuple(nodeSetups, schedules(profile, 60)), { seed: 1, numRuns: times(20, 1) })
+).flatMap(([setup, actions]) => nodeRunsOf(setup, actions));
+
 /** One state of each kind, so that rare kinds are sampled as often as common ones. */
 const POOL: readonly Node[] = [
   ...new Map(
-    randomNodeRuns(times(150, 1), 60).flat().flatMap(({ steps }) => steps).map(({ after }) => [kindOf(after), after]),
+    [...randomNodeRuns(times(150, 1), 60).flat(), ...RULED_RUNS].flatMap(({ steps }) => steps)
+      .map(({ after }) => [kindOf(after), after]),
   ).values(),
 ];
 
@@ -110,8 +118,14 @@ const cases: fc.Arbitrary<Case> = fc.tuple(fc.constantFrom(...POOL), fc.boolean(
     const entries = [entryAt(proposal(NO_BYTES, type), log.last.index + 1, term)];
     return { type: "Append", ...header, prev: log.last, entries, commit };
   });
-  const apt = fc.oneof(snapshot, append, ...Object.values<fc.Arbitrary<Message>>(arbitraries(number)));
-  const start: Node = { ...first, options: { ...first.options, disableConfChangeValidation: lenient } };
+  const any = fc.oneof(...Object.values<fc.Arbitrary<Message>>(arbitraries(number)));
+  const apt = fc.oneof(snapshot, append, { weight: 18, arbitrary: any });
+  const start: Node = {
+    ...first,
+    options: { ...first.options, disableConfChangeValidation: lenient },
+    // Random runs rarely defer a TimeoutNow.
+    election: { ...first.election, timeoutNow: lenient ? O.some({ from: id + 1, term }) : first.election.timeoutNow },
+  };
   return fc.record({
     node: fc.array(apt, { maxLength: 5 }).map((heard) =>
       heard.reduce((before, message) => step(before, message)[0], start)
@@ -161,9 +175,6 @@ async function assertRoundTrips(node: Node, messages: readonly Message[]): Promi
 /** Asserts that the sampled states covered both variants of every field. */
 function assertOfEveryKind({ halves, names }: VariantCoverage): void {
   assertEquals(halves, [
-    "configuration.incoming: […]", // every sampled node has a configuration
-    "configuration.members: […]",
-    "configuration.voters: […]",
     "own.progress: […]",
     "pendingSnapshot.configuration.voters: […]",
   ]);
@@ -173,6 +184,7 @@ function assertOfEveryKind({ halves, names }: VariantCoverage): void {
     "options.readOnlyOption: leaseBased, safe",
     "own.progress[].state: probe, replicate, snapshot",
     "own.reads.pending[].request.type: ForwardedReadIndex, ReadIndex",
+    "own.succession.attempt.reason: LeaderImpaired",
     "role: candidate, follower, leader, preCandidate",
   ]);
 }
@@ -184,15 +196,27 @@ function assertOfEveryForm({ halves, names }: VariantCoverage): void {
     "Append.entries[].type: confChange, confChangeV2, empty, normal",
     "ApplyConfChange.change.changes[].type: addLearnerNode, addNode, removeNode, updateNode",
     "ApplyConfChange.change.transition: auto, jointExplicit, jointImplicit",
+    "EntriesRecovered.entries[].type: confChange, confChangeV2, empty, normal",
     "ForwardedPropose.entries[].type: confChange, confChangeV2, empty, normal",
+    "MessageIgnored.message.entries[].type: confChange, confChangeV2, empty, normal",
+    "MessageIgnored.message.type: Append",
+    "MessageIgnored.reason: Backlog, PeerRefused, PeerUnconfirmed, Unexpected",
     "Propose.entries[].type: confChange, confChangeV2, empty, normal",
   ]);
 }
 
 /** Classifies a state by its shape, ignoring numeric values. */
-function kindOf({ configuration, heldReads, own, pendingSnapshot, role, vote }: Node): string {
+function kindOf({ configuration, election, heldReads, own, pendingSnapshot, role, vote }: Node): string {
   const forms = new VariantCoverage();
-  forms.see("", { votersOutgoing: configuration.votersOutgoing, heldReads, own, pendingSnapshot, role, vote });
+  forms.see("", {
+    votersOutgoing: configuration.votersOutgoing,
+    election,
+    heldReads,
+    own,
+    pendingSnapshot,
+    role,
+    vote,
+  });
   return forms.all.join();
 }
 
