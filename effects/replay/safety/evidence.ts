@@ -90,6 +90,8 @@ export interface NodeFacts {
   /** The lowest previous index of any append that reached the node. */
   readonly minPrevIndex: number;
   readonly gotSnapshot: boolean;
+  /** What reaches the node in this term anywhere in the log, also on lines that the checker has not read yet. */
+  readonly overall: Overwrites;
   /** The index up to which the node's receipt of this term's entries was already checked. */
   readonly verified: number;
 }
@@ -113,6 +115,7 @@ const NO_NODE: NodeFacts = {
   held: null,
   minPrevIndex: Infinity,
   gotSnapshot: false,
+  overall: { minPrevIndex: Infinity, gotSnapshot: false },
   verified: 0,
 };
 const NO_LINK: LinkFacts = { voteRequests: [], appends: [] };
@@ -201,4 +204,10 @@ export function digestOf(data: Bytes): number | null {
   const hasher = new Hasher();
   hasher.bytes(data);
   return hasher.low();
+}
+
+/** How much of a node's log the leader of one term may have overwritten. */
+export interface Overwrites {
+  readonly minPrevIndex: number;
+  readonly gotSnapshot: boolean;
 }

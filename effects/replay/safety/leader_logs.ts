@@ -5,7 +5,7 @@
  * @module
  */
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import { type Evidence, type NodeFacts, type Observed, termFacts } from "./evidence.ts";
+import { type Evidence, type Observed, type Overwrites, termFacts } from "./evidence.ts";
 import { descending, lookup } from "./int_map.ts";
 
 /** Limits the work per message. Giving up can hide a violation but not invent one. */
@@ -53,7 +53,7 @@ export function newerEntryHeld(
 ): Observed<EntryId> | null {
   // Some implementations give term 0 to an entry that they have compacted, so such a position cannot be compared.
   if (!evidence.assumptions.complete || (last.term === 0 && last.index > 0)) return null;
-  const laterTerms: (readonly [number, NodeFacts])[] = [];
+  const laterTerms: (readonly [number, Overwrites])[] = [];
   const surviving = (shown: Observed<EntryId> | null): Observed<EntryId> | null => {
     if (shown === null || !isNewer(shown, last)) return null;
     const kept = laterTerms.reduceRight<EntryId | null>(
@@ -64,13 +64,19 @@ export function newerEntryHeld(
     return kept !== null && isNewer(kept, last) ? { ...kept, line: shown.line } : null;
   };
   for (const [earlier, facts] of descending(lookup(evidence.nodes, node), term)) {
+    // In merged logs, a node's request may precede the line on which it received an append of an earlier term.
+    const overwrites = earlier < term ? lowest(facts, facts.overall) : facts;
     // Installing a snapshot may discard the whole log.
-    if (facts.gotSnapshot || laterTerms.length === MAX_TERMS_SEARCHED) break;
+    if (overwrites.gotSnapshot || laterTerms.length === MAX_TERMS_SEARCHED) break;
     const held = surviving(facts.held);
     // A campaign precedes the appends of its own term, so these may overwrite what it showed.
-    laterTerms.push([earlier, facts]);
+    laterTerms.push([earlier, overwrites]);
     const found = held ?? surviving(facts.campaign);
     if (found !== null && earlier < term) return found;
   }
   return null;
+}
+
+function lowest(a: Overwrites, b: Overwrites): Overwrites {
+  return { minPrevIndex: Math.min(a.minPrevIndex, b.minPrevIndex), gotSnapshot: a.gotSnapshot || b.gotSnapshot };
 }

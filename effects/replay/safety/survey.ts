@@ -21,7 +21,7 @@ import type {
 import { isFromPeer } from "../run/message_origin.ts";
 import { changesMembership } from "./check_message.ts";
 import { creditVote } from "./elections.ts";
-import { digestOf, type Evidence, initialEvidence, updateNode, updateTerm } from "./evidence.ts";
+import { digestOf, type Evidence, initialEvidence, type Overwrites, updateNode, updateTerm } from "./evidence.ts";
 import { creditAck, creditEntries } from "./replication.ts";
 
 /** Proposals only date the entries near the start of a log, so later ones need not be kept. */
@@ -43,6 +43,8 @@ interface TermSurvey {
   /** For each candidate, the nodes that its vote request reached. */
   readonly requests: Map<NodeId, Set<NodeId>>;
   leader: NodeId | null;
+  /** For each node, what the leader's messages may have overwritten. */
+  readonly overwrites: Map<NodeId, Overwrites>;
   /** The highest index that any message associates with this term. */
   lastIndex: number;
   /** The first entry whose proposal is in the log, and which is therefore younger than the log's first line. */
@@ -121,7 +123,10 @@ export class Survey {
     const evidence = initialEvidence({ complete, exactTerms, voters: this.isBootstrapped ? voters : [], restarted });
     if (!complete) return evidence;
     const { index } = this.#inherited;
-    const held = [...this.nodes].reduce((evidence, node) => creditEntries(evidence, node, index), evidence);
+    let held = [...this.nodes].reduce((evidence, node) => creditEntries(evidence, node, index), evidence);
+    for (const [term, { overwrites }] of this.#terms) {
+      for (const [node, overall] of overwrites) held = updateNode(held, node, term, { overall });
+    }
     return this.#creditMissingStart(updateTerm(held, 0, { commit: index }));
   }
 
@@ -192,6 +197,13 @@ export class Survey {
       term.lastIndex = Math.max(term.lastIndex, message.commit);
     }
     if (message.type === "Heartbeat") return;
+    const known = term.overwrites.get(message.to) ?? { minPrevIndex: Infinity, gotSnapshot: false };
+    term.overwrites.set(
+      message.to,
+      message.type === "Append"
+        ? { ...known, minPrevIndex: Math.min(known.minPrevIndex, message.prev.index) }
+        : { ...known, gotSnapshot: true },
+    );
     for (const position of message.type === "Append" ? [message.prev, ...message.entries] : [message.snapshot]) {
       if (position.term > 0) this.#addPosition(position, line);
       link.maxIndexSent = Math.max(link.maxIndexSent, position.index);
@@ -253,7 +265,8 @@ export class Survey {
   }
 
   #term(term: number): TermSurvey {
-    const known = this.#terms.get(term) ?? { requests: new Map(), leader: null, lastIndex: 0, firstProposed: Infinity };
+    const known = this.#terms.get(term) ??
+      { requests: new Map(), overwrites: new Map(), leader: null, lastIndex: 0, firstProposed: Infinity };
     this.#terms.set(term, known);
     return known;
   }
