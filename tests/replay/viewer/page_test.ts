@@ -183,7 +183,11 @@ Deno.test(
         await waitForStep(page, 1);
         const lanes = page.locator("canvas.lanes");
         const { height, width, x, y } = await lanes.boundingBox() ?? { x: 0, y: 0, width: 0, height: 0 };
-        await page.mouse.move(x + width / 2, y + 24 + 2.5 / 3 * (height - 50));
+        // Move along the third lane until a step is under the pointer.
+        for (let at = width / 2; at < width && await page.locator(".hint").count() === 0; at += 5) {
+          await page.mouse.move(x + at, y + 24 + 2.5 / 3 * (height - 50));
+          await page.evaluate("new Promise(requestAnimationFrame)");
+        }
         const hint = await page.locator(".hint").innerText();
         assertStringIncludes(hint, "node 3");
         await page.mouse.down();
@@ -311,9 +315,10 @@ Deno.test(inBrowser(
   (page) =>
     openDemoPage(page, async (timeline) => {
       await waitForStep(page, timeline.length);
-      const at = secondLeader(timeline) + 50;
+      // A follower would keep its promise not to campaign.
+      const at = secondLeader(timeline) - 1;
       await search(page, `step ${at}`);
-      const node = timeline.nodes.find((id) => timeline.state(at).get(id)?.role === "follower") ?? 0;
+      const node = timeline.nodes.find((id) => timeline.state(at).get(id)?.role === "candidate") ?? 0;
       await waitForStep(page, at);
       await toggleDetails(page, "Fork from here");
       const kind = page.getByRole("combobox", { name: "Message", exact: true });
