@@ -127,7 +127,7 @@ export const DURABILITY: readonly Mutant[] = [
     area: "shell",
     file: "effects/runtime/node/snapshots.ts",
     find: "return this.#compactDurable(machine.durability.durable());",
-    replace: "return this.#compactDurable(applied());",
+    replace: "return this.#compactDurable(applier.index);",
     description:
       "The log is compacted up to the applied index, beyond what is durable in the state machine: after a crash, " +
       "entries are missing.",
