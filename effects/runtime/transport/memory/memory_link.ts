@@ -171,6 +171,7 @@ export class MemoryLink implements LinkState {
     this.refusal = undefined;
     if (O.isNone(target) || this.#outbound.isCut || this.#inbound.isCut) return this.#retryAfter(RETRY_MS);
     const refusal = handshake(from, id, target.value);
+    if (this.#isClosed) return; // The handshake runs the node's code, which may have closed this link.
     if (E.isLeft(refusal)) {
       this.refusal = refusal.left;
       return this.#retryAfter(REFUSED_RETRY_MS);

@@ -152,7 +152,7 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
   }
 
   #connectTo(id: NodeId, address: Address): void {
-    if (id === this.id) return;
+    if (id === this.id || this.closed) return;
     const link = this.#links.get(id);
     if (link?.address === address) return;
     link?.close();
