@@ -9,13 +9,12 @@ import type { PlannedEvent } from "../../../effects/testing/trials/events.ts";
 import type { Faults } from "../../../effects/testing/trials/faults.ts";
 import type { Exploration, Simulation } from "./detector.ts";
 
-/** Messages arrive seconds late, after several leader changes. */
-export const MUCH_TOO_LATE: Simulation = {
-  by: "simulator",
-  profile: "network",
-  faults: { reordering: 0.3, delayMs: [1, 200], partitions: 40, transfers: 40 },
-  plan: { seconds: 20, clients: 12, nodes: 5, electionMs: 500 },
-  limit: 150,
+/** A leader loses an entry in a crash and is elected again, while an acknowledgement of that entry is in flight. */
+export const A_LATE_ACKNOWLEDGEMENT: Exploration = {
+  by: "model checker",
+  bounds: { ...PRESETS.disks.bounds, terms: 2, proposals: 0 },
+  keepUseless: true,
+  limit: 1_500_000,
 };
 
 /** Duplicated, delayed and reordered messages, with partitions, crashes and transfers. */

@@ -5,12 +5,12 @@
  */
 import type { Mutant } from "../mutant.ts";
 import {
+  A_LATE_ACKNOWLEDGEMENT,
   A_READ,
   BUSY,
   DELAYED_WRITES,
   DISKS_BEHIND,
   MEMBERS,
-  MUCH_TOO_LATE,
   NETWORK,
   NETWORK_OF_THREE,
   NO_CLIENTS,
@@ -228,7 +228,7 @@ export const REPLICATION: readonly Mutant[] = [
   }`,
     description: "An acknowledgement from an earlier term counts in the current term, so entries commit without a " +
       "majority. TinyKV's tests miss this bug.",
-    detector: MUCH_TOO_LATE,
+    detector: A_LATE_ACKNOWLEDGEMENT,
     expected: ["A commit has", "Leader Completeness", "What is committed stays"],
   },
   {
