@@ -319,6 +319,19 @@ export const TWO_LEAVE_TOGETHER: Exploration = {
   limit: 1_000_000,
 };
 
+/** Two of three nodes are removed in a joint configuration that stays, so its two majorities can disagree. */
+export const A_LASTING_JOINT: Exploration = {
+  by: "model checker",
+  bounds: {
+    terms: 2,
+    proposals: 0,
+    changes: 1,
+    inFlight: 1,
+    alphabet: [{ ...removing(2, 3), transition: "jointExplicit" }],
+  },
+  limit: 1_000_000,
+};
+
 function removing(...ids: readonly number[]): ConfChange {
   return {
     transition: ids.length > 1 ? "jointImplicit" : "auto",

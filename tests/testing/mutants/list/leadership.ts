@@ -5,12 +5,12 @@
  */
 import type { Mutant } from "../mutant.ts";
 import {
+  A_LASTING_JOINT,
   A_LEASE,
   A_READ,
   A_READ_AND_A_RESTART,
   FAILED_TRANSFERS,
   MEMBERS,
-  MEMBERS_ON_A_BAD_NETWORK,
   MEMBERS_WHILE_LEADERS_CHANGE,
   NETWORK_OF_THREE,
   REPAIRS,
@@ -144,8 +144,8 @@ export const LEADERSHIP: readonly Mutant[] = [
     find: "  const outgoing = majorityVote(configuration.outgoing, votes);",
     replace: "  const outgoing = incoming;",
     description: "In a joint configuration, a candidate is elected by the new majority alone (§6).",
-    detector: MEMBERS_ON_A_BAD_NETWORK,
-    expected: ["An election has a majority"],
+    detector: A_LASTING_JOINT,
+    expected: ["Election Safety"],
   },
   {
     name: "lease-ignores-clock-drift",
