@@ -126,8 +126,8 @@ export function detailsOf(message: Message): string {
       return `(${describeMessage(message.message)}), because ${WHY_IGNORED[message.reason]}`;
     case "TermAnnounced":
       return `${message.term}, for ${milliseconds(message.ms)}`;
-    case "ClusterFound":
     case "TimeoutNow":
+    case "ClusterFound":
     case "ForwardedReadIndex":
     case "Tick":
     case "Campaign":
