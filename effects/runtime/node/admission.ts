@@ -423,7 +423,12 @@ export class ClusterGuard {
     this.#observe(peer);
     const before = this.local.metadata.lineage;
     this.local.save(adoptLineage(this.local.view, peer));
-    if (this.local.metadata.lineage !== before) this.#reviewAll(peer.id);
+    if (this.local.metadata.lineage !== before) {
+      // An empty node cannot recognize its cluster, so an earlier report may have come from another one.
+      this.local.removedAt = 0;
+      this.#noteRemoval(peer);
+      this.#reviewAll(peer.id);
+    }
     return this.#decide(peer);
   }
 
@@ -432,9 +437,16 @@ export class ClusterGuard {
     this.local.save(observe(view, peer));
     if (this.local.metadata.rolledBack && !view.metadata.rolledBack) this.#reviewAll();
     this.#stopIfBootstrappingAlone();
+    this.#noteRemoval(peer);
+  }
+
+  /** Learns from a peer that has applied at least as much whether this node was removed. */
+  #noteRemoval(peer: Peer): void {
+    const { name, view } = this.local;
     const { profile } = peer;
-    // A node of another cluster knows nothing about this one's members, except that a recovery has removed them.
-    const isInformed = profile !== undefined && profile.applied >= Math.max(view.applied, this.local.removedAt) &&
+    if (profile === undefined || (profile.cluster ?? name) !== name) return;
+    // A node of another history knows nothing about this one's members, except that a recovery has removed them.
+    const isInformed = profile.applied >= Math.max(view.applied, this.local.removedAt) &&
       (checkHistory(view, peer) === null || profile.lineage.epoch > view.metadata.lineage.epoch);
     if (!isInformed) return;
     if (profile.recipientRemoved && !this.local.isRemoved) {
@@ -591,6 +603,7 @@ export class LocalState {
       ...{ appVersion, applied, identifiedAt, isEmpty, lineage, refusedToken, rolledBack, starts, startTokens },
       version: SUPPORTED_VERSION,
       foundedAt: this.#metadata.foundedAt ?? 0,
+      cluster: this.name,
       isRecorded: cluster.incarnations.get(identity.id) === identity.incarnation,
       recipientRemoved: cluster.removed.has(to),
     };

@@ -246,6 +246,8 @@ export interface Profile {
   readonly recipientRemoved: boolean;
   /** Older releases do not send it. */
   readonly foundedAt?: number;
+  /** The cluster name, which differs from the recipient's only in a refusal. Older releases do not send it. */
+  readonly cluster?: string;
 }
 
 /** A peer's handshake in decoded form. Older versions send no profile. */
@@ -268,7 +270,7 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
     refusedToken: t.union([t.string, t.null]),
     recipientRemoved: t.boolean,
   }),
-  t.partial({ foundedAt: t.number }),
+  t.partial({ foundedAt: t.number, cluster: t.string }),
 ]);
 
 /** The cluster version implied by each minor version of the handshake. */

@@ -77,6 +77,21 @@ describe("empty nodes", () => {
     assertEquals(await fleet.leaders(), [1]);
   });
 
+  it("do not believe another cluster that has removed a member with their id", async () => {
+    await using fleet = await Fleet.running();
+    await fleet.start(4);
+    right(await fleet.change(1, { add: new Map([[4, "node-4"]]) }));
+    right(await fleet.change(1, { remove: [4] }));
+    await fleet.wipe(4);
+    const stranger = await fleet.start(4, { cluster: { 1: "node-1", 2: "other-2", 3: "other-3" } });
+    await fleet.clock.advance(3_000);
+    assertEquals(stranger.status().removed, []);
+    await fleet.wipe(4);
+    const former = await fleet.start(4);
+    await fleet.clock.advance(3_000);
+    assertEquals(former.status().removed, [4]);
+  });
+
   it("stop instead of electing themselves as the only initial member", async () => {
     await using fleet = await Fleet.running(1);
     await fleet.start(2);
