@@ -26,6 +26,8 @@ export interface NodeRequest {
   readonly parameters: Readonly<Record<string, string>>;
   readonly headers: Headers;
   readonly body: Bytes;
+  /** Whether the body of a successful response is complete. A proxy can truncate one without any error. */
+  readonly isComplete?: (response: Bytes) => boolean;
 }
 
 export interface Failure {
@@ -86,8 +88,7 @@ export function attempt(url: string, request: NodeRequest, parts: AttemptParts):
       signal: controller.signal,
       redirect: "manual", // following a redirect could leak the token
     };
-    const send = async (): Promise<Attempt> =>
-      read(url, await fetch(`${url}/${path}?${query}`, init), "batch" in parameters);
+    const send = async (): Promise<Attempt> => read(url, await fetch(`${url}/${path}?${query}`, init), request);
     send().then(settle, (error) => settle(failed(networkFailure(url, error))));
   });
 }
@@ -144,16 +145,20 @@ function networkFailure(url: string, error: unknown): Failure {
 /** Matches the connect errors of Node, Deno and Bun. */
 const CONNECT_ERROR_PATTERN = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|client error \(Connect\)|ConnectionRefused/;
 
-async function read(url: string, response: Response, isBatch: boolean): Promise<Attempt> {
+async function read(url: string, response: Response, { isComplete, parameters }: NodeRequest): Promise<Attempt> {
   const hints = readHints(response.headers);
   const body = await bodyOf(response);
   if (O.isNone(body)) {
     const message = `The response from ${url} exceeds the limit of ${MAX_RESPONSE_BYTES} bytes.`;
     return { result: E.left({ reason: "TooLarge", message, executed: "perhaps", retry: "never" }), hints };
   }
+  if (response.ok && isComplete?.(body.value) === false) {
+    const message = `The response from ${url} is truncated or malformed. Check that this URL serves \`clientHandler\`.`;
+    return { result: E.left({ reason: "NotServed", message, executed: "perhaps", retry: "elsewhere" }), hints };
+  }
   if (response.ok) return { result: E.right(body.value), hints };
   const failure = failureOf(url, response.status, body.value);
-  const refusesBatches = isBatch && failure.executed === "no" && BATCH_REFUSALS.has(response.status);
+  const refusesBatches = "batch" in parameters && failure.executed === "no" && BATCH_REFUSALS.has(response.status);
   return { result: E.left(refusesBatches ? { ...failure, refusesBatches } : failure), hints };
 }
 
@@ -175,10 +180,14 @@ export function failureOf(url: string, status: number, body: Bytes): Failure {
   const { executed, message, reason, type } = error;
   const retry = status === 429 ? "later" : RETRYABLE_STATUSES.has(status) ? "elsewhere" : "never";
   if (typeof message !== "string") {
+    const [reason, what] = STATUS_MEANINGS.get(status) ?? ["NotServed"];
     return {
-      reason: "NotServed",
-      message: `Unexpected response from ${url} (HTTP ${status}). Check that this URL serves \`clientHandler\`.`,
-      executed: status >= 500 ? "perhaps" : "no",
+      reason,
+      message: what === undefined
+        ? `Unexpected response from ${url} (HTTP ${status}). Check that this URL serves \`clientHandler\`.`
+        : `${url} ${what} (HTTP ${status}).`,
+      // A node also answers 429 after applying a command, if it has no memory for the reply.
+      executed: status >= 500 || status === 429 ? "perhaps" : "no",
       retry,
     };
   }
@@ -200,6 +209,14 @@ function failureLocation({ at, index, node }: Readonly<Record<string, unknown>>)
 
 /** Body timeout, not a member, overloaded, proxy error, no leader, outcome unknown. */
 const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([408, 421, 429, 502, 503, 504]);
+
+/** What a status means by itself, for a body that is truncated or comes from a proxy. */
+const STATUS_MEANINGS: ReadonlyMap<number, readonly [WhyNotServed, string]> = new Map([
+  [401, ["Unauthorized", "requires a valid token"]],
+  [403, ["Unauthorized", "does not allow this client"]],
+  [413, ["TooLarge", "does not accept a request of this size"]],
+  [429, ["Overloaded", "is overloaded"]],
+]);
 
 /** Rejection reasons for the errors that the HTTP layer raises before a request reaches the node. */
 const REJECTION_REASONS: ReadonlyMap<string, WhyNotServed> = new Map<string, WhyNotServed>([

@@ -16,7 +16,7 @@ import type { Cancel, Clock } from "../clock/clock.ts";
 import { reasonOf } from "../problem.ts";
 import { type Random, randomName } from "../random/random.ts";
 import { failureOf, type NodeRequest } from "./attempt.ts";
-import { decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
+import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import type { ClientError } from "./client_error.ts";
 import { type AttemptHistory, errorOf, NO_ATTEMPTS, recordFailure, type RetryingSender } from "./retrying_sender.ts";
 
@@ -185,11 +185,13 @@ export class Batcher {
         break;
       }
       const startedAt = clock.now();
-      const sent = await sender.send(request.right, calls[0].deadline, signal, history);
+      const resultsIn = (response: Bytes): readonly BatchItem[] => decodeBatch(response, items.length + 1) ?? [];
+      const isComplete = (response: Bytes): boolean => resultsIn(response).length >= items.length;
+      const sent = await sender.send({ ...request.right, isComplete }, calls[0].deadline, signal, history);
       history = sent.history;
       if (E.isRight(sent.result)) {
         const { body, url } = sent.result.right;
-        [items, history] = this.#settleItems(items, { body, url, startedAt }, history);
+        [items, history] = this.#settleItems(items, resultsIn(body), { url, startedAt }, history);
         wantsSession = false;
       } else if (history.last.reason === "SessionExpired" && history.uncertainSince === Infinity) {
         // The session expired while it was idle. None of these commands was applied, so they can start over.
@@ -212,15 +214,10 @@ export class Batcher {
   /** Settles the items that have a final result. Returns the others, and the history that now applies to them. */
   #settleItems(
     items: readonly Item[],
-    { body, startedAt, url }: { readonly body: Bytes; readonly url: string; readonly startedAt: number },
+    results: readonly BatchItem[],
+    { startedAt, url }: { readonly url: string; readonly startedAt: number },
     before: AttemptHistory,
   ): [Item[], AttemptHistory] {
-    const results = decodeBatch(body, items.length + 1);
-    if (results === null || results.length < items.length) {
-      const message = `Cannot decode the response of ${url} to a batch. Check that this URL serves \`clientHandler\`.`;
-      for (const { call } of items) call.settle(E.left({ type: "Unknown", message }));
-      return [[], before];
-    }
     const opened = results.at(items.length);
     if (opened !== undefined) this.#keepSession({ name: new TextDecoder().decode(opened.bytes), acknowledged: 0 });
     let history = before;

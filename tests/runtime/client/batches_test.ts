@@ -97,6 +97,20 @@ Deno.test("a batch that may have been applied is never repeated as single reques
     assertEquals(appliedBy(served), [1, 2, 3]);
   }));
 
+Deno.test("a batch is repeated, and applied once, wherever its response is truncated", () =>
+  withSession(async (served, client) => {
+    // Two results of nine bytes each.
+    for (let length = 0; length < 18; length++) {
+      let requests = 0;
+      served.between = async (request, node) => {
+        const response = await node(request);
+        return ++requests > 1 ? response : new Response((await response.bytes()).slice(0, length));
+      };
+      assertEquals((await proposeAll(served, client, [1, -1])).map(right), [1, 0]);
+      assertEquals([requests, appliedBy(served).length], [2, 2 * (length + 1)]);
+    }
+  }));
+
 Deno.test("an invalid command fails alone", () =>
   withSession(async (served) => {
     const lenient = { ...codec.command, encode: (n: number) => new TextEncoder().encode(n < 0 ? "x" : `${n}`) };

@@ -66,6 +66,23 @@ Deno.test("a rejection after a lost response leaves the outcome unknown", async 
   await served.cluster.close();
 });
 
+Deno.test("an error response with an unreadable body is classified by its status", async () => {
+  const served = await ServedCluster.started(1);
+  const errorFor = async (status: number) => {
+    served.between = async (request, node) => (await node(request), new Response('{"error":{"ty', { status }));
+    return left(await served.cluster.waitFor(served.client({ timeoutMs: 1_000 }).propose(5)));
+  };
+  // A node also answers 429 after applying a command, if it has no memory for the reply.
+  const overloaded = await errorFor(429);
+  assertEquals([overloaded.type, served.cluster.counter(1).value], ["Timeout", 5]);
+  assertEquals(overloaded.message, "http://node-1 is overloaded (HTTP 429).");
+  for (const [status, reason] of [[401, "Unauthorized"], [403, "Unauthorized"], [413, "TooLarge"]] as const) {
+    const error = await errorFor(status);
+    assertEquals(error.type === "Rejected" && error.reason, reason);
+  }
+  await served.cluster.close();
+});
+
 Deno.test("a hung node does not use up the whole deadline", async () => {
   const served = await ServedCluster.started(3);
   const hanging = `node-${(await served.cluster.leader()).id}`;
