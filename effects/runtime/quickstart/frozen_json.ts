@@ -114,6 +114,20 @@ export function toJson(value: unknown, name: string): string {
   return JSON.stringify(value);
 }
 
+const SIZES = new WeakMap<Container, number>();
+
+/** About the length of a frozen value's JSON. Sizes are cached, so after the first call the cost follows the change. */
+export function sizeOf(frozen: unknown): number {
+  if (!isContainer(frozen)) return String(frozen).length;
+  let size = SIZES.get(frozen);
+  if (size !== undefined) return size;
+  size = 2;
+  if (Array.isArray(frozen)) { for (const item of frozen) size += sizeOf(item) + 1; }
+  else for (const key of keysOf(frozen)) size += key.length + sizeOf(frozen[key]) + 4;
+  SIZES.set(frozen, size);
+  return size;
+}
+
 const LINE_LENGTH = 65_536;
 
 /**

@@ -20,7 +20,7 @@ import { requestLimitsOf } from "../node/settings.ts";
 import { reasonOf } from "../problem.ts";
 import { randomName, systemRandom } from "../random/random.ts";
 import { retentionOf, SESSION_LIMITS } from "../session/sessions.ts";
-import { NotJson, type Patch, toJson } from "./frozen_json.ts";
+import { NotJson, type Patch, sizeOf, toJson } from "./frozen_json.ts";
 import { type DiscoveringMemberOptions, formatOf, type Member, type MemberOptions } from "./member.ts";
 import { type KeyRecord, type Part, type StoreCommand, StoreMachine, type StoreReply } from "./store_machine.ts";
 import {
@@ -92,6 +92,8 @@ interface Draft {
   readonly keys: Map<string, KeyRecord>;
   /** What each caller gets if the commit is applied. */
   readonly outcomes: Map<Request, Outcome>;
+  /** The error for actions that add data, if the previous commit was rejected because a disk is nearly full. */
+  readonly diskFull: ProposeError | null;
 }
 
 /** A batch ends after this much reducer time. Applying it costs a replica less, so neither misses heartbeats. */
@@ -144,6 +146,8 @@ export class Store {
   #isClosing = false;
   /** Why the queued requests are waiting: an error of the node, or a message. A request that times out reports it. */
   #obstacle: ProposeError | string = rejection("NoLeader");
+  /** The rejection of the last commit, if a disk was nearly full. It applies to the next batch only. */
+  #diskFull: ProposeError | null = null;
   #loggedFailure = "";
   /** The last result of `migrate`. */
   #migrated: { readonly from: unknown; readonly version: number; readonly to: unknown } | null = null;
@@ -286,7 +290,7 @@ export class Store {
         this.#loggedFailure = failure.message;
       }
     } while (this.#requests.size > 0 && !this.#stopped.signal.aborted);
-    this.#writing = null;
+    this.#writing = this.#diskFull = null;
   }
 
   /** Commits one batch, or deals with what stands in its way. */
@@ -368,7 +372,17 @@ export class Store {
     const { machine } = this;
     const began = this.#clock.now();
     const [header, from, version] = [this.#newHeader(), machine.state, this.#appVersion];
-    const draft: Draft = { state: from, patches: [], states: [], length: 0, keys: new Map(), outcomes: new Map() };
+    const diskFull = this.#diskFull;
+    this.#diskFull = null;
+    const draft: Draft = {
+      state: from,
+      patches: [],
+      states: [],
+      length: 0,
+      keys: new Map(),
+      outcomes: new Map(),
+      diskFull,
+    };
     let initial = "";
     if (machine.revision === 0) {
       draft.state = this.state;
@@ -383,7 +397,10 @@ export class Store {
     const keys = `"expiredKeys":${this.#countExpiredKeys()},"keys":${JSON.stringify([...draft.keys.values()])}`;
     const text = `{${initial}"version":${version},${keys},"patches":[${draft.patches.join(",")}]}`;
     const texts = split(text, this.#maxPartLength());
-    machine.expected = { token: header.token, from, states: draft.states };
+    const { patches, states } = draft;
+    const addsData = (): boolean =>
+      initial !== "" || states.some((after, i) => grows(i === 0 ? from : states[i - 1], after, patches[i]));
+    machine.expected = { token: header.token, from, states, addsData };
     await this.#send(texts.map((text, index) => ({ ...header, index, count: texts.length, text })), draft.outcomes);
     machine.expected = null;
     const tookMs = this.#clock.now() - began;
@@ -411,6 +428,9 @@ export class Store {
     try {
       const patch = json.diff(before, this.#reducer(before, JSON.parse(action)), "state");
       const after = json.apply(before, patch);
+      if (draft.diskFull !== null && after !== before && grows(before, after, JSON.stringify(patch))) {
+        return this.#giveUp(request, draft.diskFull);
+      }
       const value = withoutUnhandledRejection(result?.(after as never, before as never));
       const stored = value === undefined ? null : toJson(value, "result");
       if (after !== before) this.#add(draft, patch, after);
@@ -461,6 +481,9 @@ export class Store {
       }
       mayBeApplied ||= result.left.type !== "Rejected" && next === parts.length - 1;
       if (!mayBeApplied) { for (const request of waiting) request.isSent = false; }
+      if (!mayBeApplied && result.left.type === "Rejected" && result.left.reason === "DiskFull") {
+        this.#diskFull = result.left;
+      }
       if (isPermanent(result.left)) { for (const request of waiting) this.#giveUp(request, result.left); }
       await this.#backOff(result.left);
       if (!mayBeApplied || this.#stopped.signal.aborted) return;
@@ -583,6 +606,15 @@ const REPLAY_WARNING =
 
 function rejection(reason: WhyRejected): ProposeError {
   return { type: "Rejected", reason, leader: O.none };
+}
+
+/**
+ * Whether a change needs disk space that it does not give back. One that keeps the size counts too, because it can be
+ * repeated without end, and each repetition takes space in the log.
+ */
+function grows(before: unknown, after: unknown, patch: string): boolean {
+  const freed = sizeOf(before) - sizeOf(after);
+  return freed <= 0 || patch.length > Math.max(freed, MAX_PART_LENGTH);
 }
 
 function isOldRelease({ version = 0 }: MemberStatus): boolean {

@@ -91,6 +91,16 @@ interface Bookkeeping {
   readonly keys: readonly KeyRecord[];
 }
 
+/** What only the writer of a commit knows about it. */
+interface ExpectedCommit {
+  readonly token: string;
+  readonly from: unknown;
+  /** The state after each patch, which saves computing them again. */
+  readonly states: readonly unknown[];
+  /** A function, because measuring the state is needed only while a disk is nearly full. */
+  addsData(): boolean;
+}
+
 /** The parts of a commit that have arrived so far. */
 interface Staged {
   readonly token: string;
@@ -114,8 +124,8 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
   keys: Map<string, KeyRecord> = new Map();
   /** The token of each writer's last applied commit. */
   tokens: Map<NodeId, string> = new Map();
-  /** The commit that this process has sent, with the state after each patch, which saves computing them again. */
-  expected: { readonly token: string; readonly from: unknown; readonly states: readonly unknown[] } | null = null;
+  /** The commit that this process has sent. */
+  expected: ExpectedCommit | null = null;
   #staged = new Map<NodeId, Staged>();
   readonly #reducer: (state: unknown, action: unknown) => unknown;
   readonly #clock: Clock;
@@ -135,6 +145,12 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
       replies.push("writer" in command ? this.#applyPart(command) : await this.#applyLegacy(command));
     }
     return replies;
+  }
+
+  /** Only the proposing node asks, so the writer's own knowledge of its commit suffices. */
+  mayGrow(command: StoreCommand): boolean {
+    if (!("writer" in command)) return true;
+    return command.count > 0 && (this.expected?.token !== command.token || this.expected.addsData());
   }
 
   /** Reads use `state` once this has returned. */

@@ -1,7 +1,9 @@
 import { assertEquals, assertLess, assertRejects, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { discoverCluster, StartFailure } from "../../../effects/mod.ts";
+import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { replicate, type ReplicateOptions, StoreError } from "../../../effects/runtime/quickstart/mod.ts";
+import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { asVersion3, simulatedWorld } from "./world.ts";
 
 const add = (sum: number, by: number): number => sum + by;
@@ -24,6 +26,30 @@ describe("replicate", () => {
     unsubscribe();
     await run(b.dispatch(1));
     assertEquals([seen, b.state, errors], [[1, 3, 6], 7, ["A store subscriber threw an error."]]);
+  });
+
+  it("accepts only the actions that add no data while a disk is nearly full", async () => {
+    const world = simulatedWorld(3);
+    const disks = world.ids.map(() => memoryDisk({ capacity: 1_000_000 }));
+    const options = (id: number) => ({
+      ...world.options(id),
+      storage: fileStorage("data", { disk: disks[id - 1], clock: world.clock, segmentBytes: 2_048 }),
+    });
+    const toggle = (names: readonly string[], name: string) =>
+      names.includes(name) ? names.filter((other) => other !== name) : name === "" ? names : [...names, name];
+    const { clock, follower, leader, run } = await started(toggle, ["a", "b", "c", "d"], { ...world, options });
+    await run(leader.dispatch("e"));
+    const filler = disks[0].open("filler", { create: true });
+    filler.write(new Uint8Array((leader.node.status().disk?.freeBytes ?? 0) - 80_000), 0);
+    await clock.advance(3_000);
+    const outcomes = (store: typeof leader, ...names: readonly string[]) =>
+      run(Promise.all(names.map((name) => store.dispatch(name).then((all) => all.join(""), (error) => error.reason))));
+    assertEquals(await outcomes(leader, "a", ""), ["bcde", "bcde"]);
+    // A delete does not pay for an insert in the same batch, and does not fail with it either.
+    assertEquals(await outcomes(follower, "x", "b", "c", "y"), ["DiskFull", "cde", "de", "DiskFull"]);
+    filler.truncate(0);
+    await clock.advance(3_000);
+    assertEquals(await outcomes(follower, "x"), ["dex"]);
   });
 
   it("applies an action once, whenever the leader fails", async () => {
