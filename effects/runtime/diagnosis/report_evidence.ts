@@ -9,7 +9,7 @@ import { groupBy } from "../group_by.ts";
 import { diagnose } from "./diagnose.ts";
 import { type Evidence, type Fact, fact } from "./evidence.ts";
 import { type NodeReport, removedIn } from "./node_report.ts";
-import { emptyNodeIn, localCause, type Noticed } from "./observation.ts";
+import { emptyNodeIn, localCause, type Noticed, type Observation } from "./observation.ts";
 import { enclosingSpan, intersect, maxOf, overlaps } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
@@ -66,14 +66,15 @@ function diagnoseMembers(
   removed: readonly NodeId[],
 ): readonly Finding[] {
   const offsetOf = clockOffsets(reports[0]);
-  const entries = reports.flatMap(({ at, id, observations }) =>
-    observations.map((one): NodeObservation => ({
+  const entries = reports.flatMap((report) => {
+    const { at, id, observations } = report;
+    return [...observations, ...missingSinceStart(report, reports)].map((one): NodeObservation => ({
       ...one,
       by: id,
       from: one.from - offsetOf(id),
       to: (one.to ?? ("peer" in one && removed.includes(one.peer) ? at : Infinity)) - offsetOf(id),
-    }))
-  ).sort((a, b) => a.from - b.from);
+    }));
+  }).sort((a, b) => a.from - b.from);
   const elections = Array.from(groupBy(select(entries, "Elected"), ({ term }) => term).values(), (same) => {
     const [{ from: at, leader: node, term }] = same;
     return { node, term, at, before: same.find(({ before }) => before !== null)?.before ?? null };
@@ -93,6 +94,21 @@ function diagnoseMembers(
   ];
   const timeoutMs = maxOf(reports, ({ timing }) => timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
   return diagnose({ facts, elections, leaderAt, voters, timeoutMs, end });
+}
+
+/**
+ * A node gives its peers time to start before it observes that they are missing. If no leader is known, they are the
+ * reason, and the operator needs that answer now.
+ */
+function missingSinceStart(
+  { id: self, members, observations, since }: NodeReport,
+  reports: readonly NodeReport[],
+): readonly Observation[] {
+  if (reports.some(({ lead }) => lead !== null) || observations.some(({ type }) => type === "NoLeader")) return [];
+  return members
+    .filter(({ connected, id }) => id !== self && !connected && !reports.some((report) => report.id === id))
+    .filter(({ id }) => !observations.some((one) => one.type === "Unreachable" && one.peer === id))
+    .map(({ id: peer }) => ({ type: "Unreachable", peer, connected: false, from: since, to: null }));
 }
 
 function select<T extends Noticed["type"]>(

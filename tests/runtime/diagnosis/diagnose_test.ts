@@ -1,5 +1,6 @@
 /** Diagnoses faults in a simulated cluster from its nodes' reports. */
 import { assertEquals, assertMatch } from "@std/assert";
+import { adviseCollected, diagnoseCollected } from "../../../effects/runtime/diagnosis/fetch_reports.ts";
 import type { NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { longTest } from "../../long.ts";
@@ -214,3 +215,18 @@ function diagnoses(inject: Incident, expected: readonly string[]): () => Promise
     await world.close();
   };
 }
+
+Deno.test("a node that restarts alone reports its missing peers at once, with a next step", async () => {
+  const world = await FaultyCluster.started();
+  for (const id of [1, 2, 3]) await world.kill(id);
+  await world.start(1);
+  await world.pass(500);
+  const adviceIf = (silence: NoReportReason): string => {
+    const unanswered = [2, 3].map((id) => ({ id, address: `node-${id}`, why: "", silence, isRefused: false }));
+    const answers = { reports: world.reports(), unanswered };
+    return adviseCollected(diagnoseCollected(answers), answers).join("\n");
+  };
+  assertMatch(adviceIf("refused"), /^Start nodes 2 and 3\./);
+  assertMatch(adviceIf("lost"), /^Check the process and the network of nodes 2 and 3/);
+  await world.close();
+});
