@@ -28,6 +28,7 @@ export type WhyNot =
   | { readonly type: "SnapshotPending"; readonly index: number }
   | { readonly type: "UnappliedConfChange"; readonly index: number }
   | { readonly type: "Promised" }
+  | { readonly type: "Stalled" }
   | WhyBarred;
 
 /** Why the facts that the host has reported keep a node from becoming leader. */
@@ -139,6 +140,7 @@ function checkEligible(node: Node, kind: CampaignKind): Either<WhyNot, Follower 
   const barred = whyBarred(node, node.term + 1);
   if (O.isSome(barred)) return E.left(barred.value);
   if (kind !== "transfer" && isPromised(node)) return E.left({ type: "Promised" }); // a candidate votes for itself
+  if (kind === "transfer" && node.election.status.stalled) return E.left({ type: "Stalled" });
   return pipe(
     unappliedConfChange(node),
     O.matchW(() => E.right(node), ({ index }) => E.left<WhyNot>({ type: "UnappliedConfChange", index })),

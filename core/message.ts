@@ -262,7 +262,10 @@ export interface PromiseInherited extends Tagged<"PromiseInherited"> {
 export interface OwnStatus extends Tagged<"OwnStatus"> {
   /** Whether the state machine is known to be corrupt. Such a node never becomes leader. */
   readonly corrupt: boolean;
-  /** Whether the disk or the state machine has stopped making progress. Such a leader looks for a successor. */
+  /**
+   * Whether the disk or the state machine has stopped making progress. Such a leader looks for a successor. Any other
+   * such node accepts no transfer, and campaigns only after the healthy voters have had their chance.
+   */
   readonly stalled: boolean;
   /** A leader transfers leadership to a healthy voter with a higher priority. */
   readonly priority: number;

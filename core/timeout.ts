@@ -16,6 +16,12 @@ import type { Options } from "./options.ts";
 
 type NonLeader = Follower | PreCandidate | Candidate;
 
+/**
+ * How many election timeouts a stalled node leaves to the healthy voters. Then it campaigns too, because it may be the
+ * only one whose log can win.
+ */
+const STALLED_DELAY_TIMEOUTS = 4;
+
 /** Advances the election timer, and starts a campaign when it expires. */
 export function tickElection(node: NonLeader, { random }: Tick): Handled {
   if (!(random >= 0 && random < 1)) return refuse(node, { type: "RandomOutOfRange" });
@@ -46,7 +52,8 @@ function advanceTimer(node: NonLeader, random: number): NonLeader {
 
 /** The node with its timer reset, if the timer has expired, the node is a voter and its promise has run out. */
 function expireTimer(node: NonLeader): Option<NonLeader> {
-  const hasExpired = O.isSome(node.timeout) && node.electionElapsed >= node.timeout.value;
+  const delay = node.election.status.stalled ? STALLED_DELAY_TIMEOUTS * node.options.electionTick : 0;
+  const hasExpired = O.isSome(node.timeout) && node.electionElapsed >= node.timeout.value + delay;
   if (!hasExpired || !isPromotable(node) || isPromised(node)) return O.none;
   const mayBeHastened = node.options.retrySplitVote === true && node.role === "candidate";
   return O.some({ ...node, electionElapsed: 0, timeout: mayBeHastened ? O.none : node.timeout });

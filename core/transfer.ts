@@ -59,8 +59,9 @@ export function sendTimeoutNow(leader: DraftLeader, to: NodeId, replication: Rep
  * asks only once, so with `retryTimeoutNow` the request is kept until the committed entries are applied.
  */
 export function stepTimeoutNow(follower: Follower, { from }: Pick<TimeoutNow, "from">): Handled {
-  const { applied, commit, options, term } = follower;
-  const mustWait = options.retryTimeoutNow === true && applied < commit && E.isLeft(campaign(follower, "transfer"));
+  const { applied, commit, election, options, term } = follower;
+  const isApplying = applied < commit && !election.status.stalled;
+  const mustWait = options.retryTimeoutNow === true && isApplying && E.isLeft(campaign(follower, "transfer"));
   if (mustWait) return noEffects(keepTimeoutNow(follower, O.some({ from, term })));
   return stepCampaign(keepTimeoutNow(follower, O.none), "transfer");
 }

@@ -142,6 +142,40 @@ describe("a stalled leader", () => {
   });
 });
 
+describe("a stalled follower", () => {
+  async function withStalled(ids: readonly number[]): Promise<[Cluster, () => Promise<void>]> {
+    const cluster = await ledByNode1();
+    const valves = ids.map((id) => applyValve(cluster, id));
+    for (const valve of valves) valve.close();
+    right(await cluster.waitFor(cluster.node(1).propose(1)));
+    await cluster.clock.advance(4_000);
+    return [cluster, () => (valves.forEach((valve) => valve.open()), cluster.close())];
+  }
+
+  it("leaves the election to a healthy voter", async () => {
+    for (const stalled of [2, 3]) {
+      const [cluster, close] = await withStalled([stalled]);
+      await cluster.stop(1);
+      assertEquals((await cluster.leader()).id, 5 - stalled);
+      await close();
+    }
+  });
+
+  it("does not accept a transfer", async () => {
+    const [cluster, close] = await withStalled([2]);
+    left(await cluster.waitFor(cluster.node(1).transferLeadership(2)));
+    assertEquals((await cluster.leader()).id, 1);
+    await close();
+  });
+
+  it("is elected if no healthy voter is left", async () => {
+    const [cluster, close] = await withStalled([2, 3]);
+    await cluster.stop(1);
+    assertEquals((await cluster.leader()).status().stalled, "stateMachine");
+    await close();
+  });
+});
+
 describe("leaderPriority", () => {
   it("moves leadership to the highest healthy priority, and back after a restart", async () => {
     const cluster = await ledByNode1((id) => ({ leaderPriority: id, electionMs: 400 }));
