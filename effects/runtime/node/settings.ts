@@ -105,7 +105,7 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
    */
   readonly compaction?: Partial<CompactionLimits>;
   /** When sessions and idempotency keys expire. Must be the same on every node. Default: `SESSION_LIMITS`. */
-  readonly sessions?: SessionLimits;
+  readonly sessions?: Partial<SessionLimits>;
   /**
    * Indexes of committed entries to treat as empty because they crash the state machine. Every node needs the same list
    * until it has compacted those entries. With any list, even an empty one, entries are applied singly so that a

@@ -35,7 +35,7 @@ export class SystemState {
   readonly sessions: Sessions;
   #membersChanged = false;
 
-  constructor(limits?: SessionLimits) {
+  constructor(limits?: Partial<SessionLimits>) {
     this.sessions = new Sessions(limits, this.time);
   }
 

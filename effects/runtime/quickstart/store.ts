@@ -450,8 +450,8 @@ export class Store {
 
   /** Keys follow the rules of the node's own: the newest are kept, and all that are younger than `rememberMs`. */
   #countExpiredKeys(): number {
-    const { requestTimeoutMs = 0, sessions = SESSION_LIMITS } = this.#options;
-    const excess = this.machine.keys.size - sessions.sessions;
+    const { requestTimeoutMs = 0, sessions } = this.#options;
+    const excess = this.machine.keys.size - (sessions?.sessions ?? SESSION_LIMITS.sessions);
     if (!(excess > 0)) return 0;
     const oldest = this.#node.now() - retentionOf(sessions, requestTimeoutMs).rememberMs;
     let count = 0;

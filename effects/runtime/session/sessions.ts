@@ -20,9 +20,15 @@ export type { CachedReply };
 
 /** When sessions and idempotency keys expire. `entries`, `sessions` and `max` must be the same on every node. */
 export interface SessionLimits {
-  /** A session or key expires when unused for this many log entries, once `rememberMs` has passed. */
+  /**
+   * A session or key expires when unused for this many log entries, once `rememberMs` has passed.
+   * Default: 1,000,000.
+   */
   readonly entries: number;
-  /** Beyond this many sessions and keys, the least recently used expire, once `rememberMs` has passed. */
+  /**
+   * Beyond this many sessions and keys, the least recently used expire, once `rememberMs` has passed.
+   * Default: 10,000.
+   */
   readonly sessions: number;
   /**
    * The minimum lifetime of a session or key in milliseconds. The leader's value applies. Default and lower bound:
@@ -51,7 +57,7 @@ export const SESSION_LIMITS: SessionLimits = { entries: 1_000_000, sessions: 10_
 const MIN_REMEMBER_MS = 50_000;
 
 /** The limits that a leader with these settings writes to the log. */
-export function retentionOf(limits: SessionLimits | undefined, requestTimeoutMs: number): Retention {
+export function retentionOf(limits: Partial<SessionLimits> | undefined, requestTimeoutMs: number): Retention {
   const encodable = (value: number): number => Math.min(Math.ceil(value), Number.MAX_SAFE_INTEGER);
   return {
     rememberMs: encodable(Math.max(limits?.rememberMs ?? 0, 10 * requestTimeoutMs, MIN_REMEMBER_MS)),
@@ -93,8 +99,9 @@ export class Sessions {
   readonly #changed = new Set<string>();
   #replies = new ReplyBudget();
 
-  constructor(limits: SessionLimits = SESSION_LIMITS, time: LogTime = new LogTime()) {
-    this.#limits = { ...limits, max: limits.max ?? limits.most ?? DEFAULT_MAX_SESSIONS };
+  constructor(limits: Partial<SessionLimits> = {}, time: LogTime = new LogTime()) {
+    const { entries = SESSION_LIMITS.entries, sessions = SESSION_LIMITS.sessions } = limits;
+    this.#limits = { entries, sessions, max: limits.max ?? limits.most ?? DEFAULT_MAX_SESSIONS };
     this.#time = time;
   }
 

@@ -103,6 +103,15 @@ Deno.test("a session expires when unused for too many entries", () => {
   assertEquals(sessions.judge(inSession(1, 3, "c"), 30).type, "SessionExpired");
 });
 
+Deno.test("a limit that is omitted or undefined has its default", () => {
+  for (const limits of [{ max: 400_000 }, { entries: undefined, sessions: undefined }]) {
+    const sessions = new Sessions(limits);
+    sessions.judge(keyed("a", "set"), 1);
+    assertEquals(sessions.judge(keyed("a", "set"), 2).type, "Repeat");
+    assertEquals(sessions.judge(keyed("a", "set"), 3 + SESSION_LIMITS.entries).type, "Apply");
+  }
+});
+
 Deno.test("the least recently used session is evicted first", () => {
   const sessions = new Sessions({ ...SESSION_LIMITS, sessions: 2 });
   sessions.judge(open, 1);
