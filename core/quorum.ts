@@ -27,7 +27,7 @@ export interface Reached {
  * no limit, so a configuration without voters yields `Infinity`.
  *
  * @param reached Each member's progress, in the order of `configuration.members`.
- * @param min A known lower bound for the result.
+ * @param min The result if a majority has acknowledged nothing above it.
  *
  * @internal
  */

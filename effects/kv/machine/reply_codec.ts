@@ -1,5 +1,5 @@
 /**
- * The binary format of replies, which sessions store and leaders return to forwarding nodes.
+ * The binary format of replies, which the session table caches so that a retry gets the original reply.
  *
  * ```text
  * reply     kind (1) · the rest by kind

@@ -123,7 +123,7 @@ export class Writes<Command, Reply> {
     this.#appendTogether(submissions, node.term);
   }
 
-  /** Call when the reducer has appended a batch, whoever submitted it. */
+  /** Call when the reducer has appended any batch, including one that this class did not submit. */
   batchAppended(): void {
     this.#window.appended();
   }

@@ -30,7 +30,7 @@ import { viewOf } from "./view.ts";
 const CUSTOM_INVARIANT = "The given invariant";
 
 /** The invariant that the option `recovery` adds. */
-const RECOVERY_INVARIANT = "The cluster can always go on";
+const RECOVERY_INVARIANT = "The cluster can always make progress";
 
 /** The number of states between progress reports and memory checks. */
 const PROGRESS_INTERVAL = 1 << 15;

@@ -47,7 +47,7 @@ Deno.test("detects a cluster that can no longer elect a leader", async () => {
   const deaf: ExploreOptions["step"] = (before, message) =>
     before.term > 0 && message.type === "Tick" ? [before, []] : step(before, message);
   const exploration = await explore({ terms: 1, proposals: 0 }, { step: deaf, recovery: true });
-  assertEquals(exploration.counterexample?.check, "The cluster can always go on");
+  assertEquals(exploration.counterexample?.check, "The cluster can always make progress");
   assertEquals(exploration.counterexample?.story.length, 3);
   const sound = await explore({ terms: 1, proposals: 0 }, { recovery: true });
   assertEquals(sound.counterexample, null);

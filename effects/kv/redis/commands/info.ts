@@ -171,7 +171,7 @@ function clocksAhead({ members }: Status): string {
 async function keyspace(server: ServerContext): Promise<Record<string, string>> {
   const size = await ask(server, { type: "CountKeys", cf: "default", withTtls: true });
   if (size?.type !== "Size" || size.count === 0) return {};
-  // Log time stands still on an idle cluster.
+  // Log time advances only with entries, so on an idle cluster it lags behind the clocks.
   const lag = Math.max(0, clusterTime(server) - (server.node.status().time ?? Infinity));
   return {
     db0: `keys=${size.count},expires=${size.ttls?.count ?? 0},avg_ttl=${
