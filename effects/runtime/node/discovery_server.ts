@@ -286,6 +286,10 @@ export class DiscoveryServer {
     const isEstablished = own.hasCommands && dateOf(clock) - own.foundedAt > ESTABLISHED_AFTER_MS;
     const isCertain = cluster.strangers.get(sighting.name)?.hasDialed || now - since >= DNS_CACHE_MS;
     if (why === null || (isEstablished && !isCertain)) return;
+    // Other namespaces use the same shared name. A cluster of IP addresses has nothing else in common with this one, so
+    // it counts only if the name leads to it for longer than a stale answer would.
+    const isNamesake = this.#sharedName !== undefined && [...answer.founders.values()].every(isStatic);
+    if (isNamesake && (sighting.name !== this.#sharedName || now - since < DNS_CACHE_MS)) return;
     this.#stop(
       own.clusterId,
       `Node ${identity.id} belongs to a second cluster (${own.clusterId}), which must not serve ` +
@@ -353,13 +357,13 @@ function whySuperseded(own: Standing, rival: Standing): string | null {
   if (!rival.met.includes(own.clusterId) || own.hasCommands === undefined || rival.hasCommands === undefined) {
     return null;
   }
+  // If each answers in place of the other's member, they are two deployments with crossed names.
+  if (own.displacedBy.includes(rival.clusterId)) return null;
   // Without a leader, a node serves nothing, and a leftover node must not stop a cluster that is in use.
   if (!own.hasLeader || !rival.hasLeader) {
     const isAccident = !own.hasCommands && own.epoch === 0 && rival.hasCommands && own.foundedAt > rival.foundedAt;
     return isAccident && own.hasLeader ? "this one is empty, and that one is older" : null;
   }
-  // If each answers in place of the other's member, they are two deployments with crossed names.
-  if (own.displacedBy.includes(rival.clusterId)) return null;
   if (rival.displacedBy.includes(own.clusterId)) return "this one was started in place of a member of that one";
   if (own.epoch !== rival.epoch) return own.epoch < rival.epoch ? "that one was restored or recovered later" : null;
   if (own.hasCommands !== rival.hasCommands) return rival.hasCommands ? "this one is empty" : null;

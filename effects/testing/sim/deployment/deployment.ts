@@ -49,6 +49,8 @@ export interface Pod {
   node: LedgerNode | null;
   /** Whether the node has stopped because it belongs to a second cluster. */
   isSuperseded: boolean;
+  /** Whether the pod refuses to bootstrap because it has met a cluster. */
+  hasMetCluster: boolean;
   /** Null while the pod is stopped. */
   kill: (() => Promise<void>) | null;
 }
@@ -71,7 +73,7 @@ export class Deployment {
 
   add(): Pod {
     const name = `pod-${this.pods.length}.${this.configuration.service}:7001`;
-    const pod = { name, volume: memoryStorage(), member: null, node: null, isSuperseded: false, kill: null };
+    const pod: Pod = { name, ...emptyVolume(), node: null, kill: null };
     this.pods.push(pod);
     return pod;
   }
@@ -101,7 +103,7 @@ export class Deployment {
     this.#tell(pod, wipe ? "stops and loses its volume" : "stops");
     if (!wipe) return;
     this.mayFork ||= this.configuration.expect === 1 && pod === this.pods[0];
-    [pod.volume, pod.member, pod.isSuperseded] = [memoryStorage(), null, false];
+    Object.assign(pod, emptyVolume());
   }
 
   /** Whether the pod is a voter of the original cluster and serves reads. */
@@ -162,6 +164,7 @@ export class Deployment {
       ...{ ...common, expect, signal, storage: pod.volume, transport: network.transport(endpoint) },
       peers: isShared ? [`${service}:7001`] : [0, 1, 2].map((i) => `pod-${i}.${service}:7001`),
       address: advertises ? pod.name : undefined,
+      onWait: (reason) => void (pod.hasMetCluster = /has met an existing cluster/.test(reason)),
     });
     const node = pod.node = await startNode({ ...common, ...discovered, stateMachine: ledger() });
     void node.stopped.then((reason) => {
@@ -171,7 +174,7 @@ export class Deployment {
 
   #stopped(pod: Pod, why: string): void {
     this.#tell(pod, `has stopped: ${why}`);
-    pod.isSuperseded = /belongs to a second cluster/.test(why);
+    pod.isSuperseded = /belongs to a second cluster|has lost its data, but its cluster still exists/.test(why);
     if (!pod.isSuperseded || pod.member?.clusterId === this.original) {
       this.#environment.fail("Nodes do not stop by themselves", `${pod.name}: ${why}`);
     }
@@ -180,6 +183,10 @@ export class Deployment {
   #tell({ name }: Pod, sentence: string): void {
     this.#environment.tell(`${this.configuration.namespace}/${name} ${sentence}`);
   }
+}
+
+function emptyVolume(): Pick<Pod, "volume" | "member" | "isSuperseded" | "hasMetCluster"> {
+  return { volume: memoryStorage(), member: null, isSuperseded: false, hasMetCluster: false };
 }
 
 /** Remembers every command. */

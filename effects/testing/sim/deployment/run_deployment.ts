@@ -228,6 +228,15 @@ class DeploymentRun {
         await this.#restart(deployment, pod, 0, true);
         began = this.#clock.now();
       }
+      // A new deployment that has met its namesake cannot tell it from a cluster of its own that has gone dark.
+      if (deployment.original === null && elapsedMs > MEETING_MS && pods.every(({ hasMetCluster }) => hasMetCluster)) {
+        this.#trace.tell(`The operator empties every volume in ${namespace}.`);
+        for (const pod of pods) await deployment.stop(pod, { wipe: true });
+        await this.#sleep(MAX_DNS_LAG_MS);
+        for (const pod of pods) deployment.start(pod);
+        began = this.#clock.now();
+        continue;
+      }
       // Without configured names, a node cannot prove that it replaces a member, so the operator removes that member.
       for (const id of advertises ? [] : gone ?? []) {
         const since = goneSince.get(id) ?? this.#clock.now();
