@@ -18,12 +18,15 @@ if (parts.length === 0) {
 const clients = Array.from({ length: 48 }, () => new Redis(Number(port), "127.0.0.1", { maxRetriesPerRequest: null }));
 const [connection] = clients;
 
-/** Runs 48 closed loops for a second of warm-up, then reports the rate of the next three seconds. */
+/** V8 needs several seconds to optimize the interpreter and the commands. */
+const [WARM_UP_MS, MEASURED_MS] = [10_000, 10_000];
+
+/** Runs 48 closed loops, and reports their rate after the warm-up. */
 async function measure(name: string, request: (client: Redis, loop: number) => Promise<unknown>): Promise<void> {
-  const start = performance.now() + 1_000;
+  const start = performance.now() + WARM_UP_MS;
   let [done, failed] = [0, 0];
   await Promise.all(clients.map(async (client, loop) => {
-    while (performance.now() < start + 3_000) {
+    while (performance.now() < start + MEASURED_MS) {
       await request(client, loop).then(() => performance.now() > start && done++, () => failed++);
     }
   }));
