@@ -10,6 +10,7 @@ import { command } from "../engine/definition.ts";
 import { fail, FAILURES, wrongArity } from "../engine/errors.ts";
 import { bulk, integer, list, NIL, NO_LIST, OK, type RespReply, ZERO } from "../engine/reply.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
+import { copyWord } from "../engine/words.ts";
 import { affected, cardinality } from "./members.ts";
 import { atLeast, either, int, multiPop, parseOptions, ranksOf, timeout } from "./parse.ts";
 
@@ -169,7 +170,7 @@ export const LIST_COMMANDS: readonly DataCommand[] = [
 ];
 
 export function insertElement({ tree }: Collection, rank: number, element: Bytes): void {
-  tree.insert(rank, { key: NO_BYTES, value: element.slice() });
+  tree.insert(rank, { key: NO_BYTES, value: copyWord(element) });
 }
 
 function endOf(word: Bytes): End {

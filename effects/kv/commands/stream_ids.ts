@@ -5,7 +5,7 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 import { fail } from "../engine/errors.ts";
-import { asLatin1, fromLatin1, isWord } from "../engine/words.ts";
+import { asLatin1, copyWord, fromLatin1, isWord } from "../engine/words.ts";
 
 export const MAX_SEQUENCE: bigint = (1n << 64n) - 1n;
 export const MAX_ID: bigint = (1n << 128n) - 1n;
@@ -39,7 +39,7 @@ export function formatId(id: bigint): Bytes {
 export function encodeId(id: bigint): Bytes {
   ID.setBigUint64(0, id >> 64n);
   ID.setBigUint64(8, id);
-  return ID_BYTES.slice();
+  return copyWord(ID_BYTES);
 }
 
 export function decodeId(bytes: Bytes): bigint {

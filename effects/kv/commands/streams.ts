@@ -12,7 +12,7 @@ import { command, parent } from "../engine/definition.ts";
 import { fail, FAILURES, SYNTAX_ERROR, wrongArity } from "../engine/errors.ts";
 import { bulk, integer, list, map, NIL, NO_LIST, OK, type RespReply, text, ZERO } from "../engine/reply.ts";
 import { countSteps, mapSteps, type Steps } from "../engine/steps.ts";
-import { fromLatin1, isWord } from "../engine/words.ts";
+import { copyWord, fromLatin1, isWord } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
 import { affected, cardinality } from "./members.ts";
 import { int, int64, keyword, MAX_MS, parseOptions } from "./parse.ts";
@@ -23,6 +23,9 @@ const [LAST_ID, ENTRIES_ADDED, MAX_DELETED_ID] = [0, 1, 2].map((key) => Uint8Arr
 /** `~` trims only whole blocks of this many entries, the size of a node in Redis. */
 const TRIM_UNIT = 100;
 const TRIM = "<MAXLEN | MINID> [= | ~] threshold [LIMIT count]";
+
+const SCRATCH_BYTES = 1_024;
+const scratch = new Writer(SCRATCH_BYTES);
 
 export const STREAM_COMMANDS: readonly DataCommand[] = [
   command(
@@ -149,7 +152,8 @@ function trim(
 function add(context: Context, args: Args): RespReply {
   const options = parseTrim(args, true);
   const [word = fail(wrongArity("xadd")), ...fields] = args.slice(options.end);
-  const [isAutomatic, hasOnlyTime] = [isWord(word, "*"), /^\d+-\*$/.test(keyword(word))];
+  const isAutomatic = isWord(word, "*");
+  const hasOnlyTime = !isAutomatic && /^\d+-\*$/.test(keyword(word));
   let id = isAutomatic
     ? BigInt(Math.floor(context.space.time)) << 64n
     : parseId(hasOnlyTime ? word.subarray(0, -2) : word);
@@ -161,14 +165,21 @@ function add(context: Context, args: Args): RespReply {
   if (last === MAX_ID) fail("The stream has exhausted the last possible ID, unable to add more items");
   if (id <= last && (isAutomatic || hasOnlyTime && id >> 64n === last + 1n >> 64n)) id = last + 1n;
   if (id <= last) fail("The ID specified in XADD is equal or smaller than the target stream top item");
-  const writer = new Writer(64);
-  writeList(writer, fields, (_, field) => writer.bytes(field));
-  stream.tree.put(encodeId(id), writer.copy());
-  stream.secondary.put(LAST_ID, encodeId(id));
+  const key = encodeId(id);
+  stream.tree.put(key, encodeFields(fields));
+  stream.secondary.put(LAST_ID, key);
   stream.secondary.put(ENTRIES_ADDED, encodeId(counter(stream, ENTRIES_ADDED) + 1n));
   stream.changed("xadd");
   trim(stream, options);
   return bulk(formatId(id));
+}
+
+function encodeFields(fields: Args): Bytes {
+  const isSmall = fields.reduce((sum, { length }) => sum + length + 1, 0) <= SCRATCH_BYTES;
+  const writer = isSmall ? scratch : new Writer(SCRATCH_BYTES);
+  writer.reset();
+  writeList(writer, fields, (_, field) => writer.bytes(field));
+  return copyWord(writer.view());
 }
 
 function entryReply(stream: Collection, { key, value }: Pair): RespReply {

@@ -4,13 +4,38 @@
  * @module
  */
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { Slab } from "../../runtime/wire/slab.ts";
 
 const UTF_8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const CHUNK = 4_096;
 
+/** Up to this length, a loop copies faster than a call into V8. */
+const MAX_SHORT_BYTES = 64;
+
+/** Cached pages keep a few words among many temporary ones, so a slab must take no more than an `ArrayBuffer` itself. */
+const WORDS = new Slab(512);
+
+/** Zeroed bytes. A command needs dozens of short arrays, and Deno calls `malloc` for each one that has its own buffer. */
+export function newWord(length: number): Bytes {
+  return WORDS.allocate(length);
+}
+
+/** A copy that does not keep a large buffer in memory. */
+export function copyWord(bytes: Bytes): Bytes {
+  return WORDS.copy(bytes);
+}
+
+/** One reusable argument list per length. Spreading a byte array into a call is slow. */
+const CODES = Array.from({ length: MAX_SHORT_BYTES + 1 }, (_, length) => Array.from({ length }, () => 0));
+
 /** Decodes the first `max` bytes losslessly, as one character per byte. */
 export function asLatin1(bytes: Bytes, max: number = bytes.length): string {
   const end = Math.min(bytes.length, max);
+  if (end <= MAX_SHORT_BYTES) {
+    const codes = CODES[end];
+    for (let i = 0; i < end; i++) codes[i] = bytes[i];
+    return String.fromCharCode.apply(null, codes);
+  }
   let text = "";
   for (let at = 0; at < end; at += CHUNK) {
     const chunk = bytes.length <= Math.min(end, CHUNK) ? bytes : bytes.subarray(at, Math.min(end, at + CHUNK));
@@ -21,7 +46,7 @@ export function asLatin1(bytes: Bytes, max: number = bytes.length): string {
 
 /** The inverse of {@linkcode asLatin1}. */
 export function fromLatin1(text: string): Bytes {
-  const bytes = new Uint8Array(text.length);
+  const bytes = newWord(text.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
   return bytes;
 }
@@ -57,9 +82,14 @@ export const UINT48 = 6;
 
 /** Prefixes `rest` with a big-endian 48-bit integer, so that byte order is numeric order. */
 export function withUint48(number: number, rest: Bytes = NO_BYTES): Bytes {
-  const bytes = new Uint8Array(UINT48 + rest.length);
-  for (let i = UINT48 - 1; i >= 0; i--, number = Math.floor(number / 256)) bytes[i] = number % 256;
-  bytes.set(rest, UINT48);
+  const bytes = newWord(UINT48 + rest.length);
+  const high = Math.floor(number / 2 ** 24);
+  for (let i = 0; i < 3; i++) {
+    bytes[2 - i] = high >> 8 * i;
+    bytes[5 - i] = number >> 8 * i;
+  }
+  if (rest.length > MAX_SHORT_BYTES) bytes.set(rest, UINT48);
+  else for (let i = 0; i < rest.length; i++) bytes[UINT48 + i] = rest[i];
   return bytes;
 }
 
@@ -71,7 +101,8 @@ export function readUint48(bytes: Bytes): number {
 
 /** A non-zero 48-bit hash. It is part of the stored format. */
 export function hash48(bytes: Bytes): number {
-  let [high, low] = [0x811c9dc5, bytes.length];
+  let high = 0x811c9dc5 | 0;
+  let low = bytes.length;
   for (let i = 0; i < bytes.length; i++) {
     high = Math.imul(high ^ bytes[i], 0x01000193);
     low = Math.imul(low ^ low >>> 15 ^ bytes[i], 0x2c1b3c6d) + 1;

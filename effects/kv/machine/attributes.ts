@@ -9,9 +9,8 @@
  *
  * @module
  */
-import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { concatBytes } from "../../runtime/bytes.ts";
-import { UINT48, withUint48 } from "../engine/words.ts";
+import type { Bytes } from "../../../core/entry.ts";
+import { newWord, UINT48 } from "../engine/words.ts";
 import { StoreFailure } from "../store/store.ts";
 
 const TYPES = ["string", "hash", "list", "set", "zset", "stream"] as const;
@@ -30,8 +29,11 @@ export interface Attributes {
 export const PLAIN_STRING: Attributes = { type: "string", deadline: Infinity, root: 0 };
 
 export function encodeAttributes({ type, deadline, root }: Attributes): Bytes {
-  const rest = dueRow(deadline === Infinity ? 0 : deadline, type === "string" ? NO_BYTES : withUint48(root));
-  return concatBytes([Uint8Array.of(TYPES.indexOf(type)), rest]);
+  const bytes = newWord(1 + DEADLINE_BYTES + (type === "string" ? 0 : UINT48));
+  bytes[0] = TYPES.indexOf(type);
+  writeNumber(bytes, 1, 1 + DEADLINE_BYTES, deadline === Infinity ? 0 : deadline);
+  writeNumber(bytes, 1 + DEADLINE_BYTES, bytes.length, root);
+  return bytes;
 }
 
 export function decodeAttributes(bytes: Bytes): Attributes {
@@ -45,14 +47,18 @@ export function decodeAttributes(bytes: Bytes): Attributes {
 
 /** The row key in the `due` family. */
 export function dueRow(deadline: number, key: Bytes): Bytes {
-  const bytes = new Uint8Array(DEADLINE_BYTES + key.length);
-  for (let i = DEADLINE_BYTES - 1; i >= 0; i--, deadline = Math.floor(deadline / 256)) bytes[i] = deadline % 256;
+  const bytes = newWord(DEADLINE_BYTES + key.length);
+  writeNumber(bytes, 0, DEADLINE_BYTES, deadline);
   bytes.set(key, DEADLINE_BYTES);
   return bytes;
 }
 
 export function decodeDueRow(row: Bytes): { readonly deadline: number; readonly key: Bytes } {
   return { deadline: readNumber(row, 0, DEADLINE_BYTES), key: row.slice(DEADLINE_BYTES) };
+}
+
+function writeNumber(bytes: Bytes, from: number, to: number, number: number): void {
+  for (; to > from; number = Math.floor(number / 256)) bytes[--to] = number; // Storing keeps the low byte.
 }
 
 function readNumber(bytes: Bytes, from: number, to: number): number {

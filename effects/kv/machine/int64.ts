@@ -9,15 +9,16 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { Reader } from "../../runtime/wire/reader.ts";
 import { WireError } from "../../runtime/wire/wire_error.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
-
-const ENCODER = new TextEncoder();
-const DECODER = new TextDecoder();
+import { asLatin1, fromLatin1 } from "../engine/words.ts";
 
 /** A sign and 19 digits. */
 const MAX_LENGTH = 20;
 
 /** No leading zeros, no plus sign, no minus zero, no spaces: equal numbers have equal bytes. */
 const DECIMAL = /^(0|-?[1-9][0-9]*)$/;
+
+/** Redis rejects a UTF-8 byte order mark, but log entries were applied with a decoder that skips it. */
+const BOM = /^\xef\xbb\xbf/;
 
 export function isInt64(n: bigint): boolean {
   return BigInt.asIntN(64, n) === n;
@@ -26,14 +27,14 @@ export function isInt64(n: bigint): boolean {
 /** Returns none unless `bytes` is a canonical decimal integer that fits in 64 bits. */
 export function parseInt64(bytes: Bytes): Option<bigint> {
   if (bytes.length > MAX_LENGTH) return O.none;
-  const text = DECODER.decode(bytes);
+  const text = asLatin1(bytes).replace(BOM, "");
   if (!DECIMAL.test(text)) return O.none;
   const n = BigInt(text);
   return isInt64(n) ? O.some(n) : O.none;
 }
 
 export function formatInt64(n: bigint): Bytes {
-  return ENCODER.encode(n.toString());
+  return fromLatin1(n.toString());
 }
 
 /** Writes eight little-endian bytes. Throws {@linkcode WireError} if `n` does not fit. */

@@ -6,15 +6,16 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 
-const SLAB_BYTES = 16 << 10;
-
-/** Larger arrays get their own buffer, which limits the waste at the end of a slab. */
-const MAX_POOLED_BYTES = SLAB_BYTES >> 3;
-
 /** A slab stays in memory while any array in it is reachable, so use it only for arrays with similar lifetimes. */
 export class Slab {
-  #slab: Uint8Array<ArrayBuffer> = new Uint8Array(0);
-  #used = 0;
+  readonly #size: number;
+  #slab = new ArrayBuffer(0);
+  #free = 0;
+
+  /** `size` is the size of each slab, in bytes. */
+  constructor(size: number = 16 << 10) {
+    this.#size = size;
+  }
 
   /** Copies `bytes` in the range [`from`, `to`). */
   copy(bytes: Bytes, from = 0, to: number = bytes.length): Bytes {
@@ -25,13 +26,11 @@ export class Slab {
 
   /** Allocates `length` zeroed bytes. */
   allocate(length: number): Uint8Array<ArrayBuffer> {
-    if (length > MAX_POOLED_BYTES) return new Uint8Array(length);
-    if (this.#used + length > this.#slab.length) {
-      this.#slab = new Uint8Array(SLAB_BYTES);
-      this.#used = 0;
-    }
-    const at = this.#used;
-    this.#used += length;
-    return this.#slab.subarray(at, this.#used);
+    // A large array gets its own buffer, which limits the waste at the end of a slab.
+    if (length > this.#size >> 3) return new Uint8Array(length);
+    if (length > this.#free) this.#slab = new ArrayBuffer(this.#free = this.#size);
+    const at = length === 0 ? 0 : this.#size - this.#free;
+    this.#free -= length;
+    return new Uint8Array(this.#slab, at, length);
   }
 }

@@ -7,6 +7,7 @@ import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { Collection, Context } from "../../engine/context.ts";
 import { bulk, double, integer, list, pairList, type RespReply } from "../../engine/reply.ts";
 import { mapSteps, sortSteps, type Steps } from "../../engine/steps.ts";
+import { newWord } from "../../engine/words.ts";
 import type { Tree } from "../../machine/tree.ts";
 import type { Pair } from "../../store/pair.ts";
 import { byKey, flatReplies, memberKey } from "../members.ts";
@@ -22,7 +23,7 @@ const DOUBLE = new DataView(new ArrayBuffer(SCORE_BYTES));
 
 /** Encodes a score so that byte order is numeric order, followed by `member`. */
 export function orderKey(score: number, member: Bytes = NO_BYTES): Bytes {
-  const key = new Uint8Array(SCORE_BYTES + member.length);
+  const key = newWord(SCORE_BYTES + member.length);
   DOUBLE.setFloat64(0, score === 0 ? 0 : score);
   for (let i = 0; i < SCORE_BYTES; i++) key[i] = DOUBLE.getUint8(i) ^ (score < 0 ? 0xff : i === 0 ? 0x80 : 0);
   key.set(member, SCORE_BYTES);

@@ -124,16 +124,18 @@ export function unpackInteger(bytes: string, isSigned: boolean): number {
   return Number((isSigned ? BigInt.asIntN : BigInt.asUintN)(Math.min(64, 8 * bytes.length), value));
 }
 
+const FLOAT = new DataView(new ArrayBuffer(8));
+const FLOAT_BYTES = new Uint8Array(FLOAT.buffer);
+
 export function packFloat(number: number, size: number): string {
   // The bits of a NaN differ between runtimes.
   if (Number.isNaN(number)) return (size === 4 ? "\xff\xc0" : "\xff\xf8").padEnd(size, "\0");
-  const view = new DataView(new ArrayBuffer(size));
-  if (size === 4) view.setFloat32(0, number);
-  else view.setFloat64(0, number);
-  return asLatin1(new Uint8Array(view.buffer));
+  if (size === 4) FLOAT.setFloat32(0, number);
+  else FLOAT.setFloat64(0, number);
+  return asLatin1(FLOAT_BYTES, size);
 }
 
 export function unpackFloat(bytes: string): number {
-  const view = new DataView(fromLatin1(bytes).buffer);
-  return bytes.length === 4 ? view.getFloat32(0) : view.getFloat64(0);
+  FLOAT_BYTES.set(fromLatin1(bytes));
+  return bytes.length === 4 ? FLOAT.getFloat32(0) : FLOAT.getFloat64(0);
 }
