@@ -9,7 +9,7 @@
  */
 import { NO_BYTES } from "../../../core/entry.ts";
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
-import type { Page, Pages } from "./pages.ts";
+import { leaf, type Page, type Pages } from "./pages.ts";
 import type { ClusterLimits } from "./query.ts";
 
 /** The stored form. A missing or zero setting selects its default. */
@@ -55,7 +55,7 @@ export class StoredLimits {
 
   update(change: Partial<LimitSettings>): void {
     const value = fromLatin1(JSON.stringify({ ...this.#settings, ...change }));
-    this.#pages.put(SETTINGS_PAGE, { isLeaf: true, items: [{ key: NO_BYTES, value }] });
+    this.#pages.put(SETTINGS_PAGE, leaf([{ key: NO_BYTES, value }]));
   }
 
   get #settings(): LimitSettings {

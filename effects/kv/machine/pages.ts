@@ -15,7 +15,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { Reader } from "../../runtime/wire/reader.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
-import { readList, writeList } from "../engine/call_codec.ts";
+import { readList } from "../engine/call_codec.ts";
 import type { Steps } from "../engine/steps.ts";
 import { withUint48 } from "../engine/words.ts";
 import type { Pair, StoredFamily } from "../store/pair.ts";
@@ -29,13 +29,45 @@ export interface Child {
   readonly count: number;
 }
 
+interface PageOf<IsLeaf, Item> {
+  readonly isLeaf: IsLeaf;
+  readonly items: readonly Item[];
+  /** The bytes of its keys and values. */
+  readonly payload: number;
+  /** The number of items in the leaves below it. */
+  readonly count: number;
+}
+
+export type Leaf = PageOf<true, Pair>;
+export type Branch = PageOf<false, Child>;
+
 /** Pages are immutable, so a rollback only restores a reference. */
-export type Page =
-  | { readonly isLeaf: true; readonly items: readonly Pair[] }
-  | { readonly isLeaf: false; readonly items: readonly Child[] };
+export type Page = Leaf | Branch;
+
+export function leaf(items: readonly Pair[], payload: number = payloadOf(items)): Leaf {
+  return { isLeaf: true, items, payload, count: items.length };
+}
+
+export function branch(items: readonly Child[]): Branch {
+  let payload = 0;
+  let count = 0;
+  for (const child of items) {
+    payload += child.key.length;
+    count += child.count;
+  }
+  return { isLeaf: false, items, payload, count };
+}
+
+/** Replaces `count` items from `at` on with `item`, without visiting the other items. */
+export function spliced({ items, payload }: Leaf, at: number, count: number, item?: Pair): Leaf {
+  const rest = payload - payloadOf(items, at, Math.min(at + count, items.length));
+  return item === undefined
+    ? leaf(items.toSpliced(at, count), rest)
+    : leaf(items.toSpliced(at, count, item), rest + item.key.length + item.value.length);
+}
 
 /** Stands for a page that is not stored. */
-export const EMPTY_PAGE: Page = { isLeaf: true, items: [] };
+export const EMPTY_PAGE: Page = leaf([]);
 
 const LEAF = 0;
 const HEADER = 0;
@@ -102,7 +134,7 @@ export class Pages {
     const page = row[0] === LEAF ? undefined : decode(row);
     if (page === undefined || page.isLeaf) return void (yield void this.#change(to, row));
     const items = page.items.map((child) => ({ ...child, id: this.nextNumber() }));
-    this.put(to, { isLeaf: false, items });
+    this.put(to, branch(items));
     for (const [i, { id }] of items.entries()) yield* this.copy(page.items[i].id, id);
   }
 
@@ -124,7 +156,7 @@ export class Pages {
     if (subtrees.length === 0) return;
     const top = this.allocate();
     // A page of the garbage stack links to the one below it with its first child.
-    this.put(top, { isLeaf: false, items: [this.#header(), ...subtrees] });
+    this.put(top, branch([this.#header(), ...subtrees]));
     this.#setHeader(top, top);
   }
 
@@ -134,7 +166,7 @@ export class Pages {
     const stack = this.get(top);
     if (stack.isLeaf) throw new StoreFailure(`The store is corrupt: page ${top} of the garbage stack is missing.`);
     const { id } = stack.items[stack.items.length - 1];
-    this.put(top, stack.items.length > 2 ? { isLeaf: false, items: stack.items.slice(0, -1) } : EMPTY_PAGE);
+    this.put(top, stack.items.length > 2 ? branch(stack.items.slice(0, -1)) : EMPTY_PAGE);
     if (stack.items.length === 2) this.#setHeader(stack.items[0].id, count);
     this.drop(id);
   }
@@ -178,15 +210,13 @@ export class Pages {
     if (undo !== this.#journaledIn) this.#journaled.clear();
     this.#journaledIn = undo;
     if (undo !== null) {
-      const [charged, size] = [
-        this.#journaled.get(id),
-        limits === undefined ? 0 : PAGE_BYTES + WRITE_COPIES * sizeOf(page),
-      ];
+      const charged = this.#journaled.get(id);
+      const size = limits === undefined ? 0 : PAGE_BYTES + WRITE_COPIES * sizeOf(page);
       if (charged === undefined) {
         const previous = this.#dirty.get(id);
         undo.push(() => previous === undefined ? this.#dirty.delete(id) : this.#setDirty(id, previous));
       }
-      this.#journaled.set(id, size);
+      if (size !== charged) this.#journaled.set(id, size);
       this.#journal.keep(size - (charged ?? 0));
     }
     this.#setDirty(id, page);
@@ -210,14 +240,14 @@ export class Pages {
   }
 
   #setHeader(garbage: number, lastId: number): void {
-    this.put(HEADER, { isLeaf: false, items: [{ key: NO_BYTES, id: garbage, count: lastId }] });
+    this.put(HEADER, branch([{ key: NO_BYTES, id: garbage, count: lastId }]));
   }
 
   #cache(id: number, page: Page): Page {
     if (this.#recentBytes > MAX_CACHE_BYTES) {
       [this.#older, this.#recent, this.#recentBytes] = [this.#recent, new Map(), 0];
     }
-    this.#recentBytes += payloadOf(page) + BYTES_PER_ITEM * (page.items.length + 1);
+    this.#recentBytes += page.payload + BYTES_PER_ITEM * (page.items.length + 1);
     this.#recent.set(id, page);
     return page;
   }
@@ -233,16 +263,23 @@ export class Pages {
   }
 
   /** The result is valid until the next call; stores copy what they keep. */
-  #encode({ isLeaf, items }: Page): Bytes {
+  #encode(page: Page): Bytes {
     const writer = this.#writer;
     writer.reset();
-    writer.boolean(!isLeaf);
-    writeList<Pair | Child>(writer, items, (_, item) => {
-      writer.bytes(item.key);
-      if ("value" in item) return writer.bytes(item.value);
-      writer.varint(item.id);
-      writer.varint(item.count);
-    });
+    writer.boolean(!page.isLeaf);
+    writer.varint(page.items.length);
+    if (page.isLeaf) {
+      for (const { key, value } of page.items) {
+        writer.bytes(key);
+        writer.bytes(value);
+      }
+    } else {
+      for (const { key, id, count } of page.items) {
+        writer.bytes(key);
+        writer.varint(id);
+        writer.varint(count);
+      }
+    }
     if (writer.length > 1 << 20) this.#writer = new Writer(4_096);
     return writer.view();
   }
@@ -251,22 +288,17 @@ export class Pages {
 function decode(row: Bytes): Page {
   const reader = new Reader(row);
   return reader.boolean()
-    ? {
-      isLeaf: false,
-      items: readList(reader, () => ({ key: reader.bytes(), id: reader.varint(), count: reader.varint() })),
-    }
-    : { isLeaf: true, items: readList(reader, () => ({ key: reader.bytes(), value: reader.bytes() })) };
+    ? branch(readList(reader, () => ({ key: reader.bytes(), id: reader.varint(), count: reader.varint() })))
+    : leaf(readList(reader, () => ({ key: reader.bytes(), value: reader.bytes() })));
 }
 
 /** The approximate size of a page's row. */
 function sizeOf(page: Page | Bytes): number {
-  return page instanceof Uint8Array ? page.length : payloadOf(page) + 4 * page.items.length;
+  return page instanceof Uint8Array ? page.length : page.payload + 4 * page.items.length;
 }
 
-/** The bytes of a page's keys and values. */
-export function payloadOf(page: Page): number {
+function payloadOf(items: readonly Pair[], from = 0, to: number = items.length): number {
   let bytes = 0;
-  if (page.isLeaf) { for (const { key, value } of page.items) bytes += key.length + value.length; }
-  else for (const { key } of page.items) bytes += key.length;
+  for (let i = from; i < to; i++) bytes += items[i].key.length + items[i].value.length;
   return bytes;
 }

@@ -12,7 +12,7 @@ import { commonPrefix } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
 import { StoreFailure } from "../store/store.ts";
 import type { Journal } from "./journal.ts";
-import { type Child, EMPTY_PAGE, type Page, type Pages, payloadOf } from "./pages.ts";
+import { branch, type Child, EMPTY_PAGE, type Leaf, leaf, type Page, type Pages, spliced } from "./pages.ts";
 
 const MAX_ITEMS = 32;
 const MAX_PAYLOAD_BYTES = 2_048;
@@ -30,7 +30,7 @@ interface Ancestor {
 interface Position {
   readonly path: readonly Ancestor[];
   readonly id: number;
-  readonly items: readonly Pair[];
+  readonly page: Leaf;
   readonly at: number;
 }
 
@@ -48,7 +48,7 @@ export class Tree {
   }
 
   get size(): number {
-    return countOf(this.#pages.get(this.#root));
+    return this.#pages.get(this.#root).count;
   }
 
   get(key: Bytes): Bytes | undefined {
@@ -67,7 +67,7 @@ export class Tree {
 
   /** The item at `rank`, which must exist. */
   at(rank: number): Pair {
-    const { items, at } = this.#seekRank(rank);
+    const { page: { items }, at } = this.#seekRank(rank);
     return this.#read(items[at]);
   }
 
@@ -83,7 +83,7 @@ export class Tree {
 
   *#range(from: number, to: number, isReversed: boolean, charge: (item: Pair) => Pair): Generator<Pair> {
     while (from < to) {
-      const { items, at } = this.#seekRank(isReversed ? to - 1 : from);
+      const { page: { items }, at } = this.#seekRank(isReversed ? to - 1 : from);
       if (at >= items.length) throw new StoreFailure(`The store is corrupt: tree ${this.#root} lacks a page.`);
       if (isReversed) { for (let i = at; i >= 0 && from < to; to--) yield charge(items[i--]); }
       else for (let i = at; i < items.length && from < to; from++) yield charge(items[i++]);
@@ -94,7 +94,7 @@ export class Tree {
   put(key: Bytes, value: Bytes): boolean {
     const position = this.#seekKey(key);
     const isNew = valueAt(position, key) === undefined;
-    this.#update(position, position.items.toSpliced(position.at, isNew ? 0 : 1, this.#charged({ key, value })));
+    this.#update(position, spliced(position.page, position.at, isNew ? 0 : 1, this.#charged({ key, value })));
     return isNew;
   }
 
@@ -102,26 +102,26 @@ export class Tree {
   delete(key: Bytes): Bytes | undefined {
     const position = this.#seekKey(key);
     const value = valueAt(position, key);
-    if (value !== undefined) this.#update(position, position.items.toSpliced(position.at, 1));
+    if (value !== undefined) this.#update(position, spliced(position.page, position.at, 1));
     return value;
   }
 
   /** Inserts an item at `rank`. In a tree with keys, it may only be used to append. */
   insert(rank: number, item: Pair): void {
     const position = this.#seekRank(rank);
-    this.#update(position, position.items.toSpliced(position.at, 0, this.#charged(item)));
+    this.#update(position, spliced(position.page, position.at, 0, this.#charged(item)));
   }
 
   /** Fills an empty tree with items in their final order. It writes each page once, and fills it completely. */
   *fill(items: Iterable<Pair>): Steps<void> {
     /** The page under construction on each level, leaf first. */
     const levels: { items: (Pair | Child)[]; bytes: number }[] = [];
-    const pageAt = (level: number): Page => ({ isLeaf: level === 0, items: levels[level].items }) as Page;
+    const pageAt = (level: number): Page => pageOf(level === 0, levels[level].items);
     const close = (level: number): void => {
       const [id, page] = [this.#pages.allocate(), pageAt(level)];
       this.#pages.put(id, page);
       levels[level] = { items: [], bytes: 0 };
-      add(level + 1, { key: page.items[0].key, id, count: countOf(page) });
+      add(level + 1, { key: page.items[0].key, id, count: page.count });
     };
     const add = (level: number, item: Pair | Child): void => {
       const size = item.key.length + ("value" in item ? item.value.length : 0);
@@ -170,7 +170,7 @@ export class Tree {
         if (order < 0 || order === 0 && !page.isLeaf) low = middle + 1;
         else high = middle;
       }
-      if (page.isLeaf) return { path, id, items: page.items, at: low };
+      if (page.isLeaf) return { path, id, page, at: low };
       path.push({ id, children: page.items, at: low - 1 });
       id = page.items[low - 1].id;
     }
@@ -180,7 +180,7 @@ export class Tree {
     const path: Ancestor[] = [];
     for (let id = this.#root;;) {
       const page = this.#pages.get(id);
-      if (page.isLeaf) return { path, id, items: page.items, at: rank };
+      if (page.isLeaf) return { path, id, page, at: rank };
       let at = 0;
       while (at < page.items.length - 1 && rank >= page.items[at].count) rank -= page.items[at++].count;
       path.push({ id, children: page.items, at });
@@ -189,26 +189,26 @@ export class Tree {
   }
 
   /** Replaces the items of a leaf, then splits pages and corrects counts up to the root. */
-  #update({ path, id }: Position, items: readonly Pair[]): void {
-    let page: Page = { isLeaf: true, items };
+  #update({ path, id }: Position, page: Page): void {
     for (let level = path.length - 1; level >= 0; level--) {
       const { children, at } = path[level];
       const parts = this.#store(id, page, children[at].key);
       if (parts.length === 1 && parts[0].count === children[at].count) return;
-      [id, page] = [path[level].id, { isLeaf: false, items: children.toSpliced(at, 1, ...parts) }];
+      id = path[level].id;
+      page = branch(children.toSpliced(at, 1, ...parts));
     }
     this.#pages.put(
       id,
-      isOverfull(page) ? { isLeaf: false, items: this.#store(this.#pages.allocate(), page, NO_BYTES) } : page,
+      isOverfull(page) ? branch(this.#store(this.#pages.allocate(), page, NO_BYTES)) : page,
     );
-    this.#collapseRoot();
+    if (!page.isLeaf) this.#collapseRoot();
   }
 
   /** Writes a page, split as often as needed, and returns the entries for its parent. */
   #store(id: number, page: Page, key: Bytes): readonly Child[] {
     if (!isOverfull(page)) {
       this.#pages.put(id, page);
-      return page.items.length === 0 ? [] : [{ key, id, count: countOf(page) }];
+      return page.items.length === 0 ? [] : [{ key, id, count: page.count }];
     }
     const half = page.items.length >> 1;
     const [last, first] = [page.items[half - 1].key, page.items[half].key];
@@ -221,7 +221,7 @@ export class Tree {
 
   #removeBelow(id: number, from: number, to: number): void {
     const page = this.#pages.get(id);
-    if (page.isLeaf) return this.#pages.put(id, { isLeaf: true, items: page.items.toSpliced(from, to - from) });
+    if (page.isLeaf) return this.#pages.put(id, spliced(page, from, to - from));
     const [kept, covered]: Child[][] = [[], []];
     let offset = 0;
     for (const child of page.items) {
@@ -235,7 +235,7 @@ export class Tree {
       }
     }
     this.#pages.discard(covered);
-    this.#pages.put(id, { isLeaf: false, items: kept });
+    this.#pages.put(id, branch(kept));
   }
 
   #collapseRoot(): void {
@@ -247,20 +247,20 @@ export class Tree {
   }
 }
 
-function valueAt({ items, at }: Position, key: Bytes): Bytes | undefined {
+function valueAt({ page: { items }, at }: Position, key: Bytes): Bytes | undefined {
   return at < items.length && equalBytes(items[at].key, key) ? items[at].value : undefined;
-}
-
-function countOf(page: Page): number {
-  return page.isLeaf ? page.items.length : page.items.reduce((sum, { count }) => sum + count, 0);
 }
 
 /** A large item ends up alone in its leaf, so that changing a neighbor does not rewrite it. */
 function isOverfull(page: Page): boolean {
   const { length } = page.items;
-  return length > MAX_ITEMS || length > (page.isLeaf ? 1 : 3) && payloadOf(page) > MAX_PAYLOAD_BYTES;
+  return length > MAX_ITEMS || length > (page.isLeaf ? 1 : 3) && page.payload > MAX_PAYLOAD_BYTES;
 }
 
 function partOf(page: Page, from: number, to: number): Page {
-  return { isLeaf: page.isLeaf, items: page.items.slice(from, to) } as Page;
+  return pageOf(page.isLeaf, page.items.slice(from, to));
+}
+
+function pageOf(isLeaf: boolean, items: readonly (Pair | Child)[]): Page {
+  return isLeaf ? leaf(items as Pair[]) : branch(items as Child[]);
 }
