@@ -10,6 +10,7 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { fail, WRONG_TYPE } from "../engine/errors.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
+import { copyWord } from "../engine/words.ts";
 import type { ColumnFamily, Pairs, StoredFamily } from "../store/pair.ts";
 import type { PairStore } from "../store/store.ts";
 import {
@@ -39,36 +40,39 @@ const CLEAR_BYTES = 1 << 20;
 const MAX_HOT_KEYS = 2_048;
 const MAX_HOT_KEY_BYTES = 256;
 
-/** The stored attributes of recently used keys, or null for a key without rows. A script uses few keys many times. */
+/** What is known about the rows of a key in the `default` family. Every write keeps it up to date. */
+interface HotKey {
+  readonly key: Bytes;
+  attributes: Attributes;
+  isStored: boolean;
+}
+
+/** The recently described keys, including missing ones. A script uses few keys many times. */
 class HotKeys {
-  readonly #byHash = new Map<number, { readonly key: Bytes; readonly attributes: Attributes | null }>();
+  readonly #byHash = new Map<number, HotKey>();
 
-  get(key: Bytes): Attributes | null | undefined {
-    const found = this.#mayHave(key) ? this.#byHash.get(smallHash(key)) : undefined;
-    return found !== undefined && equalBytes(found.key, key) ? found.attributes : undefined;
+  get(key: Bytes): HotKey | undefined {
+    if (this.#byHash.size === 0 || key.length > MAX_HOT_KEY_BYTES) return undefined;
+    const found = this.#byHash.get(smallHash(key));
+    return found !== undefined && equalBytes(found.key, key) ? found : undefined;
   }
 
-  add(key: Bytes, attributes: Attributes | null): void {
+  add(key: Bytes, attributes: Attributes, isStored: boolean): HotKey {
+    if (key.length > MAX_HOT_KEY_BYTES) return { key, attributes, isStored };
     if (this.#byHash.size >= MAX_HOT_KEYS) this.clear();
-    if (key.length <= MAX_HOT_KEY_BYTES) this.#byHash.set(smallHash(key), { key: key.slice(), attributes });
-  }
-
-  delete(key: Bytes): void {
-    if (this.#mayHave(key)) this.#byHash.delete(smallHash(key));
+    const added = { key: copyWord(key), attributes, isStored };
+    this.#byHash.set(smallHash(key), added);
+    return added;
   }
 
   clear(): void {
     this.#byHash.clear();
   }
-
-  #mayHave({ length }: Bytes): boolean {
-    return this.#byHash.size > 0 && length <= MAX_HOT_KEY_BYTES;
-  }
 }
 
 /** FNV-1a, cut to a size that V8 stores without allocating. */
 function smallHash(key: Bytes): number {
-  let hash = 0x811c9dc5;
+  let hash = 0x811c9dc5 | 0;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key[i], 0x01000193);
   return hash >>> 2;
 }
@@ -101,10 +105,10 @@ export class KeySpace {
     let known = this.#hot.get(key);
     if (known === undefined) {
       const attributes = this.#attributesOf("default", key);
-      known = attributes !== PLAIN_STRING || O.isSome(this.#storedLength("default", key)) ? attributes : null;
-      this.#hot.add(key, known);
+      const isStored = attributes !== PLAIN_STRING || O.isSome(this.#storedLength("default", key));
+      known = this.#hot.add(key, attributes, isStored);
     }
-    return known !== null && known.deadline > this.time ? known : undefined;
+    return known.isStored && known.attributes.deadline > this.time ? known.attributes : undefined;
   }
 
   /** The value of a string; none for a missing key or a collection. */
@@ -132,7 +136,9 @@ export class KeySpace {
   }
 
   has(cf: ColumnFamily, key: Bytes): boolean {
-    return O.isSome(this.lengthOf(cf, key));
+    const known = cf === "default" ? this.#hot.get(key) : undefined;
+    if (known === undefined) return O.isSome(this.lengthOf(cf, key));
+    return known.isStored && known.attributes.deadline > this.time;
   }
 
   isExpired(cf: ColumnFamily, key: Bytes): boolean {
@@ -281,7 +287,7 @@ export class KeySpace {
   #attributesOf(cf: ColumnFamily, key: Bytes): Attributes {
     if (cf !== "default" || this.#nextDeadline === Infinity && !this.elements.isUsed) return PLAIN_STRING;
     const known = this.#hot.get(key);
-    if (known !== undefined) return known ?? PLAIN_STRING;
+    if (known !== undefined) return known.attributes;
     const row = this.store.get("attributes", key);
     return O.isSome(row) ? decodeAttributes(row.value) : PLAIN_STRING;
   }
@@ -304,13 +310,15 @@ export class KeySpace {
   }
 
   #write(family: StoredFamily, key: Bytes, value: Bytes | null): void {
-    const isKey = family === "default" || family === "attributes";
+    const known = family === "default" || family === "attributes" ? this.#hot.get(key) : undefined;
     if (this.journal.undo !== null) {
-      const previous = isKey && this.#hot.get(key) === null ? null : O.toNullable(this.store.get(family, key));
+      const isAbsent = family === "attributes" ? known?.attributes === PLAIN_STRING : known?.isStored === false;
+      const previous = isAbsent ? null : O.toNullable(this.store.get(family, key));
       this.journal.keep(ROW_BYTES + (previous?.length ?? 0) + WRITE_COPIES * (key.length + (value?.length ?? 0)));
       this.journal.undo.push(() => this.#write(family, key, previous));
     }
-    if (isKey) this.#hot.delete(key);
+    if (known !== undefined && family === "default") known.isStored = value !== null;
+    else if (known !== undefined) known.attributes = value === null ? PLAIN_STRING : decodeAttributes(value);
     if (value === null) this.store.remove(family, key);
     else this.store.put(family, key, value);
   }

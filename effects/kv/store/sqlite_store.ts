@@ -25,6 +25,7 @@ import {
 } from "../../runtime/node/state_machine.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
+import { detachEarly } from "./sqlite/blob.ts";
 import type { Memtable } from "./sqlite/memtable.ts";
 import { Memtables } from "./sqlite/memtables.ts";
 import { ReadingConnection } from "./sqlite/reading_connection.ts";
@@ -73,6 +74,7 @@ export async function sqliteStore(options: SqliteStoreOptions): Promise<Either<S
   const { folder, memoryBytes = 96 << 20, quarantine = false } = options;
   // Up to nine shares hold memtables (active, frozen, last flushed and the worker's copies), and three hold caches.
   const share = Math.floor(Math.min(memoryBytes / 12, 64 << 20));
+  detachEarly();
   const worker = new WorkerClient();
   try {
     const opened = await worker.call({ type: "Open", folder, cacheBytes: share, quarantine });

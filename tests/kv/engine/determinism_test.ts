@@ -15,7 +15,8 @@ import { longTest, times } from "../../long.ts";
 import { isGranted } from "../../permissions.ts";
 import { isInstalled, run } from "../redis/real_clients.ts";
 import { withSqlite } from "../store/sqlite_support.ts";
-import { callOf, Replica } from "./replica.ts";
+import { KEYED_COMMANDS, RandomRequests } from "./random_requests.ts";
+import { callOf, Replica, type Words } from "./replica.ts";
 import { workload } from "./workload.ts";
 import { right } from "../../either.ts";
 
@@ -42,6 +43,49 @@ async function assertSameState(store: KvStore): Promise<void> {
 describe("batch boundaries, reads, restarts and snapshots do not affect the state", () => {
   it("in memory", () => assertSameState(memoryStore()));
   it("in SQLite", { ignore: !isGranted("read", "write") }, () => withSqlite({ layerBytes: 50_000 }, assertSameState));
+});
+
+/** Runs the requests that its arguments encode, then exceeds the instruction limit. */
+const ROLLED_BACK = `
+  for _, words in ipairs(cjson.decode(ARGV[1])) do redis.pcall(unpack(words)) end
+  while true do end`;
+
+/** One replica keeps its caches and also runs scripts that are rolled back. The other starts afresh for each request. */
+async function assertCachesAreInvisible(store: KvStore): Promise<void> {
+  const [warm, cold, requests] = [new Replica(store), new Replica(), new RandomRequests(3)];
+  const commands = KEYED_COMMANDS.filter(({ group }) => group === "generic" || group === "server");
+  const next = (): string[][] => {
+    const command = requests.pick(requests.pick([commands, KEYED_COMMANDS]));
+    const filler = requests.filler(command);
+    return [filler, requests.request(command), ["pexpire", filler[1], requests.pick(["0", "15", "500"])]];
+  };
+  const askBoth = async (...words: Words): Promise<void> => {
+    cold.restart();
+    assertEquals(await warm.ask(...words), await cold.ask(...words), words.join(" "));
+  };
+  await askBoth("config", "set", "script-max-instructions", 2_000);
+  await askBoth("script", "load", ROLLED_BACK);
+  for (let round = 0; round < times(2_000, 100); round++) {
+    cold.time = warm.time += 10;
+    const undone = [...next(), ...next()];
+    assertMatch(`${await warm.ask("eval", ROLLED_BACK, 0, JSON.stringify(undone))}`, /nothing was changed/);
+    for (const [, key = "none"] of undone) for (const name of ["exists", "type", "pttl"]) await askBoth(name, key);
+    for (const words of next()) await askBoth(...words);
+    if (round % 25 === 24) {
+      await warm.ask("del", ...undone.flat());
+      await warm.machine.restore(cold.machine.snapshot(), { index: 1, records: [] });
+    }
+  }
+  assertEquals(await warm.machine.digest?.(), await cold.machine.digest?.());
+}
+
+describe("cached keys and pages do not outlive a rollback or a restore", () => {
+  it("in memory", () => assertCachesAreInvisible(memoryStore()));
+  it(
+    "in SQLite",
+    { ignore: !isGranted("read", "write") },
+    () => withSqlite({ layerBytes: 5_000 }, assertCachesAreInvisible),
+  );
 });
 
 longTest("Deno, Node and Bun reach the same digest", async (t) => {

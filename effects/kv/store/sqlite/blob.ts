@@ -16,3 +16,11 @@ export function blob(bytes: Bytes): Bytes {
 export function free({ buffer }: Bytes): void {
   if (buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
+
+/**
+ * V8 discards all optimized code that uses byte arrays when a buffer with several views is first detached, as every
+ * flush does. Call at startup, when there is no such code yet.
+ */
+export function detachEarly(): void {
+  free(new Uint8Array(2).subarray(1));
+}

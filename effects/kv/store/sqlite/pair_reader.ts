@@ -13,6 +13,7 @@ import { corruptTable, tableName, verifiedKey, verifiedValue } from "./row_check
 /** A scan prefetches values up to this size and reads larger ones on demand, which bounds its memory. */
 const MAX_PREFETCH_BYTES = 2048;
 const MAX_PAGE_ROWS = 512;
+const MAX_GAPS = 8;
 
 /** Reads one table. Every method throws `StateCorruption` instead of returning corrupt data. */
 export class PairReader {
@@ -21,8 +22,8 @@ export class PairReader {
   readonly #length: StatementSync;
   readonly #neighbors: StatementSync;
   readonly #page: StatementSync;
-  /** The neighbors of the last missing key. Verifying a miss is costly, and misses tend to share a key prefix. */
-  #gap: { readonly after?: Bytes; readonly before?: Bytes } | null = null;
+  /** The neighbors of the last missing keys. Verifying a miss is costly, and misses tend to share a key prefix. */
+  #gaps: readonly { readonly after?: Bytes; readonly before?: Bytes }[] = [];
 
   constructor(database: DatabaseSync, table: number) {
     const from = `FROM ${tableName(table)} WHERE`;
@@ -42,7 +43,7 @@ export class PairReader {
 
   /** Call when the table may have changed. */
   invalidate(): void {
-    this.#gap = null;
+    this.#gaps = [];
   }
 
   get(key: Bytes): Bytes | null {
@@ -82,18 +83,18 @@ export class PairReader {
   #verifyAbsent(key: Bytes): null {
     const neighbors = this.#verifiedNeighbors(key);
     if (neighbors.some((other) => equalBytes(other, key))) throw corruptTable(this.#table);
-    this.#gap = {
+    const gap = {
       after: neighbors.find((other) => compareBytes(other, key) < 0),
       before: neighbors.find((other) => compareBytes(other, key) > 0),
     };
+    this.#gaps = [gap, ...this.#gaps.slice(0, MAX_GAPS - 1)];
     return null;
   }
 
   #isInGap(key: Bytes): boolean {
-    if (this.#gap === null) return false;
-    const { after, before } = this.#gap;
-    return (after === undefined || compareBytes(after, key) < 0) &&
-      (before === undefined || compareBytes(key, before) < 0);
+    return this.#gaps.some(({ after, before }) =>
+      (after === undefined || compareBytes(after, key) < 0) && (before === undefined || compareBytes(key, before) < 0)
+    );
   }
 
   /** A corrupt key can make a B-tree search miss a row. The search then ends right next to the corrupt key. */
