@@ -10,7 +10,7 @@ import type { Context, DataCommand, Handler } from "../engine/context.ts";
 import { command, parent } from "../engine/definition.ts";
 import { fail, unknownCommand, unsupportedFeature } from "../engine/errors.ts";
 import { error, type ErrorReply, list, OK, oneIf, type RespReply, text } from "../engine/reply.ts";
-import { mapSteps, type Steps } from "../engine/steps.ts";
+import { mapSteps, type Steps, type Work } from "../engine/steps.ts";
 import { asLatin1, fromLatin1, toLower } from "../engine/words.ts";
 import { compile, type Script, sha1 } from "../lua/mod.ts";
 import { int, keyword } from "./parse.ts";
@@ -108,9 +108,9 @@ function evaluate(by: "source" | "sha", isReadOnly: boolean): Handler {
     const count = int(numkeys);
     if (count < 0) fail("Number of keys can't be negative");
     if (count > words.length) fail("Number of keys can't be greater than number of args");
-    const sha = by === "sha" ? first.map(toLower) : undefined;
+    const sha = by === "sha" ? asLatin1(first).toLowerCase() : undefined;
     const script = yield* sha
-      ? compile(asLatin1(sha), sourceOf(context, sha) ?? fail(NO_SCRIPT), context.space.journal)
+      ? compile(sha, sourceOf(context, fromLatin1(sha)) ?? fail(NO_SCRIPT), context.space.journal)
       : load(context, first, "evaluatedScripts");
     if (isReadOnly && script.flags?.includes("no-writes") === false) {
       fail("Can not execute a script with write flag using *_ro command.");
@@ -138,7 +138,7 @@ const NODE_LOCAL =
   /^(auth|client|cluster|command|config|discard|exec|hello|multi|pubsub|quit|raft|readonly|readwrite|reset|role|unwatch|wait|[ps]?(un)?subscribe)$/;
 const NOT_ALLOWED = error("ERR This Redis command is not allowed from script");
 
-function* callFromScript(context: Context, request: readonly Bytes[], mayWrite: boolean): Steps<RespReply> {
+function callFromScript(context: Context, request: readonly Bytes[], mayWrite: boolean): Work<RespReply> {
   const spec = O.toUndefined(context.commands.commandOf(request))?.spec;
   if (spec === undefined) {
     if (unsupportedFeature(request[0]) !== undefined) return unknownCommand(request);
@@ -147,10 +147,5 @@ function* callFromScript(context: Context, request: readonly Bytes[], mayWrite: 
   if (!fitsArity(spec, request.length)) return error("ERR Wrong number of args calling Redis command from script");
   if (spec.flags.includes("noscript")) return NOT_ALLOWED;
   if (spec.isWrite && !mayWrite) return error("ERR Write commands are not allowed from read-only scripts.");
-  const { journal } = context.space;
-  const bytesBefore = journal.bytes;
-  const reply = yield* context.run(spec, request);
-  // Steps are what a script is charged for and pauses at, so large values count as several.
-  for (let steps = journal.bytes - bytesBefore >> 10; steps > 0; steps--) yield;
-  return reply;
+  return context.run(spec, request);
 }

@@ -83,10 +83,10 @@ export class CommandTable<Spec extends CommandInfo> {
   }
 
   /** The command or subcommand of a request, if there is one. */
-  commandOf([name, subname]: readonly Bytes[]): Option<FoundCommand<Spec>> {
-    const found = this.find(name);
-    if (O.isNone(found) || found.value.spec.subcommands === undefined || subname === undefined) return found;
-    return findSubcommand(found.value, subname);
+  commandOf(request: readonly Bytes[]): Option<FoundCommand<Spec>> {
+    const found = this.find(request[0]);
+    if (O.isNone(found) || found.value.spec.subcommands === undefined || request.length < 2) return found;
+    return findSubcommand(found.value, request[1]);
   }
 
   /** Finds a command or subcommand by its full name, such as `client|setname`. */
@@ -128,5 +128,5 @@ export function keysIn({ arguments: args = [], keys }: CommandInfo, request: rea
 function hashName(name: Bytes): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ toLower(name[i]), 0x01000193);
-  return hash;
+  return hash >>> 2; // V8 allocates for larger integers.
 }

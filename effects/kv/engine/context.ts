@@ -76,12 +76,22 @@ export class Context {
   }
 
   /** Runs a command whose arity has been checked. */
-  *run(command: DataCommand, request: readonly Bytes[]): Steps<RespReply> {
+  run(command: DataCommand, request: readonly Bytes[]): Work<RespReply> {
     const { prefetch } = this.environment;
-    if (prefetch !== undefined) yield* awaited(prefetch(keysIn(command, request)));
+    return prefetch === undefined
+      ? this.#start(command, request)
+      : this.#startAfter(prefetch(keysIn(command, request)), command, request);
+  }
+
+  *#startAfter(prefetched: Promise<void>, command: DataCommand, request: readonly Bytes[]): Steps<RespReply> {
+    yield* awaited(prefetched);
+    return yield* complete(this.#start(command, request));
+  }
+
+  #start(command: DataCommand, request: readonly Bytes[]): Work<RespReply> {
     try {
       const work = command.run(this, request.slice(1));
-      return isSteps(work) ? yield* work : work;
+      return isSteps(work) ? withErrorReply(work) : work;
     } catch (cause) {
       return replyOfError(cause);
     }
@@ -94,7 +104,8 @@ export class Context {
 
   /** Executes a typed command. */
   *apply(command: SingleCommand): Steps<SingleReply> {
-    const reply = yield* complete(execute(this.space, command));
+    const work = execute(this.space, command);
+    const reply = isSteps(work) ? yield* work : work;
     const kept = toWatchers(command, reply);
     for (const event of kept === null ? [] : eventsOf({ command, reply: kept, time: this.space.time })) {
       this.emit(event);
@@ -132,7 +143,8 @@ export class Context {
     if (this.environment.writes !== undefined) {
       fail(`the ${type} type is unavailable until every node is upgraded and uses a store with keepsCollections`);
     }
-    const [root] = [this.space.elements.allocate(), this.space.elements.allocate()];
+    const root = this.space.elements.allocate();
+    this.space.elements.allocate(); // The secondary tree's root.
     return new Collection(this, key, { type, deadline: Infinity, root }, false);
   }
 
@@ -168,6 +180,14 @@ export class Context {
       if (value !== undefined) return value;
     }
     return undefined;
+  }
+}
+
+function* withErrorReply(steps: Steps<RespReply>): Steps<RespReply> {
+  try {
+    return yield* steps;
+  } catch (cause) {
+    return replyOfError(cause);
   }
 }
 
@@ -211,7 +231,8 @@ export class Collection {
   changed(event: string): void {
     const context = this.#context;
     const { space } = context;
-    const [cf, key] = ["default", this.key] as const;
+    const cf = "default";
+    const { key } = this;
     const isEmpty = this.size === 0 && this.#attributes.type !== "stream";
     if (this.exists || !isEmpty) context.emit({ type: "Changed", cf, key, event });
     if (isEmpty) {

@@ -23,7 +23,7 @@ import { fitsArity } from "./command_table.ts";
 import { Context, type DataCommand, type Environment } from "./context.ts";
 import { LimitExceeded, unknownCommand, wrongArity } from "./errors.ts";
 import { error, type ErrorReply, list, NO_LIST, type RespReply, sizeOfReply } from "./reply.ts";
-import { countSteps, type Steps } from "./steps.ts";
+import { countSteps, isSteps, type Steps } from "./steps.ts";
 import { WaitingLines } from "./waiting_lines.ts";
 
 export class Engine {
@@ -126,7 +126,8 @@ export function* runCall(
     for (const request of call.requests) {
       space.journal.borrow(WORD_BYTES * request.length);
       const command = resolve(request, isReadOnly);
-      const reply = "run" in command ? yield* context.run(command, request) : command;
+      const work = "run" in command ? context.run(command, request) : command;
+      const reply = isSteps(work) ? yield* work : work;
       bytes += sizeOfReply(reply);
       if (bytes > MAX_REPLY_BYTES && (call.multi || reply.type !== "Bulk")) {
         throw new LimitExceeded(`the reply would be larger than ${MAX_REPLY_BYTES >> 20} MiB`);

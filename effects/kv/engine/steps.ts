@@ -13,8 +13,11 @@ export type Steps<A> = Generator<Step, A, unknown>;
 /** A result, or the steps that compute it. */
 export type Work<A> = A | Steps<A>;
 
+/** What all generators inherit from. */
+const GENERATOR: object = Object.getPrototypeOf(complete).prototype;
+
 export function isSteps<A>(work: A): work is Extract<A, Generator> {
-  return typeof work === "object" && work !== null && "throw" in work;
+  return typeof work === "object" && work !== null && Object.prototype.isPrototypeOf.call(GENERATOR, work);
 }
 
 export function* complete<A>(work: Work<A>): Steps<A> {

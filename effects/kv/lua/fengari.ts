@@ -9,7 +9,9 @@ import { keyError, READONLY, toNumber, toText } from "./arguments.ts";
 import { load, OPCODES, type Untyped } from "./fengari_modules.ts";
 import { meter } from "./meter.ts";
 import { pow } from "./portable_math.ts";
-import { type Reference, Table, type Value } from "./table.ts";
+import { LuaString, NIL, NUMBER, readSlot, USERDATA, writeSlot } from "./slots.ts";
+import { Table, type Value } from "./table.ts";
+import { instructionLoop, modulo, pushFrame } from "./vm.ts";
 
 /** Lua's C API, with conversions between stack slots and values. */
 export interface Fengari {
@@ -17,29 +19,6 @@ export interface Fengari {
   push(thread: Untyped, value: Value): void;
   /** Removes and returns the top `count` values of the stack. */
   pop(thread: Untyped, count: number): Value[];
-}
-
-/** fengari's type tags. */
-const [NIL, BOOLEAN, USERDATA, NUMBER, TABLE, THREAD, STRING] = [0, 1, 2, 3, 5, 8, 20];
-const { OP_CLOSURE, OP_CONCAT, OP_EQ, OP_NEWTABLE, OP_VARARG } = OPCODES;
-const OBJECT_BYTES = 64;
-
-/** Where an interpreter object caches its `Reference`, which must be unique to serve as a table key. */
-const REFERENCE = Symbol("reference");
-
-export const JSON_NULL: Reference = referenceTo(USERDATA, {});
-
-/** Replaces fengari's byte strings. The VM needs bytes only to concatenate. */
-class LuaString {
-  constructor(readonly text: string) {}
-
-  getstr(): Uint8Array {
-    return fromLatin1(this.text);
-  }
-
-  tsslen(): number {
-    return this.text.length;
-  }
 }
 
 export interface Hooks {
@@ -59,34 +38,37 @@ export async function loadFengari({ onPause, onException }: Hooks): Promise<Feng
     lua_number2str: toText,
   });
   const llimits = await load("llimits");
-  llimits.luai_nummod = (_: Untyped, a: number, b: number) => a - Math.floor(a / b) * b;
+  llimits.luai_nummod = (_: Untyped, a: number, b: number) => modulo(a, b);
   patchStrings(await load("lstring"));
   await load("lapi"); // The remaining modules form a cycle that must be entered here.
   const modules = {
     ldebug: await load("ldebug"),
+    ldo: await load("ldo"),
     lfunc: await load("lfunc"),
     lobject: await load("lobject"),
+    lstate: await load("lstate"),
     ltable: await load("ltable"),
     ltm: await load("ltm"),
+    lvm: await load("lvm"),
   };
   patchValues(modules);
   patchTables(modules);
   patchMetamethods(modules);
-  meterInstructions(modules, onPause);
-  reportExceptions(await load("lvm"), onException);
+  modules.lstate.luaE_extendCI = pushFrame;
+  modules.lvm.luaV_execute = reportingExceptions(instructionLoop(modules, onPause), onException);
   const { TValue } = modules.lobject;
   return {
     api: { ...await load("lua"), ...await load("lauxlib") },
-    push: (thread, value) => void (thread.stack[thread.top++] = toSlot(TValue, value)),
+    push: (thread, value) => writeSlot(thread.stack[thread.top++] ??= new TValue(NIL, null), value),
     pop(thread, count) {
       const values = new Array<Value>(count);
-      while (count > 0) values[--count] = fromSlot(thread.stack[--thread.top]);
+      while (count > 0) values[--count] = readSlot(thread.stack[--thread.top]);
       return values;
     },
   };
 }
 
-/** Runs the compiler or the VM, both of which call `Math.pow` directly for `^`. */
+/** Runs the compiler, which calls `Math.pow` directly to fold `^`. */
 export function withPortablePow<A>(work: () => A): A {
   const native = Math.pow;
   Math.pow = pow;
@@ -117,28 +99,6 @@ async function withoutConfiguration<A>(work: () => Promise<A>): Promise<A> {
   }
 }
 
-function referenceTo(type: number, value: Untyped): Reference {
-  return value[REFERENCE] ??= {
-    kind: type === USERDATA ? "userdata" : type === THREAD ? "thread" : "function",
-    type,
-    value,
-  };
-}
-
-function fromSlot({ type, value }: Untyped): Value {
-  if (type === STRING) return value.text;
-  if (type === NUMBER || type === TABLE) return value;
-  return type === NIL ? undefined : type === BOOLEAN ? Boolean(value) : referenceTo(type, value);
-}
-
-function toSlot(TValue: Untyped, value: Value): Untyped {
-  if (typeof value === "string") return new TValue(STRING, new LuaString(value));
-  if (typeof value === "number") return new TValue(NUMBER, value);
-  if (value === undefined) return new TValue(NIL, null);
-  if (typeof value === "boolean") return new TValue(BOOLEAN, value);
-  return value instanceof Table ? new TValue(TABLE, value) : new TValue(value.type, value.value);
-}
-
 function patchStrings(lstring: Untyped): void {
   // Not an arrow function, because fengari calls it with `new`.
   const create = function (_: Untyped, bytes: Uint8Array): LuaString {
@@ -159,7 +119,7 @@ function patchStrings(lstring: Untyped): void {
   });
 }
 
-function patchValues({ lfunc, lobject }: Untyped): void {
+function patchValues({ lobject }: Untyped): void {
   lobject.TValue.prototype.ttisinteger = () => false;
   lobject.luaO_str2num = (bytes: Uint8Array, result: Untyped) => {
     const number = toNumber(asLatin1(bytes));
@@ -167,39 +127,38 @@ function patchValues({ lfunc, lobject }: Untyped): void {
     result.setfltvalue(number);
     return bytes.length + 1;
   };
-  // 5.3 reuses closures, which would make their identity depend on earlier scripts.
-  Object.defineProperty(lfunc.Proto.prototype, "cache", { get: () => null, set() {} });
 }
 
 function patchTables({ ldebug, lobject: { TValue }, ltable }: Untyped): void {
   // The lexer interns strings through this field of fengari's tables. Interning is optional.
   Object.defineProperty(Table.prototype, "strong", { value: new Map() });
-  const decodeSize = (byte: number): number => byte < 8 ? byte : (byte & 7) + 8 << (byte >> 3) - 1;
+  const toSlot = (value: Value): Untyped => {
+    const slot = new TValue(NIL, null);
+    writeSlot(slot, value);
+    return slot;
+  };
   Object.assign(ltable, {
-    luaH_new(thread: Untyped) {
-      const at = instructionOf(thread);
-      return at?.opcode === OP_NEWTABLE ? new Table(decodeSize(at.B), decodeSize(at.C)) : new Table();
-    },
-    luaH_get: (_: Untyped, table: Table, key: Untyped) => toSlot(TValue, table.get(fromKey(key))),
-    luaH_getint: (table: Table, key: number) => toSlot(TValue, table.get(key)),
-    luaH_getstr: (table: Table, key: LuaString) => toSlot(TValue, table.get(key.text)),
+    luaH_new: () => new Table(),
+    luaH_get: (_: Untyped, table: Table, key: Untyped) => toSlot(table.get(fromKey(key))),
+    luaH_getint: (table: Table, key: number) => toSlot(table.get(key)),
+    luaH_getstr: (table: Table, key: LuaString) => toSlot(table.get(key.text)),
     luaH_getn: (table: Table) => table.length,
     luaH_setint(table: Table, key: number, value: Untyped) {
       table.reserve(key);
-      table.set(key, fromSlot(value));
+      table.set(key, readSlot(value));
     },
     luaH_setfrom(thread: Untyped, table: Table, slot: Untyped, value: Untyped) {
       const key = fromKey(slot);
       const error = table.isReadonly ? READONLY : keyError(key);
       if (error !== undefined) ldebug.luaG_runerror(thread, fromLatin1(error));
-      table.set(key, fromSlot(value));
+      table.set(key, readSlot(value));
     },
   });
 }
 
 /** The compiler indexes its integer constants as light userdata. */
 function fromKey(slot: Untyped): Value {
-  return typeof slot.value === "number" && slot.type === USERDATA ? slot.value : fromSlot(slot);
+  return typeof slot.value === "number" && slot.type === USERDATA ? slot.value : readSlot(slot);
 }
 
 /** In 5.1, tables ignore `__len`, and a comparison needs the same metamethod on both operands. */
@@ -212,69 +171,20 @@ function patchMetamethods({ ltm }: Untyped): void {
   ltm.luaT_callorderTM = (thread: Untyped, a: Untyped, b: Untyped, event: number) =>
     share(thread, a, b, event) ? luaT_callorderTM(thread, a, b, event) : null;
   ltm.luaT_callTM = (thread: Untyped, method: Untyped, a: Untyped, b: Untyped, result: Untyped, hasResult: number) =>
-    instructionOf(thread)?.opcode === OP_EQ && !share(thread, a, b, TMS.TM_EQ)
+    instructionOf(thread)?.opcode === OPCODES.OP_EQ && !share(thread, a, b, TMS.TM_EQ)
       ? result.setbvalue(false)
       : luaT_callTM(thread, method, a, b, result, hasResult);
 }
 
-function meterInstructions({ ldebug }: Untyped, onPause: (thread: Untyped) => void): void {
-  const callHook = ldebug.luaG_traceexec;
-  ldebug.luaG_traceexec = (thread: Untyped) => {
-    const { ci, stack } = thread;
-    // The hook fires twice per pause: once to yield, and once after resuming to clear the VM's mark.
-    if (thread.hookcount === 1 || meter.shouldPause()) {
-      thread.hook = onPause;
-      thread.hookcount = 1;
-      callHook(thread);
-    }
-    meter.execute(1);
-    if (stack.length > thread.chargedSlots) {
-      allocateObjects(stack.length - thread.chargedSlots);
-      thread.chargedSlots = stack.length;
-    }
-    const { opcode, B, C, Bx } = ci.l_code[ci.l_savedpc - 1];
-    if (opcode === OP_CLOSURE) allocateObjects(1 + ci.func.value.p.p[Bx].upvalues.length);
-    else if (opcode === OP_VARARG) meter.execute(ci.l_base - ci.funcOff);
-    else if (opcode === OP_CONCAT) concatenate(stack, ci.l_base + B, ci.l_base + C);
-  };
-}
-
-/** Charges for stack slots with their call frames, or for a closure and its upvalues. */
-function allocateObjects(count: number): void {
-  meter.allocate(OBJECT_BYTES * count, 3 * OBJECT_BYTES * count);
-}
-
-function reportExceptions(lvm: Untyped, onException: Hooks["onException"]): void {
-  const { luaV_execute } = lvm;
-  lvm.luaV_execute = (thread: Untyped) => {
+function reportingExceptions(execute: (thread: Untyped) => void, onException: Hooks["onException"]): typeof execute {
+  return (thread) => {
     try {
-      luaV_execute(thread);
+      execute(thread);
     } catch (error) {
       if (error !== thread.errorJmp) onException(error); // Lua errors and yields throw `errorJmp`.
       throw error;
     }
   };
-}
-
-const EMPTY = new LuaString("");
-
-/** Joins adjacent string operands in place before the VM does, which saves converting them to bytes and back. */
-function concatenate(stack: Untyped, first: number, last: number): void {
-  let length = 0;
-  let isPlain = true;
-  for (let at = first; at <= last; at++) {
-    if (stack[at].type === STRING) length += stack[at].value.text.length;
-    else if (stack[at].type !== NUMBER) isPlain = false;
-  }
-  meter.checkLength(length);
-  if (!isPlain) return;
-  meter.allocate(length + OBJECT_BYTES);
-  let text = "";
-  for (let at = first; at <= last; at++) {
-    text += toText(fromSlot(stack[at]));
-    stack[at].setsvalue(EMPTY);
-  }
-  stack[first].setsvalue(new LuaString(text));
 }
 
 function instructionOf({ ci }: Untyped): Untyped {

@@ -154,7 +154,7 @@ export class Interpreter<State> {
       this.#execution = execution;
       let status: number;
       try {
-        status = metered(usage, () => withPortablePow(() => this.#resume(thread, null, 0)));
+        status = metered(usage, () => this.#resume(thread, null, 0));
       } finally {
         this.#execution = this.#caller = undefined;
         for (const name in globals) this.globals.set(name, false);
@@ -216,11 +216,11 @@ export class Interpreter<State> {
   }
 
   #pushAll(thread: Untyped, results: Results): number {
-    const values = Array.isArray(results) ? results : [results];
-    if (values.length > 8) this.#fengari.api.luaL_checkstack(thread, values.length + 8, null);
-    for (const value of values) this.#fengari.push(thread, value);
-    meter.execute(values.length / 4);
-    return values.length;
+    const count = Array.isArray(results) ? results.length : 1;
+    if (count > 8) this.#fengari.api.luaL_checkstack(thread, count + 8, null);
+    for (let i = 0; i < count; i++) this.#fengari.push(thread, Array.isArray(results) ? results[i] : results);
+    meter.execute(count / 4);
+    return count;
   }
 
   #raise(thread: Untyped, error: unknown): never {

@@ -29,6 +29,10 @@ const NOMINAL = { table: 200, item: 16, slot: 80 };
 /** An item or slot includes a boxed number or a short string. An array or a map starts with spare capacity. */
 const REAL = { table: 160, array: 160, item: 40, map: 240, slot: 160 };
 const ENTRY_BYTES = 64;
+/** Looking up a longer string is metered. */
+export const MAX_FREE_KEY_LENGTH = 64;
+/** Up to this many slots, a linear search is cheaper than building an index. */
+const MAX_UNINDEXED_SLOTS = 8;
 const DOUBLE = new DataView(new ArrayBuffer(8));
 
 export class Table {
@@ -37,7 +41,7 @@ export class Table {
   flags = 0;
   isReadonly = false;
   #array: Value[] = [];
-  #slots: Slot[] = [];
+  #slots: Slot[] = NO_SLOTS;
   #positions: Map<Value, number> | undefined;
   #lastFree = 0;
 
@@ -119,19 +123,25 @@ export class Table {
   }
 
   #positionOf(key: Value): number | undefined {
-    if (typeof key === "string" && key.length > 64) meter.scan(key.length);
-    return this.#positions?.get(key);
+    if (typeof key === "string" && key.length > MAX_FREE_KEY_LENGTH) meter.scan(key.length);
+    if (this.#positions !== undefined) return this.#positions.get(key);
+    const slots = this.#slots;
+    for (let at = 0; at < slots.length; at++) if (slots[at].key === key) return at;
+    return undefined;
   }
 
   #insert(key: Value, value: Value): void {
-    const [slots, positions] = [this.#slots, this.#positions];
-    if (positions === undefined) return this.#rehashAndSet(key, value);
+    const slots = this.#slots;
+    const positions = this.#positions;
+    if (slots.length === 0) return this.#rehashAndSet(key, value);
     // Lua hashes objects by address, which would differ between replicas.
-    const hash = typeof key === "object" ? positions.size : hashOf(key);
+    const hash = typeof key === "object"
+      ? positions?.size ?? slots.filter((slot) => slot !== UNUSED).length
+      : hashOf(key);
     let at = this.#mainPosition(key, hash);
     const occupant = slots[at];
     let { next } = occupant;
-    if (occupant.value === undefined) positions.delete(occupant.key);
+    if (occupant.value === undefined) positions?.delete(occupant.key);
     else {
       while (--this.#lastFree >= 0 && slots[this.#lastFree].key !== undefined);
       const free = this.#lastFree;
@@ -142,12 +152,12 @@ export class Table {
         for (; slots[previous].next !== at; meter.scan(1)) previous = slots[previous].next;
         slots[previous].next = free;
         slots[free] = occupant;
-        positions.set(occupant.key, free);
+        positions?.set(occupant.key, free);
         next = -1;
       }
     }
     slots[at] = { key, value, hash, next };
-    positions.set(key, at);
+    positions?.set(key, at);
   }
 
   #mainPosition(key: Value, hash: number): number {
@@ -157,15 +167,10 @@ export class Table {
 
   /** Chooses the largest array part that is more than half full. */
   #rehashAndSet(key: Value, value: Value): void {
-    const countByLog = new Array<number>(27).fill(0);
-    let total = 0;
-    const count = (key: Value): void => {
-      total++;
-      if (typeof key === "number" && (key | 0) === key && key > 0 && key <= 1 << 26) countByLog[ceilLog2(key)]++;
-    };
-    this.#array.forEach((value, i) => value !== undefined && count(i + 1));
-    for (const slot of this.#slots) if (slot.value !== undefined) count(slot.key);
-    count(key);
+    const countByLog = COUNT_BY_LOG.fill(0);
+    let total = countKey(key);
+    for (let i = 0; i < this.#array.length; i++) if (this.#array[i] !== undefined) total += countKey(i + 1);
+    for (const slot of this.#slots) if (slot.value !== undefined) total += countKey(slot.key);
     let [size, inArray] = [0, 0];
     for (let log = 0, sum = 0; 1 << log >> 1 < total; log++) {
       sum += countByLog[log];
@@ -182,10 +187,13 @@ export class Table {
       NOMINAL.item * arraySize + NOMINAL.slot * this.#lastFree,
       partBytes(arraySize, this.#lastFree) - partBytes(this.#array.length, slots.length),
     );
-    this.#slots = new Array<Slot>(this.#lastFree).fill(UNUSED);
-    this.#positions = hashSize === 0 ? undefined : new Map();
-    while (this.#array.length < arraySize) this.#array.push(undefined);
-    this.#array.splice(arraySize).forEach((value, i) => value !== undefined && this.set(arraySize + i + 1, value));
+    this.#slots = hashSize === 0 ? NO_SLOTS : filled(this.#lastFree, UNUSED);
+    this.#positions = this.#lastFree > MAX_UNINDEXED_SLOTS ? new Map() : undefined;
+    const array = this.#array;
+    if (array.length !== arraySize) this.#array = filled(arraySize, undefined);
+    for (let i = 0; i < array.length && array !== this.#array; i++) {
+      if (array[i] !== undefined) this.set(i + 1, array[i]);
+    }
     for (let i = slots.length - 1; i >= 0; i--) {
       if (slots[i].value !== undefined) this.set(slots[i].key, slots[i].value);
     }
@@ -193,6 +201,22 @@ export class Table {
 }
 
 const UNUSED: Slot = { key: undefined, value: undefined, hash: 0, next: -1 };
+const NO_SLOTS: Slot[] = [];
+
+/** During a rehash, the number of integer keys up to each power of two and above the one before. */
+const COUNT_BY_LOG = new Int32Array(27);
+
+function countKey(key: Value): 1 {
+  if (typeof key === "number" && (key | 0) === key && key > 0 && key <= 1 << 26) COUNT_BY_LOG[ceilLog2(key)]++;
+  return 1;
+}
+
+/** `Array.prototype.fill` is slower for the few items that most tables have. */
+function filled<A>(length: number, item: A): A[] {
+  const items = new Array<A>(length);
+  for (let i = 0; i < length; i++) items[i] = item;
+  return items;
+}
 
 /** The memory of an array part and a hash part with these sizes. */
 function partBytes(items: number, slots: number): number {

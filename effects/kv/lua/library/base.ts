@@ -18,9 +18,9 @@ import {
   toText,
   typeOf,
 } from "../arguments.ts";
-import { JSON_NULL } from "../fengari.ts";
 import type { Interpreter } from "../interpreter.ts";
 import { COMPILED_BYTES, meter } from "../meter.ts";
+import { JSON_NULL } from "../slots.ts";
 import { Table, type Value } from "../table.ts";
 
 export interface BaseState {

@@ -15,8 +15,8 @@ import {
   toText,
   typeOf,
 } from "../arguments.ts";
-import { JSON_NULL } from "../fengari.ts";
 import { meter, STRING_BYTES } from "../meter.ts";
+import { JSON_NULL } from "../slots.ts";
 import { Table, type Value } from "../table.ts";
 import { unsupported } from "./base.ts";
 

@@ -4,11 +4,11 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import type { Bytes } from "../../../../core/entry.ts";
+import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { LogLevel } from "../../../runtime/logging/logger.ts";
 import { formatDouble } from "../../engine/doubles.ts";
 import { error, type Protocol, type RespReply } from "../../engine/reply.ts";
-import type { Steps } from "../../engine/steps.ts";
+import { complete, isSteps, type Work } from "../../engine/steps.ts";
 import { REDIS_VERSION } from "../../engine/version.ts";
 import { asLatin1, asText, fromLatin1 } from "../../engine/words.ts";
 import { WORD_BYTES } from "../../machine/cluster_limits.ts";
@@ -20,7 +20,7 @@ import { unsupported } from "./base.ts";
 
 /** What a script can do outside the interpreter. */
 export interface ScriptHost {
-  call(request: readonly Bytes[]): Steps<RespReply>;
+  call(request: readonly Bytes[]): Work<RespReply>;
   log(level: LogLevel, text: string): void;
   /** A number in [0, 1) that is the same on every replica. */
   random(): number;
@@ -37,10 +37,12 @@ const [MAJOR, MINOR, PATCH] = REDIS_VERSION.split(".").map(Number);
 const REPL_ALL = 3;
 const COMMAND_COST = 25;
 const STEP_COST = 10;
+/** A command that reads or writes large values is charged an additional step for each of these. */
+const BYTES_PER_STEP = 1_024;
 
-const sharedWords = new Map<string, Bytes>();
-const [MAX_SHARED_WORDS, MAX_SHARED_LENGTH] = [4_096, 64];
-/** V8 copies shorter substrings. */
+const sharedWords = Array.from({ length: 1_024 }, () => ({ word: "", bytes: NO_BYTES }));
+const [MAX_SHARED_LENGTH, HASHED_LENGTH] = [64, 8];
+/** V8 copies/** V8 copies shorter substrings. */
 const MIN_SLICE_LENGTH = 13;
 
 export const REDIS: Library<RedisState> = {
@@ -86,49 +88,69 @@ export function sha1(bytes: Bytes): string {
   return createHash("sha1").update(bytes).digest("hex");
 }
 
-function* call({ values }: Arguments, state: RedisState, raises: boolean): Task {
+function call({ values }: Arguments, state: RedisState, raises: boolean): Value | Task {
   const { journal } = meter;
-  const before = journal.borrowed;
-  const reply = yield* execute(values, state);
-  const borrowedByCommand = journal.borrowed - before;
+  const { borrowed, bytes } = journal;
+  const work = start(values, state);
+  return isSteps(work) || journal.bytes - bytes >= BYTES_PER_STEP
+    ? finish(work, state, raises, borrowed, bytes)
+    : resultOf(work, state, raises, borrowed);
+}
+
+function start(values: readonly Value[], state: RedisState): Work<RespReply> {
+  if (values.length === 0) return error("ERR Please specify at least one argument for this redis lib call");
+  const request = new Array<Bytes>(values.length);
+  for (let i = 0; i < values.length; i++) {
+    const value = values[i];
+    const word = typeof value === "number" ? formatDouble(value) : value;
+    if (typeof word !== "string") return error("ERR Lua redis lib command arguments must be strings or integers");
+    meter.allocate(word.length, word.length + WORD_BYTES);
+    request[i] = bytesOf(word);
+  }
+  meter.execute(COMMAND_COST);
+  state.isInCommand = true;
+  return state.call(request);
+}
+
+/** Charges for the steps of a command and pauses between them. `borrowed` and `bytes` are from before the command. */
+function* finish(work: Work<RespReply>, state: RedisState, raises: boolean, borrowed: number, bytes: number): Task {
+  const steps = isSteps(work) ? work : complete(work);
+  let next = steps.next();
+  for (; !next.done; next = steps.next()) {
+    meter.execute(STEP_COST);
+    if (next.value !== undefined || meter.isPauseDue) yield next.value;
+  }
+  for (let left = meter.journal.bytes - bytes; left >= BYTES_PER_STEP; left -= BYTES_PER_STEP) {
+    meter.execute(STEP_COST);
+    if (meter.isPauseDue) yield;
+  }
+  return resultOf(next.value, state, raises, borrowed);
+}
+
+function resultOf(reply: RespReply, state: RedisState, raises: boolean, borrowedBefore: number): Value {
+  state.isInCommand = false;
+  const { journal } = meter;
+  const borrowedByCommand = journal.borrowed - borrowedBefore;
   const value = toValue(reply, state.protocol);
   journal.borrow(-borrowedByCommand);
   if (raises && reply.type === "Error") throw new LuaError(value);
   return value;
 }
 
-function* execute(values: readonly Value[], state: RedisState): Task<RespReply> {
-  if (values.length === 0) return error("ERR Please specify at least one argument for this redis lib call");
-  const request: Bytes[] = [];
-  for (const value of values) {
-    const word = typeof value === "number" ? formatDouble(value) : value;
-    if (typeof word !== "string") return error("ERR Lua redis lib command arguments must be strings or integers");
-    meter.allocate(word.length, word.length + WORD_BYTES);
-    request.push(bytesOf(word));
-  }
-  meter.execute(COMMAND_COST);
-  state.isInCommand = true;
-  const steps = state.call(request);
-  let next = steps.next();
-  for (; !next.done; next = steps.next()) {
-    meter.execute(STEP_COST);
-    yield next.value;
-  }
-  state.isInCommand = false;
-  return next.value;
-}
-
 /** Scripts repeat their command names, fields and keys, and allocating bytes for them costs more than a lookup. */
 function bytesOf(word: string): Bytes {
-  if (word.length > MAX_SHARED_LENGTH) return fromLatin1(word);
-  let bytes = sharedWords.get(word);
-  if (bytes === undefined) {
-    if (sharedWords.size >= MAX_SHARED_WORDS) sharedWords.clear();
-    bytes = fromLatin1(word);
+  const { length } = word;
+  if (length === 0 || length > MAX_SHARED_LENGTH) return fromLatin1(word);
+  // Keys tend to differ at their end. A collision only costs an allocation.
+  let hash = length;
+  for (let i = Math.max(0, length - HASHED_LENGTH); i < length; i++) hash = hash * 31 + word.charCodeAt(i) | 0;
+  const shared = sharedWords[hash & sharedWords.length - 1];
+  if (shared.word !== word) {
+    shared.bytes = fromLatin1(word);
     // `word` may be a slice that keeps a long string alive.
-    sharedWords.set(word.length < MIN_SLICE_LENGTH ? word : asLatin1(bytes), bytes);
+    shared.word = length < MIN_SLICE_LENGTH ? word : asLatin1(shared.bytes);
   }
-  return bytes;
+  return shared.bytes;
 }
 
 function replyTable({ values }: Arguments, fields: (text: string) => Record<string, Value>): Table {
