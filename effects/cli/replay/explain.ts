@@ -7,6 +7,7 @@ import { stat } from "node:fs/promises";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
+import * as T from "fp-ts/lib/Task.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { DescribeOptions, Describer } from "../../replay/explain/describe_entry.ts";
@@ -25,17 +26,24 @@ import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { hasTimeOption, resolveTimeRange } from "./time_options.ts";
-import { answerQuery, buildOverview, type Chapter, type Explanation, withSafetyReport } from "./explain_chapters.ts";
+import {
+  answerQuery,
+  buildOverview,
+  type Chapter,
+  combineClusters,
+  type Explanation,
+  withSafetyReport,
+} from "./explain_chapters.ts";
 import { explainForeignLog } from "./explain_log.ts";
 import { ReplayDiverged } from "./failures.ts";
 import { loadModule, loadReducer } from "./load_module.ts";
-import { openNodes, readTimeline, remainingBytes } from "./open_nodes.ts";
+import { openNodes, readTimelines, remainingBytes } from "./open_nodes.ts";
 import type { ExplainOptions } from "./options.ts";
 import { explainLogsOnly, type LogReport, readLogs } from "./read_logs.ts";
 
-/** A timeline, with the chapters to print before its explanation. */
-interface PrefacedTimeline {
-  readonly timeline: Timeline;
+/** The timeline of each cluster, with the chapters to print before their explanation. */
+interface PrefacedTimelines {
+  readonly timelines: readonly Timeline[];
   readonly preface: readonly Chapter[];
 }
 
@@ -58,11 +66,13 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
       log === null || options.with !== undefined
         ? explainRecordings(recordings, options, words, output)
         : TE.fromEither(explainForeignLog(log, options, words))),
-    TE.map(({ explained: { chapters, timeline }, recordings }): ExitCode => {
+    TE.map(({ explained: { chapters, timelines }, recordings }): ExitCode => {
       const reports = reportsOf(recordings);
       const [violations, hints] = [reports.flatMap((one) => one.violations), reports.flatMap((one) => one.hints)];
       if (json) {
-        output.out(JSON.stringify({ nodes: timeline.nodes, steps: timeline.length, chapters, violations, hints }));
+        const nodes = [...new Set(timelines.flatMap(({ nodes }) => nodes))].sort((a, b) => a - b);
+        const steps = timelines.reduce((sum, { length }) => sum + length, 0);
+        output.out(JSON.stringify({ nodes, steps, chapters, violations, hints }));
       } else for (const line of formatChapters(chapters)) output.out(line);
       return 0;
     }),
@@ -77,12 +87,14 @@ function explainRecordings(
 ): TaskEither<Problem, Explanation> {
   const isOverview = !needsPayloads(options) && options.term === undefined;
   return pipe(
-    loadTimeline(recordings, options, output),
-    TE.flatMap(({ preface, timeline }) =>
+    loadTimelines(recordings, options, output),
+    TE.flatMap(({ preface, timelines }) =>
       pipe(
-        buildChapters(timeline, options, words),
+        timelines,
+        T.traverseSeqArray((timeline) => buildChapters(timeline, options, words)),
+        T.map((answers) => combineClusters(timelines, answers)),
         TE.map((chapters) => ({
-          timeline,
+          timelines,
           chapters: [...preface, ...withSafetyReport(chapters, reportsOf(recordings), isOverview)],
         })),
       )
@@ -176,22 +188,22 @@ function needsPayloads(options: ExplainOptions): boolean {
   return [clientError, index, key, step, ticket].some((asked) => asked !== undefined) || hasTimeOption(options);
 }
 
-/** Builds the timeline with the reducer given by `--with`, and adds a preface if that diverges from the recording. */
-function loadTimeline(
+/** Builds the timelines with the reducer given by `--with`, and adds a preface if that diverges from the recording. */
+function loadTimelines(
   recordings: readonly OpenRecording[],
   options: ExplainOptions,
   output: Output,
-): TaskEither<Problem, PrefacedTimeline> {
+): TaskEither<Problem, PrefacedTimelines> {
   const { with: other } = options;
   // For small recordings, hashing the payloads costs more than keeping them.
   const withoutPayloads = !needsPayloads(options) && remainingBytes(recordings) > LARGE_RECORDING_BYTES;
-  const plain = (timeline: Timeline): PrefacedTimeline => ({ timeline, preface: [] });
-  if (other === undefined) return pipe(readTimeline(recordings, { withoutPayloads }, output), TE.map(plain));
+  const plain = (timelines: readonly Timeline[]): PrefacedTimelines => ({ timelines, preface: [] });
+  if (other === undefined) return pipe(readTimelines(recordings, { withoutPayloads }, output), TE.map(plain));
   return pipe(
     loadReducer(other),
     TE.flatMap((step) =>
       pipe(
-        readTimeline(recordings, { step, withoutPayloads }, output),
+        readTimelines(recordings, { step, withoutPayloads }, output),
         TE.map(plain),
         TE.orElse((problem) => {
           if (!(problem instanceof ReplayDiverged)) return TE.left(problem);
@@ -199,8 +211,8 @@ function loadTimeline(
           const text = `Replayed with ${other}, which diverges from the recording: ${why}`;
           const preface = [{ title: "Another version", sentences: [{ depth: 0, text, steps: [] }] }];
           return pipe(
-            readTimeline(recordings, { step, verify: false, withoutPayloads }, output),
-            TE.map((timeline) => ({ timeline, preface })),
+            readTimelines(recordings, { step, verify: false, withoutPayloads }, output),
+            TE.map((timelines) => ({ timelines, preface })),
           );
         }),
       )

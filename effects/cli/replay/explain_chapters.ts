@@ -38,8 +38,35 @@ export interface Chapter {
 }
 
 export interface Explanation {
-  readonly timeline: Timeline;
+  /** One per cluster. */
+  readonly timelines: readonly Timeline[];
   readonly chapters: readonly Chapter[];
+}
+
+/** Joins the answers about each cluster. A query fails only if it fails for every cluster. */
+export function combineClusters(
+  timelines: readonly Timeline[],
+  answers: readonly Either<Problem, readonly Chapter[]>[],
+): Either<Problem, readonly Chapter[]> {
+  if (answers.length === 1 || answers.every(E.isLeft)) return answers[0];
+  const say = (text: string): Sentence => ({ depth: 0, text, steps: [] });
+  const intro =
+    `The recordings belong to ${timelines.length} different clusters. Each has its own terms, indexes and step numbers.`;
+  return E.right([
+    { title: "", sentences: [say(intro)] },
+    ...timelines.flatMap((timeline, i): readonly Chapter[] => {
+      const [answer, extent, name] = [answers[i], timeRangeOf(timeline), `Cluster ${i + 1}`];
+      const scope = say(
+        `Recorded on ${nodesInWords(timeline.nodes)}${extent === null ? "" : `, ${formatExtent(extent)}`}.`,
+      );
+      const chapters = E.isLeft(answer) ? [{ title: "", sentences: [say(answer.left.message)] }] : answer.right;
+      const untitled = chapters.filter(({ title }) => title === "").flatMap(({ sentences }) => sentences);
+      return [
+        { title: name, sentences: [scope, ...untitled] },
+        ...chapters.filter(({ title }) => title !== "").map((one) => ({ ...one, title: `${name}: ${one.title}` })),
+      ];
+    }),
+  ]);
 }
 
 /** Answers a query for a key, error, index, term, step or ticket. Returns null if there is no such query. */

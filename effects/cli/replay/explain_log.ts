@@ -51,7 +51,7 @@ export function explainForeignLog(
   return pipe(
     // The user's `--data` module may throw.
     E.flatten(attemptNow(() => answer({ report, story, timeline }, options, words))),
-    E.map((chapters) => ({ timeline, chapters: [safety, ...chapters.map(withNames)] })),
+    E.map((chapters) => ({ timelines: [timeline], chapters: [safety, ...chapters.map(withNames)] })),
   );
 }
 

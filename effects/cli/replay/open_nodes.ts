@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Either } from "fp-ts/lib/Either.js";
 import * as A from "fp-ts/lib/ReadonlyArray.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
@@ -12,7 +13,7 @@ import { openFound, type OpenRecording, sizeOf } from "../../replay/open/open_re
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
 import type { Timeline, TimelineOptions } from "../../replay/timeline/timeline.ts";
-import { buildTimeline } from "../../replay/timeline/build_timeline.ts";
+import { buildTimeline, buildTimelines } from "../../replay/timeline/build_timeline.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
@@ -48,18 +49,38 @@ export function openAll(
   );
 }
 
+type ReadOptions = Pick<TimelineOptions, "step" | "verify" | "withoutPayloads">;
+
 /** Builds the timeline, and prints a note about runs without an end record. */
 export function readTimeline(
   recordings: readonly OpenRecording[],
-  options: Pick<TimelineOptions, "step" | "verify" | "withoutPayloads">,
+  options: ReadOptions,
   output: Output,
 ): TaskEither<Problem, Timeline> {
+  return readWith(buildTimeline, recordings, options, output);
+}
+
+/** Like {@linkcode readTimeline}, with one timeline for each cluster. */
+export function readTimelines(
+  recordings: readonly OpenRecording[],
+  options: ReadOptions,
+  output: Output,
+): TaskEither<Problem, readonly Timeline[]> {
+  return readWith(buildTimelines, recordings, options, output);
+}
+
+function readWith<A>(
+  build: (recordings: readonly OpenRecording[], options: TimelineOptions) => Promise<Either<Problem, A>>,
+  recordings: readonly OpenRecording[],
+  options: ReadOptions,
+  output: Output,
+): TaskEither<Problem, A> {
   const unfinished = new UnfinishedRuns();
   return pipe(
     withProgress(
       output,
       remainingBytes(recordings),
-      (bar) => () => buildTimeline(unfinished.in(recordings), { ...options, count: progressCounter(bar) }),
+      (bar) => () => build(unfinished.in(recordings), { ...options, count: progressCounter(bar) }),
     ),
     TE.bimap(
       withHint("replay shows what differs, and replay --with <module> tries another reducer version."),

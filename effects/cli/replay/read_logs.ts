@@ -15,6 +15,7 @@ import { many } from "../../replay/timeline/describe.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
+import { nextSteps } from "../../runtime/findings/next_steps.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { hasTimeOption, resolveTimeRangeIn, type TimeOptions } from "./time_options.ts";
@@ -62,10 +63,11 @@ export function explainLogsOnly(
   );
   return pipe(
     chosen,
-    TE.map(({ files, notes: { elsewhere, extent, known } }) => {
+    TE.map(({ files, notes: { elsewhere, extent, fullDisks, known } }) => {
       const narrator = new Narrator();
       if (extent === null || elsewhere.length === 0) narrator.say(0, "The logs contain no warnings or errors.");
       else for (const note of elsewhere) narrator.say(0, formatNote(note, extent));
+      for (const step of nextSteps(fullDisks, { voters: [], hasLeader: true })) narrator.say(0, `Next: ${step}`);
       narrator.say(
         0,
         `Read ${many(known, "line")} in ${
@@ -104,6 +106,7 @@ function buildLogReport(notes: LogNotes, files: number, extent: TimeRange): LogR
   narrator.say(0, `Read: ${many(known, "node log line")} in ${many(files, "file")}.${skipped}`);
   return {
     elsewhere: {
+      findings: notes.fullDisks,
       incidents: incidents.map(({ node, text }) => `${text} This appears only in the log of node ${node}.`),
       of: (finding) => formatNotes(notes.of(finding), extent),
     },

@@ -15,7 +15,9 @@ import {
 } from "../timeline/describe.ts";
 import { pushTo } from "../timeline/push_to.ts";
 import { MARKS, type Timeline, type TimelineStep } from "../timeline/timeline.ts";
+import { collectElections } from "./elections.ts";
 import { findOverwrittenEntries } from "./overwritten_entries.ts";
+import { describeAbsence } from "./run_end.ts";
 import { formatSteps, formatStepTime, Narrator, type Sentence } from "./sentence.ts";
 
 /** The maximum number of anomalies of one kind that are described in full. */
@@ -112,7 +114,9 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
     for (const { fate, ignored, message, to } of deliveries) {
       if (message.type === "Persisted" || to === node || ignored !== undefined) continue;
       if (fate === "lost") pushTo(lost, `from node ${node} to node ${to} never arrived`, number);
-      else if (fate === "down") pushTo(down, `arrived while node ${to} was down`, number);
+      else if (fate === "down") {
+        pushTo(down, `arrived while node ${to} ${describeAbsence(timeline, to, number)}`, number);
+      }
     }
   }
   const ignored = new Map<string, number[]>();
@@ -125,7 +129,7 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
   });
   narrateLargestGroups(ignored, (rest) => `were ignored in ${many(rest, "other way")}`, narrator);
   narrateLargestGroups(lost, (rest) => `on ${many(rest, "other link")} never arrived either`, narrator);
-  narrateLargestGroups(down, (rest) => `arrived while one of ${many(rest, "other node")} was down`, narrator);
+  narrateLargestGroups(down, (rest) => `arrived while one of ${many(rest, "other node")} was absent`, narrator);
 }
 
 /** Lists the largest groups of messages and summarizes the rest. */
@@ -165,26 +169,14 @@ function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
   }
 }
 
-/** Whether a leader of a later term was elected after the node's last step, so that its last state is outdated. */
-function wasReplacedAfterItsLastStep({ columns, length, nodes }: Timeline, node: number): boolean {
-  const last = columns.node.lastIndexOf(nodes.indexOf(node));
-  for (let i = last + 1; i < length; i++) {
-    const isElected = (columns.marks[i] & MARKS.role) !== 0 && columns.role[i] === LEADER;
-    if (isElected && columns.term[i] > columns.term[last]) return true;
-  }
-  return false;
-}
-
-/** The value of the timeline's `role` column for a leader. */
-const LEADER = 3;
-
 /** Reports uncommitted entries and lagging followers at the end of the timeline. */
 function narrateEnding(timeline: Timeline, narrator: Narrator): void {
   const states = timeline.state(timeline.length);
+  const leaders = collectElections(timeline).leaderships.filter(({ until }) => until === null).map(({ node }) => node);
   for (
     const { configuration, commit, log, node, own, role } of [...states].map(([node, state]) => ({ ...state, node }))
   ) {
-    if (role !== "leader" || wasReplacedAfterItsLastStep(timeline, node)) continue;
+    if (role !== "leader" || !leaders.includes(node)) continue;
     const [{ index: last }] = [log.last];
     if (commit < last) {
       narrator.say(

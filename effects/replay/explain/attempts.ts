@@ -144,5 +144,5 @@ export function whyNotAppended({ lost, refused, rejected }: ProposalOutcome): st
   if (lost === null) return "it was ignored";
   if (lost.fate === "unknown") return null;
   if (lost.ignored !== undefined) return `node ${lost.to} ignored the message that forwarded it`;
-  return lost.fate === "down" ? `node ${lost.to} was down` : "the message that forwarded it never arrived";
+  return lost.fate === "down" ? `node ${lost.to} was absent` : "the message that forwarded it never arrived";
 }

@@ -6,22 +6,25 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { WHY_IGNORED } from "../timeline/describe.ts";
 import type { Delivery, Fate, Timeline } from "../timeline/timeline.ts";
+import { describeAbsence } from "./run_end.ts";
 
 /** The receiver of a message and its delivery outcome. */
 export interface DeliveryOutcome {
   readonly to: NodeId;
+  /** The sending step. */
+  readonly sent: number;
   readonly fate: Fate;
   readonly ignored?: Delivery["ignored"];
 }
 
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
-export function whyNotReceived({ nodes }: Timeline, { fate, ignored, to }: DeliveryOutcome): string {
+export function whyNotReceived(timeline: Timeline, { fate, ignored, sent, to }: DeliveryOutcome): string {
   if (ignored !== undefined) {
     return `node ${to} ignored it in step ${ignored.step}, because ${WHY_IGNORED[ignored.reason]}`;
   }
-  if (fate === "down") return `node ${to} was down`;
+  if (fate === "down") return `node ${to} ${describeAbsence(timeline, to, sent)}`;
   if (fate !== "unknown") return "it never arrived";
-  return nodes.includes(to)
+  return timeline.nodes.includes(to)
     ? `the recording of node ${to} does not cover that time`
     : `the recording of node ${to} is missing`;
 }

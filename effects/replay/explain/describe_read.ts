@@ -129,10 +129,16 @@ function narrateAnswered(
   if (hops.length === 0) return narrateServed(timeline, { node: asker, from: step, index, ticket }, narrator);
   if (back === null || asked === null) return;
   if (back.fate === "unknown") {
-    return narrator.say(1, `Whether the answer arrived is unknown: ${whyNotReceived(timeline, back)}.`);
+    return narrator.say(
+      1,
+      `Whether the answer arrived is unknown: ${whyNotReceived(timeline, { ...back, sent: step })}.`,
+    );
   }
   if (back.received === null) {
-    return narrator.say(1, `Node ${asker} got no answer: ${whyNotReceived(timeline, back)}. ${HOST_NOT_NOTIFIED}`);
+    return narrator.say(
+      1,
+      `Node ${asker} got no answer: ${whyNotReceived(timeline, { ...back, sent: step })}. ${HOST_NOT_NOTIFIED}`,
+    );
   }
   const ready = timeline.step(back.received).outbox.some(({ type }) => type === "ForwardedReadReady");
   if (!ready) {

@@ -3,16 +3,25 @@
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { campaign } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";
+import type { Node } from "../../../core/node.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { many, WHY_IGNORED } from "../timeline/describe.ts";
+import { describeObjection, many, WHY_IGNORED } from "../timeline/describe.ts";
 import type { Delivery, Timeline } from "../timeline/timeline.ts";
-import { describeRunEnd } from "./run_end.ts";
+import { describeAbsence, describeRunEnd } from "./run_end.ts";
 import { formatStepDistance, formatSteps, type Narrator } from "./sentence.ts";
 
 export function narrateElectionTimeout(timeline: Timeline, node: NodeId, step: number, narrator: Narrator): void {
-  const { lead } = timeline.before(step);
+  const before = timeline.before(step);
+  const { electionElapsed, lead, timeout } = before;
+  if (O.isSome(timeout) && isTimerExpired(before)) {
+    const why = whyNoCampaign(previousTick(timeline, step) ?? before);
+    const ticks = many(electionElapsed + 1 - timeout.value, "tick");
+    narrator.say(2, `Its timer had expired ${ticks} earlier${why === null ? "" : `, but it had to wait: ${why}`}.`);
+  }
   if (O.isNone(lead)) return narrator.say(2, "It knew of no leader.");
   const leader = lead.value;
   const heard = lastLeaderContact(timeline, node, leader, step);
@@ -29,6 +38,37 @@ export function narrateElectionTimeout(timeline: Timeline, node: NodeId, step: n
     return narrator.say(2, `What leader ${leader} did meanwhile is not known: its recording is missing.`);
   }
   narrateLeaderActivity(timeline, { leader, node, from: heard ?? 0, to: step }, narrator);
+}
+
+/** Whether the node's election timer has run out, or does so within `ticks` more ticks. */
+export function isTimerExpired(node: Node, ticks = 0): boolean {
+  return node.role !== "leader" && O.isSome(node.timeout) && node.electionElapsed + ticks >= node.timeout.value;
+}
+
+/** Why a voter that is not the leader starts no campaign when its timer expires, as a clause. Null if it starts one. */
+export function whyNoCampaign(node: Node): string | null {
+  const result = campaign(node, "election");
+  if (E.isRight(result)) {
+    return node.election.status.stalled ? "it is stalled, and lets the healthy voters campaign first" : null;
+  }
+  switch (result.left.type) {
+    case "AlreadyLeader":
+    case "NotAVoter":
+      return null;
+    case "Promised":
+      return "it promised at its last heartbeat or restart not to campaign for a time, which protects leases";
+    default:
+      return `it is not eligible (${describeObjection(result.left)})`;
+  }
+}
+
+/** The node's state before its last tick before `step`. */
+function previousTick(timeline: Timeline, step: number): Node | null {
+  const { message, node } = timeline.columns;
+  for (let i = step - 2; i >= 0; i--) {
+    if (node[i] === node[step - 1] && message[i] === MESSAGE_TYPES.code("Tick")) return timeline.before(i + 1);
+  }
+  return null;
 }
 
 /** A range of steps in which a follower received nothing from its leader. */
@@ -85,7 +125,9 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
     const what = many(down.length, "message");
     narrator.say(
       2,
-      `${what} from leader ${leader} arrived while the node was down (sent in ${formatSteps(down)}).`,
+      `${what} from leader ${leader} arrived while the node ${describeAbsence(timeline, node, down[0])} (sent in ${
+        formatSteps(down)
+      }).`,
       down,
     );
   }

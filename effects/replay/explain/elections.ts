@@ -14,7 +14,7 @@ import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
 import { describeNoVote, position } from "../timeline/describe.ts";
 import { type Delivery, type Fate, MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
-import { laterRun } from "./run_end.ts";
+import { hasStopped } from "./run_end.ts";
 import { unrecordedMembers } from "./unrecorded.ts";
 
 /** One voter's response to a vote request. */
@@ -275,7 +275,7 @@ function responseSeenByCandidate(
 function campaignOutcome(timeline: Timeline, step: number, roleChange: RoleChangeStep | null): CampaignOutcome {
   if (roleChange === null) {
     const run = runAt(timeline, step);
-    return laterRun(timeline, run) !== undefined ? { how: "stopped", step: run.last } : { how: "open" };
+    return hasStopped(timeline, run) ? { how: "stopped", step: run.last } : { how: "open" };
   }
   const { change: { reason, to }, step: at } = roleChange;
   if (to === "leader" || reason.type === "PreVoteWon") return { how: "won", step: at };
@@ -294,8 +294,7 @@ function leadershipOf(
   if (roleChange !== null) {
     return { node, term, from, until: { step: roleChange.step, why: roleChange.change.reason, run } };
   }
-  // A leader may outlive its recording, so it counts as stopped only if it restarted or has a successor.
-  const stopped = laterRun(timeline, run) !== undefined || hasSuccessor(run, term, roleChanges);
+  const stopped = hasStopped(timeline, run) || hasSuccessor(run, term, roleChanges);
   return { node, term, from, until: stopped ? { step: run.last, why: "stopped", run } : null };
 }
 

@@ -3,22 +3,26 @@
  *
  * @module
  */
+import { isFit } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";
+import type { RoleChangeReason } from "../../../core/outbox.ts";
+import { groupBy } from "../../runtime/group_by.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
+import { purposeOfTimeoutNow } from "../findings/recorded_cluster.ts";
 import { describeReason, many, WHY_IGNORED } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
-import { narrateElectionTimeout } from "./election_timeout.ts";
+import { isTimerExpired, narrateElectionTimeout, whyNoCampaign } from "./election_timeout.ts";
 import {
   type Campaign,
   type CampaignOutcome,
   collectElections,
   type Elections,
   type Leadership,
-  type VoteResponse,
   type VoteRound,
 } from "./elections.ts";
-import { describeRunEnd } from "./run_end.ts";
+import { describeAbsence, describeRunEnd, hasStopped } from "./run_end.ts";
 import {
   formatStartTime,
   formatStepDistance,
@@ -90,7 +94,7 @@ function narrateLeaderlessTerms(
   const refused = answers.filter(({ granted }) => granted === false).length;
   const unasked = answers.filter(({ asked, ignored, known }) => known && asked === null && ignored === undefined);
   const down = unasked.filter(({ fate }) => fate === "down").length;
-  const whileDown = down === 0 ? "" : `${down} arrived while the voter was down, `;
+  const whileDown = down === 0 ? "" : `${down} arrived while the voter was absent, `;
   const ignored = answers.filter(({ ignored }) => ignored !== undefined).length;
   const whileIgnored = ignored === 0 ? "" : `${ignored} arrived and ${ignored === 1 ? "was" : "were"} ignored, `;
   const unheard = answers.filter(({ isResponseLost }) => isResponseLost).length;
@@ -143,7 +147,9 @@ function summarize(
     } elected, in ` +
       `${many(campaigns.filter(({ preVote }) => !preVote).length + unrecorded, "election")}.`,
   );
-  const last = leaderships[leaderships.length - 1];
+  // After a gap in its recording, a leader has a second leadership of the same term.
+  const last = leaderships.toSorted((a, b) => a.term - b.term || Number(a.until === null) - Number(b.until === null))
+    .at(-1);
   const [latest] = inferred.toSorted((a, b) => b.term - a.term);
   if (latest !== undefined && latest.term > (last?.term ?? 0)) {
     return narrator.say(0, `The last known leader is node ${latest.node}, in term ${latest.term}.`);
@@ -151,6 +157,17 @@ function summarize(
   const nobody = isComplete ? "nobody" : "no recorded node";
   const leads = last !== undefined && last.until === null;
   narrator.say(0, leads ? `At the end node ${last.node} leads, in term ${last.term}.` : `At the end ${nobody} leads.`);
+  if (!leads) narrateHeldBack(timeline, narrator);
+}
+
+/** Reports the running voters that would have campaigned by the end, had no rule prevented it. */
+function narrateHeldBack(timeline: Timeline, narrator: Narrator): void {
+  for (const run of timeline.runs) {
+    if (run.first === 0 || hasStopped(timeline, run)) continue;
+    const state = timeline.after(run.last);
+    const why = isTimerExpired(state) || !isFit(state) ? whyNoCampaign(state) : null;
+    if (why !== null) narrator.say(1, `Node ${run.node} does not campaign, because ${why}.`, [run.last]);
+  }
 }
 
 function narrateTerm(
@@ -203,6 +220,8 @@ function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narra
   const what = preVote ? "starts a pre-vote" : "campaigns";
   const why = reason.type === "ElectionTimeout" && !isFirstCampaign(timeline, step)
     ? "its previous campaign timed out"
+    : reason.type === "TransferRequested"
+    ? describeTimeoutNow(timeline, step, reason)
     : describeReason(reason);
   narrator.say(
     1,
@@ -217,6 +236,22 @@ function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narra
   narrateRounds(timeline, campaign, narrator, isShort);
   narrateCampaignOutcome(timeline, node, end, narrator);
 }
+
+/** Why the leader asked for the campaign that began in `step`. */
+function describeTimeoutNow(
+  timeline: Timeline,
+  step: number,
+  reason: Extract<RoleChangeReason, { by: NodeId }>,
+): string {
+  const { message, node } = timeline.columns;
+  const isRequest = (type: number, i: number): boolean => type === TIMEOUT_NOW && node[i] === node[step - 1];
+  const received = message.subarray(0, step).findLastIndex(isRequest) + 1;
+  const purpose = received === 0 ? null : purposeOfTimeoutNow(timeline, received);
+  if (purpose === "transfer") return `leader ${reason.by} transfers leadership to it`;
+  return purpose === "nomination" ? `leader ${reason.by} lost its quorum and nominated it` : describeReason(reason);
+}
+
+const TIMEOUT_NOW = MESSAGE_TYPES.code("TimeoutNow");
 
 /** If a pre-vote's result changed more often than this, the overview shows only the first and the latest results. */
 const MAX_RESULTS = 4;
@@ -235,7 +270,7 @@ function narrateRounds(timeline: Timeline, campaign: Campaign, narrator: Narrato
       narrator.say(2, `It asks ${many(omitted.length, "more time")} (use --term ${campaign.term} for details).`);
     }
     if (i > 0) narrator.say(2, `It asks again in step ${step}${formatStepTime(timeline, step)}.`, [step]);
-    narrateVotes(timeline, { answers, preVote: campaign.preVote }, narrator);
+    narrateVotes(timeline, { answers, preVote: campaign.preVote, step }, narrator);
     if (same.length === 0) continue;
     const steps = same.map(({ step }) => step);
     narrator.say(2, `It asks ${many(same.length, "more time")} with the same result (${formatSteps(steps)}).`, steps);
@@ -257,7 +292,7 @@ function isFirstCampaign(timeline: Timeline, step: number): boolean {
 
 function narrateVotes(
   timeline: Timeline,
-  { answers, preVote }: Pick<Campaign, "answers" | "preVote">,
+  { answers, preVote, step }: Pick<Campaign, "answers" | "preVote" | "step">,
   narrator: Narrator,
 ): void {
   const votes = preVote ? ["would vote", "would vote"] : ["votes", "vote"];
@@ -273,7 +308,7 @@ function narrateVotes(
       steps,
     );
   }
-  narrateUnreachedVoters(timeline, answers, narrator);
+  narrateUnreachedVoters(timeline, { answers, step }, narrator);
   for (const { asked, granted, ignored, isResponseLost, known, responseIgnored, voter, why, heard } of answers) {
     if (ignored !== undefined) {
       const { reason, step } = ignored;
@@ -301,10 +336,10 @@ function narrateVotes(
 }
 
 /** Reports the voters with no recorded receipt of the vote request, grouped by reason. */
-function narrateUnreachedVoters(timeline: Timeline, answers: readonly VoteResponse[], narrator: Narrator): void {
+function narrateUnreachedVoters(timeline: Timeline, { answers, step }: VoteRound, narrator: Narrator): void {
   const unknown = answers.filter(({ heard, known }) => !known && heard === null);
   for (const { fate, voter } of unknown) {
-    const why = whyNotReceived(timeline, { to: voter, fate }).replace(
+    const why = whyNotReceived(timeline, { to: voter, fate, sent: step }).replace(
       `the recording of node ${voter}`,
       "its recording",
     );
@@ -314,8 +349,9 @@ function narrateUnreachedVoters(timeline: Timeline, answers: readonly VoteRespon
   const down = unasked.filter(({ fate }) => fate === "down").map(({ voter }) => voter);
   const lost = unasked.filter(({ fate }) => fate !== "down").map(({ voter }) => voter);
   if (lost.length > 0) narrator.say(2, `The request never reached ${nodesInWords(lost)}.`);
-  if (down.length > 0) {
-    narrator.say(2, `${capital(nodesInWords(down))} ${down.length === 1 ? "was" : "were"} down when asked.`);
+  for (const [absence, voters] of groupBy(down, (voter) => describeAbsence(timeline, voter, step))) {
+    const predicate = voters.length === 1 ? absence : absence.replace("was", "were");
+    narrator.say(2, `${capital(nodesInWords(voters))} ${predicate} when asked.`);
   }
 }
 

@@ -5,6 +5,7 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
+import type { Finding } from "../../runtime/findings/finding.ts";
 import { type LogEvent, parseLogLine } from "./log_line.ts";
 import { formatTime, type TimeRange } from "./format_time.ts";
 import { overlap } from "./parse_time.ts";
@@ -46,6 +47,8 @@ export class LogNotes {
   foreign = 0;
   /** From the earliest to the latest line read. */
   extent: TimeRange | null = null;
+  /** When a node reported the disk of `node` as nearly full, or with null, that no disk is. */
+  readonly #diskEvents: { readonly node: NodeId | null; readonly at: number }[] = [];
   readonly #subjects: readonly LogIncident[];
   readonly #notes: readonly Map<string, LogNote>[];
   readonly #elsewhere = new Map<string, LogNote>();
@@ -66,6 +69,19 @@ export class LogNotes {
   /** Incidents that appear only in the logs, and messages that match no incident. */
   get elsewhere(): readonly LogNote[] {
     return sortNotes(this.#elsewhere, []);
+  }
+
+  /** The times when a voter's disk blocked writes. Every node logs them, and no recording shows them. */
+  get fullDisks(): readonly Finding[] {
+    const periods: { readonly node: NodeId; readonly from: number; to: number | null }[] = [];
+    for (const { at, node } of this.#diskEvents.toSorted((a, b) => a.at - b.at)) {
+      const open = periods.filter(({ to }) => to === null);
+      if (node === null) { for (const period of open) period.to = at; }
+      else if (!open.some((period) => period.node === node)) periods.push({ node, from: at, to: null });
+    }
+    const what = "its disk is nearly full, so writes that add data are rejected";
+    return periods.filter(({ from, to }) => overlap({ from, to: to ?? Infinity }, this.#whole))
+      .map(({ from, node, to }) => ({ cause: { type: "Alert", node, what }, from, to, effects: [] }));
   }
 
   /** Reads the lines of one file, in order. */
@@ -92,10 +108,17 @@ export class LogNotes {
         node = line.node ?? node;
         last = line.at;
         this.extent = { from: Math.min(last, this.extent?.from ?? last), to: Math.max(last, this.extent?.to ?? last) };
+        this.#trackDisks(line);
         if (line.level === "warn" || line.level === "error") this.#take({ ...line, node });
       }
     }
     if (dying !== null && last !== null) this.#died(dying, node, { from: last, to: last });
+  }
+
+  #trackDisks({ at, message }: LogEvent): void {
+    const full = /^A disk is nearly full.* Node (\d+) has only/.exec(message)?.[1];
+    if (full !== undefined) this.#diskEvents.push({ node: Number(full), at });
+    else if (message.startsWith("No disk blocks writes")) this.#diskEvents.push({ node: null, at });
   }
 
   #take(event: LogEvent): void {

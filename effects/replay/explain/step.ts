@@ -27,6 +27,7 @@ import { whyNotReceived } from "./describe_delivery.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { narrateProposalOrigin, narrateProposalOutcome } from "./describe_proposal.ts";
 import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
+import { isTimerExpired, whyNoCampaign } from "./election_timeout.ts";
 import { whyVoteIgnored } from "./elections.ts";
 import { formatStepTime, Narrator, type Sentence } from "./sentence.ts";
 
@@ -107,6 +108,10 @@ function explainResponse(message: Message, before: Node, silent: boolean): strin
     const begun = campaign(before, "transfer");
     if (E.isLeft(begun)) return `It does not campaign now: ${describeObjection(begun.left)}.`;
   }
+  if (message.type === "Campaign" || (message.type === "Tick" && isTimerExpired(before, 1))) {
+    const why = silent ? whyNoCampaign(before) : null;
+    if (why !== null) return `It does not campaign, because ${why}.`;
+  }
   if ((message.type === "LeaseRead" || message.type === "WitnessedRead") && silent) {
     const proof = message.type === "LeaseRead" ? "a running lease" : "a quorum with the witness";
     return `The read needs a round of heartbeats: the node is not an established leader with ${proof}.`;
@@ -154,7 +159,7 @@ function describeEntryChange({ path }: Difference, before: Node, after: Node, op
   return `${path}: ${show(before)} → ${show(after)}`;
 }
 
-function narrateEffects(timeline: Timeline, { deliveries, outbox }: TimelineStep, narrator: Narrator): void {
+function narrateEffects(timeline: Timeline, { deliveries, number, outbox }: TimelineStep, narrator: Narrator): void {
   if (outbox.length === 0) return;
   narrator.say(1, "Effects:");
   for (const effect of outbox) narrator.say(2, describeEffect(effect));
@@ -162,14 +167,14 @@ function narrateEffects(timeline: Timeline, { deliveries, outbox }: TimelineStep
   if (messages.length === 0) return;
   narrator.say(1, "Delivery of its messages:");
   for (const delivery of messages) {
-    narrator.say(2, describeDelivery(timeline, delivery), [
+    narrator.say(2, describeDelivery(timeline, { ...delivery, sent: number }), [
       delivery.ignored?.step ?? delivery.received,
       ...delivery.duplicates,
     ]);
   }
 }
 
-function describeDelivery(timeline: Timeline, delivery: Delivery): string {
+function describeDelivery(timeline: Timeline, delivery: Delivery & { readonly sent: number }): string {
   const { duplicates, fate, message, received } = delivery;
   const what = "to" in message ? addressed(message) : describeMessage(message);
   if (delivery.ignored !== undefined) return `${what}: ${whyNotReceived(timeline, delivery)}`;

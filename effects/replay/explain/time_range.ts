@@ -40,7 +40,7 @@ export function explainRange(
   { elsewhere, findings = findingsInRanges(timeline, [range]) }: RangeContext = {},
 ): readonly Sentence[] {
   const narrator = new Narrator();
-  if (findings.length + (elsewhere?.incidents.length ?? 0) > 0) {
+  if (findings.length + (elsewhere?.incidents.length ?? 0) + (elsewhere?.findings?.length ?? 0) > 0) {
     narrator.sentences.push(...explainFindings(timeline, findings, elsewhere));
   } else if (hasTicks(timeline)) narrator.say(0, "No problem was found in this time range.");
   narrateLeaders(timeline, range, narrator);

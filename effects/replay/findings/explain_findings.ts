@@ -18,6 +18,8 @@ const MAX_FINDINGS = 5;
 export interface KnownElsewhere {
   /** Descriptions of incidents that the recordings do not show. */
   readonly incidents: readonly string[];
+  /** Findings that the recordings do not show. */
+  readonly findings?: readonly Finding[];
   /** Returns extra lines for the finding at this index. */
   readonly of: (finding: number) => readonly string[];
 }
@@ -35,7 +37,8 @@ export function explainFindings(
   const narrator = new Narrator();
   if (!(at[at.length - 1] > at[0])) return narrator.sentences;
   const all = findings ?? findingsOf(timeline);
-  if (all.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
+  const others = elsewhere.findings ?? [];
+  if (all.length + others.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
     narrator.say(0, `No problem was found in ${describeScope(timeline)}.`);
   }
   for (const [i, finding] of all.slice(0, MAX_FINDINGS).entries()) {
@@ -45,9 +48,11 @@ export function explainFindings(
   if (all.length > MAX_FINDINGS) {
     narrator.say(0, `Not shown: ${many(all.length - MAX_FINDINGS, "less important finding")}.`);
   }
-  for (const incident of elsewhere.incidents) narrator.say(0, incident);
-  const isOngoing = all.some(({ to }) => to === null);
-  for (const step of isOngoing ? nextStepsOf(timeline, all) : []) narrator.say(0, `Next: ${step}`);
+  for (const incident of [...others.map(describeFinding), ...elsewhere.incidents]) narrator.say(0, incident);
+  const known = [...all, ...others];
+  for (const step of known.some(({ to }) => to === null) ? nextStepsOf(timeline, known) : []) {
+    narrator.say(0, `Next: ${step}`);
+  }
   return narrator.sentences;
 }
 
@@ -57,6 +62,6 @@ function describeScope(timeline: Timeline): string {
   const missing = [...new Set(members)].filter((id) => !nodes.includes(id)).sort((a, b) => a - b);
   const found = `${durationInWords(at[at.length - 1] - at[0])} of recordings of ${
     nodesInWords(nodes)
-  }. Requests that never reached the Raft log appear only in the nodes' logs (--logs)`;
+  }. Nearly full disks and requests that never reached the Raft log appear only in the nodes' logs (--logs)`;
   return missing.length === 0 ? found : `${found}. There is no recording of ${nodesInWords(missing)}`;
 }

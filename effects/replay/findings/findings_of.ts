@@ -12,9 +12,9 @@ import { countUpTo } from "../timeline/binary_search.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { withMembership } from "./member_facts.ts";
 import { linkFacts, unrecordedSilences } from "./network_facts.ts";
-import { invalidInputs, logRepairs, processFacts, slowSyncs, transfers } from "./node_facts.ts";
+import { fullDisks, invalidInputs, logRepairs, processFacts, slowSyncs, transfers } from "./node_facts.ts";
 import { backlogs, lags, leaderlessFacts, slowWrites } from "./progress_facts.ts";
-import { hasTicks, indexCluster, lastStepUpTo, SHUTDOWN_MS } from "./recorded_cluster.ts";
+import { hasTicks, indexCluster, lastSignOfLife, lastStepUpTo, SHUTDOWN_MS } from "./recorded_cluster.ts";
 
 /** Returns the incidents in a timeline, the most important first. */
 export function findingsOf(timeline: Timeline): readonly Finding[] {
@@ -22,12 +22,16 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
   const cluster = indexCluster(timeline);
   const voters = votersOf(timeline);
   const isTimed = hasTicks(timeline) && cluster.span.to > cluster.span.from;
-  // A voter without a recording may have been the leader.
-  const isComplete = [...voters, ...cluster.elections.map(({ before }) => before)].every((id) =>
-    timeline.nodes.some((node) => node === id)
-  );
+  // A voter without a recording may have been the leader, and so may one that outlived its recording.
+  const isComplete =
+    [...voters, ...cluster.elections.map(({ before }) => before)].every((id) =>
+      timeline.nodes.some((node) => node === id)
+    ) && ![...cluster.uptimes.values()].some((runs) => {
+      const { run, to } = runs[runs.length - 1];
+      return timeline.columns.at[lastSignOfLife(timeline, run) - 1] - to > cluster.timeoutMs && to < cluster.span.to;
+    });
   const collectors = [
-    ...[invalidInputs, logRepairs, transfers, linkFacts, slowSyncs],
+    ...[invalidInputs, fullDisks, logRepairs, transfers, linkFacts, slowSyncs],
     ...isTimed ? [slowWrites, backlogs, lags, unrecordedSilences] : [],
     ...isTimed && isComplete ? [leaderlessFacts] : [],
   ];

@@ -9,8 +9,9 @@ import { intersect, lengthOf, type Span } from "../../runtime/diagnosis/span.ts"
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
+import { beginsEmpty } from "../timeline/clusters.ts";
 import { MARKS } from "../timeline/timeline.ts";
-import { LEADER, type RecordedCluster } from "./recorded_cluster.ts";
+import { type RecordedCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
 
 /** The facts that describe a node's contact with the cluster, as opposed to its own process or disk. */
 const CONTACT: readonly Cause["type"][] = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard", "Down"];
@@ -30,7 +31,8 @@ export function withMembership(facts: readonly Fact[], cluster: RecordedCluster)
   return [
     ...trimmed,
     ...removedNodes(cluster, memberships),
-    ...withSecondCluster([...emptyNodes(cluster, memberships)], cluster),
+    ...replacedNodes(cluster, memberships),
+    ...emptyNodes(cluster, memberships),
   ];
 }
 
@@ -83,7 +85,7 @@ function* emptyNodes(
   for (const [node, runs] of uptimes) {
     const firstHeard = steps.from.indexOf(node) + 1;
     for (const [i, { from, run }] of runs.entries()) {
-      if (run.before > 0 || run.state.term > 0 || run.state.log.last.index > 0) continue;
+      if (!beginsEmpty(run)) continue;
       const hadData = i > 0 && timeline.after(runs[i - 1].run.last).stable > 0;
       // Its earlier recording may be lost too. A node sends nothing before its first step.
       const wasHeard = i === 0 && firstHeard > 0 && firstHeard < run.first &&
@@ -96,20 +98,14 @@ function* emptyNodes(
   }
 }
 
-/** Marks the empty nodes that have bootstrapped again: one of them led, and they were a majority of its voters. */
-function withSecondCluster(empty: readonly Fact[], { timeline }: RecordedCluster): readonly Fact[] {
-  const { columns: { at, node, role }, length, nodes } = timeline;
-  const ongoing = empty.filter(({ to }) => to === Infinity);
-  const isEmptyAt = (id: NodeId, time: number): boolean =>
-    ongoing.some(({ cause, from }) => from <= time && nodesOf(cause).includes(id));
-  const led = role.findIndex((code, i) => code === LEADER && isEmptyAt(nodes[node[i]], at[i]));
-  if (led < 0) return empty;
-  const { voters } = timeline.after(led + 1).configuration;
-  if (2 * voters.filter((id) => isEmptyAt(id, at[led])).length <= voters.length) return empty;
-  const atEnd = timeline.state(length);
-  return empty.map((one) =>
-    one.cause.type === "Empty" && ongoing.includes(one) && (atEnd.get(one.cause.node)?.log.last.index ?? 0) > 0
-      ? { ...one, cause: { ...one.cause, isInSecondCluster: true } }
-      : one
-  );
+/** Members in whose place an empty node has bootstrapped, or joined, a second cluster. */
+function* replacedNodes(
+  { span, timeline }: RecordedCluster,
+  memberships: ReadonlyMap<NodeId, readonly Span[]>,
+): Iterable<Fact> {
+  for (const { from, node, to } of timeline.replacements ?? []) {
+    if (from > span.to || !memberships.get(node)?.some((member) => member.from <= from && from < member.to)) continue;
+    const isOngoing = to >= span.to - SHUTDOWN_MS;
+    yield fact({ type: "Empty", node, isInSecondCluster: true }, { from, to: isOngoing ? Infinity : to });
+  }
 }

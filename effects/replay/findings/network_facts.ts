@@ -54,12 +54,14 @@ export function* linkFacts(cluster: RecordedCluster): Iterable<Fact> {
       const span = enclosingSpan(group);
       const arrivals = arrivalsOf(span);
       const lost = arrivals.filter(Number.isNaN).length;
+      // The last messages may have been in flight when the recordings ended.
+      const isAtEnd = span.from > whole.to - timeoutMs / 2;
       const isLong = maxOf(group, lengthOf) >= (lost > 0 ? 1 : THRESHOLDS.recoveryTimeouts) * timeoutMs;
       if (isLong && coveredMs(span, group) >= MIN_SHARE * lengthOf(span)) {
         // A campaigning node sends only every one or two election timeouts.
         const isOngoing = span.to > whole.to - 2 * timeoutMs && !link.heard.some((at) => at >= span.to);
         yield fact({ type: "Cut", ...ways }, isOngoing ? { ...span, to: Infinity } : span);
-      } else if (lost >= THRESHOLDS.badMessages) {
+      } else if (lost >= THRESHOLDS.badMessages && !isAtEnd) {
         yield fact({ type: "LostMessages", ...ways, lost, of: arrivals.length }, span);
       }
     }

@@ -11,8 +11,9 @@ import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
 import { describeMessage, describeObjection } from "../timeline/describe.ts";
 import { MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
-import { hasTicks, type RecordedCluster } from "./recorded_cluster.ts";
+import { hasTicks, lastSignOfLife, type RecordedCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
 
+const MESSAGE_IGNORED = MESSAGE_TYPES.code("MessageIgnored");
 const ENTRIES_LOST = MESSAGE_TYPES.code("EntriesLost");
 
 /** Stalls, wrong clocks, and how each run ended. */
@@ -42,7 +43,15 @@ export function* processFacts(cluster: RecordedCluster): Iterable<Fact> {
           downtime,
         );
       } else if (to < span.to && hasTicks(timeline)) {
-        yield fact({ type: "Down", node, leader }, downtime);
+        const heardAt = timeline.columns.at[lastSignOfLife(timeline, run) - 1];
+        const outlivedRecording = heardAt - to > cluster.timeoutMs;
+        if (!outlivedRecording || span.to - heardAt >= SHUTDOWN_MS) {
+          const recordingEnd = run.end === "closed" ? "closed" : "cut";
+          yield fact({ type: "Down", node, leader, recordingEnd }, {
+            from: outlivedRecording ? heardAt : to,
+            to: Infinity,
+          });
+        }
       }
       if (next === undefined) continue;
 
@@ -115,8 +124,21 @@ export function* slowSyncs({ leaderAt, span, timeline, uptimes }: RecordedCluste
 export function* transfers({ elections, timeline }: RecordedCluster): Iterable<Fact> {
   for (const { before, node, transferStep } of elections) {
     if (transferStep === null || before === null) continue;
-    const at = timeline.columns.at[(timeline.step(transferStep).cause ?? transferStep) - 1];
-    yield fact({ type: "HandedOver", from: before, to: node }, { from: at, to: at });
+    const { cause } = timeline.step(transferStep);
+    const at = timeline.columns.at[(cause ?? transferStep) - 1];
+    const doubt = cause === null && { mayBeNomination: true };
+    yield fact({ type: "HandedOver", from: before, to: node, ...doubt }, { from: at, to: at });
+  }
+}
+
+/** A recording shows a nearly full disk only if the node had to ignore entries. */
+export function* fullDisks({ span, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
+  const { at, message: types } = timeline.columns;
+  for (let i = types.indexOf(MESSAGE_IGNORED); i >= 0; i = types.indexOf(MESSAGE_IGNORED, i + 1)) {
+    const { message, node } = timeline.step(i + 1);
+    if (message.type !== "MessageIgnored" || message.reason !== "DiskFull") continue;
+    const to = at[i] > span.to - THRESHOLDS.recoveryTimeouts * timeoutMs ? Infinity : at[i];
+    yield fact({ type: "Alert", node, what: "its disk is nearly full, so it takes no entries" }, { from: at[i], to });
   }
 }
 

@@ -5,6 +5,7 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
+import type { Effect } from "../../../core/outbox.ts";
 import type { Election } from "../../runtime/diagnosis/evidence.ts";
 import { groupNearby, lengthOf, maxOf, type Span } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
@@ -12,7 +13,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
-import type { Timeline, TimelineEvidence, TimelineRun } from "../timeline/timeline.ts";
+import { MARKS, type Timeline, type TimelineEvidence, type TimelineRun } from "../timeline/timeline.ts";
 import { evidenceIn } from "./evidence.ts";
 
 /** One run of a node's process. */
@@ -71,6 +72,24 @@ export function hasTicks({ columns }: Timeline): boolean {
   return columns.message.includes(TICK);
 }
 
+/** The last step that shows the node of its last recorded `run` alive. Its peers may hear it after its recording ends. */
+export function lastSignOfLife({ evidence }: Timeline, { end, last, node }: TimelineRun): number {
+  return end === "closed" ? last : Math.max(last, (evidence?.from.lastIndexOf(node) ?? -1) + 1);
+}
+
+/**
+ * Why the leader sent the `TimeoutNow` that a step received: to transfer its leadership, or to nominate a successor
+ * after losing its quorum. Null if the leader's step is not recorded.
+ */
+export function purposeOfTimeoutNow(timeline: Timeline, step: number): "transfer" | "nomination" | null {
+  const { cause } = timeline.step(step);
+  if (cause === null) return null;
+  const lostQuorum = timeline.step(cause).outbox.some((effect) =>
+    effect.type === "RoleChanged" && effect.reason.type === "QuorumInactive"
+  );
+  return lostQuorum ? "nomination" : "transfer";
+}
+
 /** The number of the last step at or before a time, or 1 if there is none. */
 export function lastStepUpTo({ columns: { at: times } }: Timeline, at: number): number {
   return Math.max(1, countUpTo(times.length, (i) => times[i], at));
@@ -95,18 +114,30 @@ function uptimeOf({ columns: { at, message, node } }: Timeline, run: TimelineRun
 
 /** The leader of each term, including leaders that appear only in their followers' recordings. */
 function leadersOf(timeline: Timeline): readonly RecordedElection[] {
-  const { at, message, node, role, term } = timeline.columns;
+  const { at, marks, message, node, role, term } = timeline.columns;
   const fromLeader = [MESSAGE_TYPES.code("Append"), MESSAGE_TYPES.code("Heartbeat")];
   const leaders: RecordedElection[] = [];
-  let transfer = -1;
+  let [transfer, transferTerm] = [-1, 0];
   for (let i = 0; i < at.length; i++) {
     if (message[i] === TIMEOUT_NOW) transfer = i;
+    // The campaign may start later, once the node has applied a configuration change.
+    if (
+      (marks[i] & MARKS.role) !== 0 && node[transfer] === node[i] &&
+      timeline.step(i + 1).outbox.some(isRequestedCampaign)
+    ) {
+      transferTerm = term[i];
+    }
     const previous = leaders.at(-1);
     if (term[i] <= (previous?.term ?? 0) || (role[i] !== LEADER && !fromLeader.includes(message[i]))) continue;
     const leader = role[i] === LEADER ? timeline.nodes[node[i]] : O.toNullable(timeline.after(i + 1).lead);
     if (leader === null) continue;
-    const transferStep = node[transfer] === node[i] && term[transfer] === term[i] ? transfer + 1 : null;
+    const wasAsked = node[transfer] === node[i] && transferTerm === term[i];
+    const transferStep = wasAsked && purposeOfTimeoutNow(timeline, transfer + 1) !== "nomination" ? transfer + 1 : null;
     leaders.push({ node: leader, term: term[i], at: at[i], before: previous?.node ?? null, transferStep });
   }
   return leaders;
+}
+
+function isRequestedCampaign(effect: Effect): boolean {
+  return effect.type === "RoleChanged" && effect.reason.type === "TransferRequested";
 }

@@ -11,17 +11,12 @@ import { step as coreStep } from "../../../core/step.ts";
 import { Replayer } from "../recording/replayer.ts";
 import { entriesWithHashes, withHashes } from "../recording/payload.ts";
 import type { Difference } from "../recording/replayed.ts";
-import {
-  Disagreement,
-  type Place,
-  type PlacedRecord,
-  RecordingError,
-  type SegmentRecord,
-} from "../recording/record.ts";
+import { Disagreement, type PlacedRecord, RecordingError, type SegmentRecord } from "../recording/record.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt } from "../../runtime/problem.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";
 import type { RunEnd, Timeline, TimelineError, TimelineOptions } from "./timeline.ts";
+import { type ClusterTracks, duplicateError, sortIntoClusters } from "./clusters.ts";
 import { MessageKeys } from "./message_keys.ts";
 import { orderByPlaces, orderSteps } from "./order.ts";
 import { Track } from "./track.ts";
@@ -37,19 +32,58 @@ export function buildTimeline(
   sources: readonly NodeRecording[],
   options: TimelineOptions = {},
 ): Promise<Either<TimelineError, Timeline>> {
-  return attempt(() => readTimeline(sources, options))();
+  return attempt(async () => {
+    const { assemble, clusters, tracks } = await readTracks(sources, options);
+    if (clusters.length === 1) return assemble(clusters[0]);
+    // Nodes that were wiped and bootstrapped again still have one recording each, which can be shown in one piece.
+    const clash = tracks.find(({ node, runs: [{ clusterName }] }, i) =>
+      tracks.slice(0, i).some(({ node: other, runs: [run] }) =>
+        other === node || (run.clusterName ?? clusterName) !== (clusterName ?? run.clusterName)
+      )
+    );
+    if (clash === undefined) return assemble({ tracks, replacements: clusters.flatMap((one) => one.replacements) });
+    throw new RecordingError(
+      clash.runs[0].place,
+      "this recording belongs to a different cluster than the previous ones",
+    );
+  })();
 }
 
-async function readTimeline(sources: readonly NodeRecording[], options: TimelineOptions): Promise<Timeline> {
+/** Like {@linkcode buildTimeline}, but builds one timeline for each cluster, the oldest first. */
+export function buildTimelines(
+  sources: readonly NodeRecording[],
+  options: TimelineOptions = {},
+): Promise<Either<TimelineError, readonly Timeline[]>> {
+  return attempt(async () => {
+    const { assemble, clusters } = await readTracks(sources, options);
+    return clusters.filter(({ tracks }) => clusters.length === 1 || tracks.some(({ length }) => length > 0)).map(
+      assemble,
+    );
+  })();
+}
+
+interface ReadTracks {
+  /** One per recording. */
+  readonly tracks: readonly Track[];
+  readonly clusters: readonly ClusterTracks[];
+  readonly assemble: (cluster: ClusterTracks) => Timeline;
+}
+
+async function readTracks(sources: readonly NodeRecording[], options: TimelineOptions): Promise<ReadTracks> {
   const keys = new MessageKeys();
   const tracks: Track[] = [];
-  const cluster: SeenRecordings = { name: null, nodes: new Set() };
+  // A message log has no dates and no cluster ids, so it is taken as it is.
+  const isLog = sources.some(({ report, sequenced }) => sequenced || report !== undefined);
+  const nodes = new Set<NodeId>();
   for (const source of sources) {
-    if (source.sharesId) cluster.nodes.clear();
-    const reading = new TrackBuilder(keys, cluster, options);
+    if (source.sharesId) nodes.clear();
+    const reading = new TrackBuilder(keys, options);
     for await (const some of source.records(options.count)) for (const placed of some) reading.take(placed);
     const track = reading.finish();
-    if (track !== null) tracks.push(track);
+    if (track === null) continue;
+    if (isLog && nodes.has(track.node)) throw duplicateError(track);
+    nodes.add(track.node);
+    tracks.push(track);
   }
   if (tracks.length === 0) throw new BadInput("No recording contains an initial state to replay from.");
   const { step = coreStep } = options;
@@ -57,13 +91,14 @@ async function readTimeline(sources: readonly NodeRecording[], options: Timeline
   // Record order reflects real order only within a single file.
   const files = new Set(tracks.map(({ runs }) => runs[0].place.file));
   const inOrder = files.size === 1 && sources.every(({ sequenced }) => sequenced);
-  return assembleTimeline(tracks, (inOrder ? orderByPlaces : orderSteps)(tracks, keys.size), { inOrder, timed, step });
-}
-
-/** The cluster name and node ids of the recordings read so far. */
-interface SeenRecordings {
-  name: string | null;
-  readonly nodes: Set<NodeId>;
+  return {
+    tracks,
+    clusters: isLog ? [{ tracks, replacements: [] }] : sortIntoClusters(tracks, keys.size),
+    assemble: (cluster) => {
+      const ordered = (inOrder ? orderByPlaces : orderSteps)(cluster.tracks, keys.size);
+      return assembleTimeline(cluster, ordered, { inOrder, timed, step });
+    },
+  };
 }
 
 /** Replays one node's records into a track. */
@@ -73,15 +108,15 @@ class TrackBuilder {
   #segment: SegmentRecord | null = null;
   /** The start of the run in Unix milliseconds, if recorded. */
   #began: number | null = null;
+  /** The date of the oldest segment, if it continues a run and its first step has not been read yet. */
+  #segmentDate = NaN;
   /** Whether an initial state has been read since the run started or the last gap. */
   #known = false;
   /** Whether the next state follows a zero-step gap, which replaces the state without ending the run. */
   #replacesState = false;
-  readonly #cluster: SeenRecordings;
   readonly #options: TimelineOptions;
 
-  constructor(keys: MessageKeys, cluster: SeenRecordings, options: TimelineOptions) {
-    this.#cluster = cluster;
+  constructor(keys: MessageKeys, options: TimelineOptions) {
     this.#options = options;
     const { keepEvery = KEEP_EVERY, step, verify = true } = options;
     this.#replayer = new Replayer({
@@ -94,7 +129,8 @@ class TrackBuilder {
           this.#known = true;
           const payloads = this.#segment?.payloads ?? "full";
           const isExact = (this.#segment?.version.minor ?? 0) >= 2;
-          this.#track.begin({ run, before, state: node, outbox, began: this.#began, isExact, payloads, place });
+          const [began, clusterName] = [this.#began, O.toUndefined(this.#segment?.cluster ?? O.none)];
+          this.#track.begin({ run, before, state: node, outbox, began, clusterName, isExact, payloads, place });
         },
         stepped: (stepped) => this.#track?.add(stepped),
       },
@@ -105,7 +141,8 @@ class TrackBuilder {
     this.#options.watch?.(read);
     const placed = this.#options.withoutPayloads === true ? withoutPayloads(read) : read;
     const { record } = placed;
-    if (record.type === "Segment") this.#segmentBegins(record, placed.place);
+    if (record.type === "Segment") this.#segmentBegins(record);
+    if (record.type === "Steps" && !Number.isNaN(this.#segmentDate)) this.#inferStart(record.ms);
     this.#replayer.take(placed);
     const [difference] = this.#replayer.differences;
     if (difference !== undefined) throw disagreementError(difference);
@@ -130,27 +167,21 @@ class TrackBuilder {
     return this.#track;
   }
 
-  #segmentBegins(segment: SegmentRecord, place: Place): void {
-    const cluster = this.#cluster;
+  /** Dates a run whose first segments were deleted. A segment is created at most one tick before its first step. */
+  #inferStart(firstStepMs: number): void {
+    this.#began = this.#segmentDate - firstStepMs;
+    this.#segmentDate = NaN;
+    const run = this.#track?.runs.at(-1);
+    if (run !== undefined) run.began = this.#began;
+  }
+
+  #segmentBegins(segment: SegmentRecord): void {
     const isSameRun = this.#segment?.run === segment.run;
-    if (this.#segment === null && cluster.nodes.has(segment.node)) {
-      throw new RecordingError(
-        place,
-        `this is another recording of node ${segment.node}: pass one recording per node. If both nodes ran at the ` +
-          "same time, there are two clusters: pass the recordings of one, and run doctor with a node of each",
-      );
-    }
-    if (O.isSome(segment.cluster)) {
-      cluster.name ??= segment.cluster.value;
-      if (cluster.name !== segment.cluster.value) {
-        throw new RecordingError(place, "this recording belongs to a different cluster than the previous ones");
-      }
-    }
     this.#segment = segment;
-    cluster.nodes.add(segment.node);
     if (isSameRun) return;
-    const began = O.isSome(segment.began) ? Date.parse(segment.began.value) : NaN;
-    this.#began = Number.isNaN(began) || segment.before > 0 ? null : began;
+    const date = O.isSome(segment.began) ? Date.parse(segment.began.value) : NaN;
+    this.#began = Number.isNaN(date) || segment.before > 0 ? null : date;
+    this.#segmentDate = segment.before > 0 ? date : NaN;
   }
 }
 

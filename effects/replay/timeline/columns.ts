@@ -74,7 +74,9 @@ function markLost(
       for (let i = track.sendsBefore.at(local); i < to; i++) {
         if (fates.received[fates.bases[t] + i] !== 0) continue;
         const number = numbers[t][local];
-        if (uptime.at(track.receivers.at(i), number) !== "unknown") marks[number - 1] |= MARKS.lost;
+        if (uptime.fateOfUnreceived(track.node, track.receivers.at(i), number) !== "unknown") {
+          marks[number - 1] |= MARKS.lost;
+        }
       }
     }
   }

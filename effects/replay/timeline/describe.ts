@@ -221,7 +221,7 @@ export function describeReason(reason: RoleChangeReason): string {
     case "CampaignRequested":
       return "its host asked it to campaign";
     case "TransferRequested":
-      return `leader ${reason.by} transfers leadership to it`;
+      return `leader ${reason.by} asked it to take over`;
     case "PreVoteWon":
       return "a majority would vote for it";
     case "ElectionWon":

@@ -4,12 +4,14 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { countUpTo } from "./binary_search.ts";
 import type { StepOrder } from "./order.ts";
+import type { Fate } from "./timeline.ts";
 import type { Track, TrackRun } from "./track.ts";
 
 /** "unknown" means that no recording covers the moment. */
-export type NodeState = "running" | "down" | "unknown";
+type NodeState = "running" | "down" | "unknown";
 
 /** A run's first and last timeline steps. `first` is 0 if the run started before any step. */
 interface RunSpan {
@@ -18,15 +20,23 @@ interface RunSpan {
   readonly run: TrackRun;
 }
 
+type UptimeTrack = Pick<Track, "node" | "places" | "runs" | "tags">;
+
+const TICK = MESSAGE_TYPES.code("Tick");
+
 export class NodeUptime {
+  /** For each link, the first step whose messages may have been in flight when the receiver's recording ended. */
+  readonly #inFlightFrom = new Map<string, number>();
   readonly #spans = new Map<NodeId, RunSpan[]>();
 
   /** `inOrder` means that the step order is the line order of a single file. */
   constructor(
-    tracks: readonly Pick<Track, "node" | "places" | "runs">[],
-    { numbers }: Pick<StepOrder, "numbers">,
-    inOrder: boolean,
+    tracks: readonly UptimeTrack[],
+    ordered: StepOrder,
+    { inOrder, timed }: { readonly inOrder: boolean; readonly timed: boolean },
   ) {
+    const { numbers } = ordered;
+    if (timed) tracks.forEach((_, t) => this.#findInFlight(tracks, ordered, t));
     const firstStep = Math.min(...tracks.flatMap(({ places }) => places.slice(0, 1).map(({ at }) => at)));
     tracks.forEach(({ node, runs }, t) => {
       const spans = this.#spans.get(node) ?? [];
@@ -41,8 +51,36 @@ export class NodeUptime {
     });
   }
 
+  /** The outcome of a message that was sent in step `number`, and that no recorded step received. */
+  fateOfUnreceived(from: NodeId, to: NodeId, number: number): Fate {
+    const receiver = this.#stateAt(to, number);
+    if (receiver !== "running") return receiver;
+    return number >= (this.#inFlightFrom.get(`${from} ${to}`) ?? Infinity) ? "unknown" : "lost";
+  }
+
+  /**
+   * A message has one whole tick to arrive, or twice the delay of the link's last message if that is longer. It counts as
+   * lost once a later message has overtaken it.
+   */
+  #findInFlight(tracks: readonly UptimeTrack[], { at, cause, numbers, track }: StepOrder, t: number): void {
+    const own = numbers[t];
+    const end = at[own[own.length - 1] - 1];
+    if (!(end > at[0])) return;
+    const tickBefore = (limit: number): number =>
+      own.findLastIndex((_, i) => i < limit && tracks[t].tags.at(i) === TICK);
+    const lastWholeTick = own[tickBefore(tickBefore(own.length))] ?? Infinity;
+    tracks.forEach(({ node }, sender) => {
+      if (sender === t) return;
+      const received = own.findLast((step) => cause[step - 1] > 0 && track[cause[step - 1] - 1] === sender);
+      const sent = received === undefined ? 0 : cause[received - 1];
+      const delayMs = received === undefined ? 0 : at[received - 1] - at[sent - 1];
+      const overdue = Math.min(lastWholeTick, countUpTo(at.length, (i) => at[i], end - 2 * delayMs));
+      this.#inFlightFrom.set(`${node} ${tracks[t].node}`, Math.max(sent, overdue + 1));
+    });
+  }
+
   /** Whether `node` was running after timeline step `number`. */
-  at(node: NodeId, number: number): NodeState {
+  #stateAt(node: NodeId, number: number): NodeState {
     const spans = this.#spans.get(node);
     if (spans === undefined) return "unknown";
     // The first run that is not over.

@@ -12,12 +12,14 @@ import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Place } from "../recording/record.ts";
 import { countUpTo, lastUpTo } from "./binary_search.ts";
 import { BlockReplayer } from "./block.ts";
+import type { ClusterTracks } from "./clusters.ts";
 import { columnsOf, evidenceOf } from "./columns.ts";
 import { NodeUptime } from "./node_uptime.ts";
 import type { StepOrder } from "./order.ts";
 import type {
   Delivery,
   Fate,
+  Replacement,
   Timeline,
   TimelineColumns,
   TimelineEvidence,
@@ -35,6 +37,7 @@ export interface TimelineParts {
   readonly uptime: NodeUptime;
   readonly columns: TimelineColumns;
   readonly evidence: TimelineEvidence;
+  readonly replacements: readonly Replacement[];
   /** Whether times are recorded. */
   readonly timed: boolean;
   readonly step: (node: Node, message: Message) => Step;
@@ -49,14 +52,16 @@ interface LocatedStep {
 
 /** Assembles a timeline. `inOrder` means that the step order is the line order of a single file. */
 export function assembleTimeline(
-  tracks: readonly Track[],
+  { replacements, tracks }: ClusterTracks,
   ordered: StepOrder,
   { inOrder, step, timed }: Pick<TimelineParts, "step" | "timed"> & { readonly inOrder: boolean },
 ): Timeline {
-  const uptime = new NodeUptime(tracks, ordered, inOrder);
+  const uptime = new NodeUptime(tracks, ordered, { inOrder, timed });
   const columns = columnsOf({ tracks, ordered, timed, uptime }, nodesOf(tracks));
   const evidence = evidenceOf(tracks, ordered);
+  const toTimeline = dateOffset(tracks, ordered);
   return new PackedTimeline({
+    replacements: replacements.map(({ from, node, to }) => ({ node, from: from + toTimeline, to: to + toTimeline })),
     tracks: tracks.map((track) => track.packed()),
     ordered,
     uptime,
@@ -67,12 +72,23 @@ export function assembleTimeline(
   });
 }
 
+/** What to add to a date to get the time of the timeline. */
+function dateOffset(tracks: readonly Track[], { at, numbers }: StepOrder): number {
+  for (const [t, { runs, times }] of tracks.entries()) {
+    for (const { afterLast, began, first } of runs) {
+      if (began !== null && afterLast > first) return at[numbers[t][first] - 1] - began - times.at(first);
+    }
+  }
+  return NaN;
+}
+
 class PackedTimeline implements Timeline {
   readonly nodes: readonly NodeId[];
   readonly length: number;
   readonly runs: readonly TimelineRun[];
   readonly columns: TimelineColumns;
   readonly evidence: TimelineEvidence;
+  readonly replacements: readonly Replacement[];
   readonly #open: BlockReplayer[][];
   readonly #parts: TimelineParts;
 
@@ -84,6 +100,7 @@ class PackedTimeline implements Timeline {
     this.runs = runsOf(parts);
     this.columns = columns;
     this.evidence = evidence;
+    this.replacements = parts.replacements;
     this.#open = tracks.map(() => []);
   }
 
@@ -237,8 +254,7 @@ class PackedStep implements TimelineStep {
 
   #fateOf(sent: PeerMessage | Persisted, received: number, late: ReadonlySet<number>): Fate {
     if (received !== 0) return late.has(received) ? "late" : "received";
-    const receiver = this.#parts.uptime.at("to" in sent ? sent.to : this.node, this.number);
-    return receiver === "running" ? "lost" : receiver;
+    return this.#parts.uptime.fateOfUnreceived(this.node, "to" in sent ? sent.to : this.node, this.number);
   }
 }
 

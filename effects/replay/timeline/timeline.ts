@@ -24,6 +24,8 @@ export interface Timeline {
   readonly columns: TimelineColumns;
   /** Precomputed data for diagnosis. If absent, it is derived from the steps. */
   readonly evidence?: TimelineEvidence;
+  /** @internal */
+  readonly replacements?: readonly Replacement[];
   /** Returns a step. Throws a `RangeError` unless `number` is between 1 and {@linkcode Timeline.length}. */
   step(number: number): TimelineStep;
   /**
@@ -37,6 +39,17 @@ export interface Timeline {
   after(number: number): Node;
   /** Converts a node's own step number within `run` to a timeline number. Returns null if the step is not recorded. */
   find(node: NodeId, run: number, step: number): number | null;
+}
+
+/**
+ * A time in which an empty node ran under the id `node`, as part of a second cluster.
+ *
+ * @internal
+ */
+export interface Replacement {
+  readonly node: NodeId;
+  readonly from: number;
+  readonly to: number;
 }
 
 /** One reducer call. Properties that need a replay are computed lazily. */
@@ -72,7 +85,7 @@ export interface TimelineStep {
  * - "late": overtaken by a later message. Responses that wait for an fsync are compared only with each other.
  * - "lost": never stepped, although the receiver was running. It either never arrived, or has {@linkcode Delivery.ignored}.
  * - "down": the receiver was not running.
- * - "unknown": no recording of the receiver covers that time.
+ * - "unknown": no recording of the receiver covers that time, or the message may have been in flight when it ended.
  */
 export type Fate = "received" | "late" | "lost" | "down" | "unknown";
 

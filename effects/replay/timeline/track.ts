@@ -10,6 +10,7 @@ import type { Effect, Outbox } from "../../../core/outbox.ts";
 import type { Payloads } from "../recording/payload.ts";
 import type { Place } from "../recording/record.ts";
 import type { ReplayedStep } from "../recording/replayed.ts";
+import { recordUpdateIn } from "../../runtime/node/cluster_record.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { MARKS, type RunEnd } from "./timeline.ts";
@@ -38,7 +39,13 @@ export interface TrackRun {
   /** The effects returned at startup. */
   readonly outbox: Outbox;
   /** The start time in Unix milliseconds, if recorded. */
-  readonly began: number | null;
+  began: number | null;
+  /** The cluster's name, if the recorder was given one. */
+  readonly clusterName?: string | undefined;
+  /** The cluster ids in the configuration changes that the run applied. */
+  readonly clusterIds: string[];
+  /** The track position of the step in which the node was elected with an empty log. */
+  founding?: number | undefined;
   /** Whether each step has its own timestamp (format 1.2 and later). */
   readonly isExact?: boolean;
   readonly payloads: Payloads;
@@ -71,6 +78,12 @@ export interface PackedTrack {
   /** The file position of each record. */
   readonly places: readonly Place[];
 }
+
+const STEP_COLUMNS = [
+  ...["receives", "senders", "unapplied", "unappliedKib", "tags"] as const,
+  ...["roles", "marks", "terms", "commits", "times"] as const,
+];
+const SEND_COLUMNS = ["sends", "receivers", "waits"] as const;
 
 /** The steps of one node, or of one of several nodes that had the same id. */
 export class Track {
@@ -124,9 +137,9 @@ export class Track {
   }
 
   /** Starts a run, or resumes one after a gap. */
-  begin(run: Omit<TrackRun, "first" | "afterLast" | "end" | "leftOut">): void {
+  begin(run: Omit<TrackRun, "first" | "afterLast" | "end" | "leftOut" | "clusterIds">): void {
     this.#endBlock();
-    this.runs.push({ ...run, first: this.length, afterLast: this.length, end: "cut", leftOut: 0 });
+    this.runs.push({ ...run, first: this.length, afterLast: this.length, end: "cut", leftOut: 0, clusterIds: [] });
     this.#writer.begin(this.length, run.state, run.payloads);
   }
 
@@ -151,6 +164,10 @@ export class Track {
       this.recordFirsts.push(this.length);
       this.places.push(place);
     }
+    const run = this.runs[this.runs.length - 1];
+    if (after.role === "leader" && before.log.last.index === 0) run.founding = this.length;
+    const clusterId = message.type === "ApplyConfChange" ? recordUpdateIn(message.change.context).lineage?.id : null;
+    if (typeof clusterId === "string") run.clusterIds.push(clusterId);
     this.#writer.add(message);
     const arrived = message.type === "MessageIgnored" ? message.message : message;
     this.receives.push(isSent(arrived) ? this.#keys.of(arrived, this.node) : NO_KEY);
@@ -169,7 +186,45 @@ export class Track {
     this.terms.push(after.term);
     this.commits.push(after.commit);
     this.times.push(ms);
-    this.runs[this.runs.length - 1].afterLast = this.length;
+    run.afterLast = this.length;
+  }
+
+  /** The number of messages sent before a step, which may be the one after the last. */
+  sentBefore(step: number): number {
+    return step < this.length ? this.sendsBefore.at(step) : this.sends.length;
+  }
+
+  /** A new track of this node, from runs of finished tracks. Runs are renumbered if their numbers would repeat. */
+  joined(parts: readonly { readonly track: Track; readonly run: TrackRun }[]): Track {
+    const joined = new Track(this.node, this.#keys, this.#keepEvery);
+    let offset = 0;
+    parts.forEach(({ run, track }, i) => {
+      if (i > 0 && parts[i - 1].track !== track) offset = Math.max(0, joined.runs[i - 1].run + 1 - run.run);
+      joined.#copy(track, { ...run, run: run.run + offset });
+    });
+    return joined;
+  }
+
+  #copy(source: Track, run: TrackRun): void {
+    const { afterLast, first } = run;
+    const shift = this.length - first;
+    const isInRun = (step: number): boolean => step >= first && step < afterLast;
+    this.runs.push({ ...run, first: first + shift, afterLast: afterLast + shift, founding: undefined });
+    for (const block of source.blocks) {
+      if (isInRun(block.first)) this.blocks.push({ ...block, first: block.first + shift });
+    }
+    source.recordFirsts.forEach((step, i) => {
+      if (!isInRun(step)) return;
+      this.recordFirsts.push(step + shift);
+      this.places.push(source.places[i]);
+    });
+    for (let step = first; step < afterLast; step++) {
+      this.sendsBefore.push(this.sends.length);
+      for (const column of STEP_COLUMNS) this[column].push(source[column].at(step));
+      for (let sent = source.sentBefore(step); sent < source.sentBefore(step + 1); sent++) {
+        for (const column of SEND_COLUMNS) this[column].push(source[column].at(sent));
+      }
+    }
   }
 
   /** Call after the last step. */

@@ -78,6 +78,8 @@ function mergeCauses(parts: readonly Fact[]): Cause {
         ...others.length > 0 && { others },
       };
     }
+    case "Empty":
+      return all(cause).find(({ isInSecondCluster }) => isInSecondCluster) ?? cause;
     case "Restarted":
       return { ...cause, nodes: sorted(all(cause).flatMap(({ nodes }) => nodes)) };
     case "SlowDisk":

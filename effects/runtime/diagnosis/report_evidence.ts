@@ -31,6 +31,8 @@ interface Context {
 
 /** Assumed for nodes that do not report their election timeout. */
 const DEFAULT_TIMEOUT_MS = 1_000;
+/** The time from a nomination to the election of the nominee. */
+const NOMINATION_MS = 250;
 /** A restarted node may need this long to reconnect. */
 const RECONNECT_MS = 5_000;
 
@@ -149,10 +151,15 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
       return report({ type: "Refused", node: by, what: entry.why.replace(/\.$/, ""), stopped: true }, Infinity);
     case "Alert":
       return report({ type: "Alert", node: entry.peer, what: entry.what });
-    case "Elected":
-      return report(
-        entry.handedOver && entry.before !== null ? { type: "HandedOver", from: entry.before, to: by } : null,
+    case "Elected": {
+      if (!entry.handedOver || entry.before === null) return [];
+      // A leader that loses its quorum nominates a voter that it no longer hears, and that is no transfer.
+      const isNomination = select(entries, "Unreachable").some((one) =>
+        one.by === entry.before && one.peer === by && one.from < entry.from && overlaps(one, entry, NOMINATION_MS)
       );
+      const doubt = !reports.some(({ id }) => id === entry.before) && { mayBeNomination: true };
+      return report(isNomination ? null : { type: "HandedOver", from: entry.before, to: by, ...doubt });
+    }
     case "Behind":
       return report({ type: "Behind", node: entry.peer, entries: entry.entries });
     case "SlowPeer":

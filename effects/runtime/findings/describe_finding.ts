@@ -103,8 +103,9 @@ function describeCause(cause: Cause): string {
         cause.nodes.length === 1 ? "was" : "were"
       } shut down gracefully and started again`;
     case "Down":
-      return `${nodeOrLeader(cause)} was down`;
+      return `${nodeOrLeader(cause)} was ${cause.recordingEnd === undefined ? "down" : "absent"}`;
     case "HandedOver":
+      if (cause.mayBeNomination) return `Leader ${cause.from} asked node ${cause.to} to take over`;
       return `Leader ${cause.from} transferred leadership to node ${cause.to}`;
     case "Overload":
       return `Node ${cause.node} was overloaded`;
@@ -179,6 +180,11 @@ function detailsOf(cause: Cause): string {
     case "Unheard":
       if (cause.isRemoved) return ": it was then removed from the cluster";
       return cause.isRecorded ? "" : `: its recording is missing`;
+    case "Down":
+      if (cause.recordingEnd === undefined) return "";
+      return cause.recordingEnd === "closed"
+        ? ": it shut down gracefully, and is still down or waits in discovery"
+        : ": its recording ends abruptly, so it is down, frozen, or waits in discovery";
     case "Removed":
       return ": it is no longer part of the cluster, so it cannot commit writes or serve linearizable reads";
     case "Empty":

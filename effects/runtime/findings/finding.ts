@@ -68,10 +68,16 @@ export type Cause =
   }
   /** Nodes were shut down gracefully and restarted. */
   | { readonly type: "Restarted"; readonly nodes: readonly NodeId[] }
-  /** A node was not running. */
-  | { readonly type: "Down"; readonly node: NodeId; readonly leader: boolean }
-  /** The leader transferred leadership. */
-  | { readonly type: "HandedOver"; readonly from: NodeId; readonly to: NodeId }
+  /** A node was not running as a member. */
+  | {
+    readonly type: "Down";
+    readonly node: NodeId;
+    readonly leader: boolean;
+    /** Set if the only evidence is that its recording ends, with or without a graceful shutdown. */
+    readonly recordingEnd?: "closed" | "cut";
+  }
+  /** The leader transferred leadership. Without its recording, it may also have nominated a successor. */
+  | { readonly type: "HandedOver"; readonly from: NodeId; readonly to: NodeId; readonly mayBeNomination?: boolean }
   /** A node received more requests than it could handle. */
   | { readonly type: "Overload"; readonly node: NodeId; readonly refused: number; readonly slowestMs: number | null }
   /** Valid requests failed. */

@@ -35,8 +35,12 @@ export function nextSteps(
   const rivals = having((cause) => cause.type === "Empty" && cause.isInSecondCluster === true);
   const lost = [...empty, ...outdated].filter((id) => !rivals.includes(id)).sort((a, b) => a - b);
   const failed = having((cause) => cause.type === "Refused" && cause.stopped, lost);
-  const down = having(({ type }) => type === "Down", [...lost, ...failed]);
-  const silent = having(({ type }) => type === "Unheard", [...lost, ...failed, ...down]);
+  const down = having(({ type }) => type === "Down", [...lost, ...rivals, ...failed]);
+  const silent = having(({ type }) => type === "Unheard", [...lost, ...rivals, ...failed, ...down]);
+  const full = having(isFullDisk, down);
+  const absent = having((cause) => cause.type === "Down" && cause.recordingEnd !== undefined).filter((id) =>
+    down.includes(id)
+  );
   const cut = having(({ type }) => type === "Cut");
   const removed = having(({ type }) => type === "Removed");
   const survivors = voters.filter((id) => !lost.includes(id));
@@ -74,6 +78,7 @@ export function nextSteps(
           }, and add an empty ` +
           "node under a new id; with discovery it joins by itself. Otherwise start the node with its own volume.",
       ),
+    ...step(full, (nodes) => `Free some space on ${nodes}: delete data or enlarge the volume.`),
     ...step(failed, (nodes) => `Remove the cause named in the message of ${nodes}, then restart the process.`),
     ...step(
       down.filter((id) => wasFullWhenStopped(id, findings)),
@@ -84,6 +89,10 @@ export function nextSteps(
       (isMinority(running) && !isMinority(survivors)
         ? `Only if a majority of the volumes is gone for good, ${recover(running)}.`
         : "If a node is gone for good, remove it with `RAFT MEMBER REMOVE`.")),
+    ...step(
+      absent,
+      (nodes) => `If the process of ${nodes} is running already, \`raftfold doctor\` says what it waits for.`,
+    ),
     ...step(silent, (nodes) => `Check the process and the network of ${nodes}, and ask there too if you can.`),
     ...step(cut, (nodes) => `Check the network between ${nodes}.`),
     ...step(
@@ -99,7 +108,10 @@ export function nextSteps(
 function wasFullWhenStopped(node: NodeId, findings: readonly Finding[]): boolean {
   const own = findings.filter(({ cause }) => "node" in cause && cause.node === node);
   const stoppedAt = own.find(({ cause, to }) => cause.type === "Down" && to === null)?.from ?? Infinity;
-  return own.some(({ cause, to }) =>
-    cause.type === "Alert" && cause.what.includes("disk is nearly full") && (to ?? Infinity) >= stoppedAt
-  );
+  return own.some(({ cause, to }) => isFullDisk(cause) && (to ?? Infinity) >= stoppedAt);
+}
+
+/** Alerts and stop reasons travel as text, also from older releases. */
+function isFullDisk(cause: Cause): boolean {
+  return "what" in cause && /disk is (nearly )?full|no space left/i.test(cause.what);
 }

@@ -75,7 +75,7 @@ Deno.test("a stopped node is distinguished from a network partition", async () =
   ]);
   const lost = linesOfSentences(explainOddities(cut)).join("\n");
   assertStringIncludes(lost, "from node 1 to node 2 never arrived");
-  assert(!lost.includes("node 2 was down"), lost);
+  assert(!lost.includes("while node 2"), lost);
   const dead = await timelineIn([
     ...LEADER_ELECTED,
     { type: "crash", node: 2, restart: false },
@@ -97,7 +97,7 @@ Deno.test("links with few losses are summarized, and vote requests to stopped no
   assert(/^\d+ messages on \d+ other links never arrived either\.$/m.test(odd), odd);
   const leadership = linesOfSentences(explainLeadership(timeline)).join("\n");
   assert(
-    /Of \d+ vote requests, \d+ never arrived, [1-9]\d* arrived while the voter was down, \d+ were refused, and/.test(
+    /Of \d+ vote requests, \d+ never arrived, [1-9]\d* arrived while the voter was absent, \d+ were refused, and/.test(
       leadership,
     ),
     leadership,

@@ -8,6 +8,7 @@ const STATE = right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1]));
 
 function run(number: number, began: number | null, changes: Partial<TrackRun> = {}): TrackRun {
   return {
+    clusterIds: [],
     run: number,
     before: 0,
     state: STATE,

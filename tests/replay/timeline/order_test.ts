@@ -84,6 +84,9 @@ longTest("an undelivered message is classified as lost, receiver down or unknown
       const runs = timeline.runs.filter(({ first, node }) => node === to && first > 0);
       const isUp = runs.some(({ first, last }) => first <= number && number < last);
       const isOver = runs.every(({ last }) => last <= number) && runs.at(-1)?.end !== "closed";
+      const { at } = timeline.columns;
+      const mayBeInFlight = isUp && at[runs[runs.length - 1].last - 1] - at[number - 1] < 500;
+      if (mayBeInFlight && fate === "unknown") continue;
       assertEquals(fate, isUp ? "lost" : isOver ? "unknown" : "down", `step ${number} to ${to}`);
     }
   }

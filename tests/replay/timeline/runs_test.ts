@@ -80,18 +80,14 @@ Deno.test("recordings of two clusters, or two of one node, are an error that nam
   for (
     const [other, reason] of [
       [of("b", 2), "this recording belongs to a different cluster than the previous ones"],
-      [
-        of("a", 1),
-        "this is another recording of node 1: pass one recording per node. If both nodes ran at the same time, there are " +
-        "two clusters: pass the recordings of one, and run doctor with a node of each",
-      ],
+      [of("a", 1), "this is another recording of node 1, and it may cover the same time: pass only one of them"],
     ] as const
   ) {
     const result = left(
       await buildTimeline([of("a", 1), other].map((records) => ({ name: "", records: () => [records] }))),
     );
-    assertEquals(result.message, `${other[0].place.file} at byte 8: ${reason}`);
-    assertEquals(result.place, other[0].place);
+    assertEquals(result.message, `${other[1].place.file} at byte ${other[1].place.at}: ${reason}`);
+    assertEquals(result.place, other[1].place);
   }
   left(await buildTimeline([]));
 });

@@ -1,0 +1,206 @@
+/**
+ * Sorts recorded runs into clusters. A node id identifies neither a cluster nor a data directory: a node can lose its
+ * volume, and two clusters can number their nodes alike. Terms and indexes are comparable only within one cluster.
+ *
+ * Runs belong together unless something proves otherwise: different cluster ids, two nodes that used one id at the same
+ * time, or a bootstrap after other nodes had committed entries.
+ *
+ * @module
+ */
+import { groupBy } from "../../runtime/group_by.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { RecordingError } from "../recording/record.ts";
+import type { Replacement } from "./timeline.ts";
+import type { Track, TrackRun } from "./track.ts";
+
+/** The runs of a track that used one data directory. Times are Unix milliseconds, or NaN without dates. */
+interface Life {
+  readonly track: Track;
+  readonly runs: readonly TrackRun[];
+  readonly from: number;
+  readonly to: number;
+  readonly clusterIds: readonly string[];
+  readonly name: string | undefined;
+  /** When the node was elected with an empty log, or Infinity. */
+  readonly foundedAt: number;
+  /** When the node first knew of a committed entry, or Infinity. */
+  readonly committedAt: number;
+}
+
+type Group = readonly Life[];
+
+export interface ClusterTracks {
+  /** One track per node. */
+  readonly tracks: readonly Track[];
+  /** The nodes that went on to a second cluster, with times in Unix milliseconds. */
+  readonly replacements: readonly Replacement[];
+}
+
+/** Returns the clusters, the oldest first. Throws if two recordings of a node cannot be put in order. */
+export function sortIntoClusters(tracks: readonly Track[], keys: number): readonly ClusterTracks[] {
+  const lives = tracks.flatMap(livesOf);
+  let groups: readonly Group[] = lives.toSorted(byStart).map((life) => [life]);
+  const unite = (pairs: readonly (readonly [Life, Life])[], areApart: (a: Group, b: Group) => boolean): void => {
+    for (const pair of pairs) {
+      const [a, b] = groups.filter((group) => pair.some((life) => group.includes(life)));
+      if (b === undefined || areApart(a, b)) continue;
+      groups = groups.filter((group) => group !== b).map((group) => group === a ? [...a, ...b] : group);
+    }
+  };
+  const pairs = groups.flatMap(([a], i) => groups.slice(0, i).map(([b]) => [b, a] as const));
+  unite(pairs.filter(([a, b]) => sharesId([a], [b]) || isCopy(a, b)), () => false);
+  unite(replicationPairs(lives, keys), areIncompatible);
+  unite(pairs, (a, b) => areIncompatible(a, b) || isFoundedAfter(a, b) || isFoundedAfter(b, a));
+  return groups.map((group) => ({
+    tracks: tracksOf(lives.filter((life) => group.includes(life))),
+    replacements: groups.filter((other) => other !== group).flatMap((other) => replacementsIn(other, group)),
+  }));
+}
+
+function livesOf(track: Track): readonly Life[] {
+  const parts: TrackRun[][] = [];
+  for (const run of track.runs) {
+    if (parts.length === 0 || beginsEmpty(run)) parts.push([]);
+    parts[parts.length - 1].push(run);
+  }
+  return parts.map((runs): Life => {
+    const last = runs[runs.length - 1];
+    const firstTime = (stepOf: (run: TrackRun) => number | undefined): number =>
+      Math.min(...runs.map((run) => {
+        const step = stepOf(run);
+        return step === undefined ? Infinity : dateOf(track, run, step);
+      }));
+    return {
+      track,
+      runs,
+      from: dateOf(track, runs[0], runs[0].first),
+      to: dateOf(track, last, last.afterLast - 1),
+      clusterIds: runs.flatMap(({ clusterIds }) => clusterIds),
+      name: runs.find(({ clusterName }) => clusterName !== undefined)?.clusterName,
+      foundedAt: firstTime(({ founding }) => founding),
+      committedAt: firstTime((run) => firstCommit(track, run)),
+    };
+  });
+}
+
+/** Whether a run started on an empty data directory. */
+export function beginsEmpty({ before, state }: Pick<TrackRun, "before" | "state">): boolean {
+  return before === 0 && state.term === 0 && state.log.last.index === 0;
+}
+
+function firstCommit({ commits }: Track, { afterLast, first }: TrackRun): number | undefined {
+  for (let step = first; step < afterLast; step++) if (commits.at(step) > 0) return step;
+  return undefined;
+}
+
+function dateOf({ times }: Track, { afterLast, began, first }: TrackRun, step: number): number {
+  return (began ?? NaN) + (afterLast > first ? times.at(step) : 0);
+}
+
+function byStart(a: Life, b: Life): number {
+  return a.track === b.track ? a.runs[0].first - b.runs[0].first : a.from - b.from || 0;
+}
+
+function sharesId(a: Group, b: Group): boolean {
+  return a.some(({ clusterIds }) => clusterIds.some((id) => b.some((other) => other.clusterIds.includes(id))));
+}
+
+function haveDifferentIds(a: Group, b: Group): boolean {
+  const haveIds = [a, b].every((group) => group.some(({ clusterIds }) => clusterIds.length > 0));
+  const names = new Set([...a, ...b].flatMap(({ name }) => name ?? []));
+  return names.size > 1 || (haveIds && !sharesId(a, b));
+}
+
+/** Whether two nodes may have used one id at the same time. */
+function overlap(a: Life, b: Life): boolean {
+  return a.track !== b.track && a.track.node === b.track.node && !(a.to < b.from || b.to < a.from);
+}
+
+/** Whether nothing tells two recordings of a node apart. */
+function isCopy(a: Life, b: Life): boolean {
+  if (!overlap(a, b) || haveDifferentIds([a], [b])) return false;
+  return Number.isNaN(a.from + b.from) ||
+    a.runs.some((one) => b.runs.some((other) => shareSteps(a.track, one, b.track, other)));
+}
+
+/** Whether two runs are parts of the same one. Copies that were taken at different times begin and end differently. */
+function shareSteps(a: Track, one: TrackRun, b: Track, other: TrackRun): boolean {
+  const shift = other.first - other.before - (one.first - one.before);
+  const [from, to] = [Math.max(one.first, other.first - shift), Math.min(one.afterLast, other.afterLast - shift)];
+  for (let i = from; i < to; i++) {
+    if (a.times.at(i) !== b.times.at(i + shift) || a.receives.at(i) !== b.receives.at(i + shift)) return false;
+  }
+  return from < to;
+}
+
+function areIncompatible(a: Group, b: Group): boolean {
+  return haveDifferentIds(a, b) || a.some((one) => b.some((other) => overlap(one, other)));
+}
+
+function isFoundedAfter(later: Group, earlier: Group): boolean {
+  const foundedAt = Math.min(...later.map((life) => life.foundedAt));
+  return foundedAt < Infinity && earlier.some(({ committedAt }) => committedAt < foundedAt);
+}
+
+/** Other messages say too little about the log, so that those of two clusters are often equal. */
+const REPLICATION = [MESSAGE_TYPES.code("Append"), MESSAGE_TYPES.code("Heartbeat")];
+
+/** The leaders and their followers, from the messages that only one node can have sent. */
+function replicationPairs(lives: readonly Life[], keys: number): readonly (readonly [Life, Life])[] {
+  const SEVERAL = -1;
+  /** For each message key, the position of its sender in `lives` plus 1. */
+  const senders = new Int32Array(keys);
+  lives.forEach(({ runs, track }, i) => {
+    const [from, to] = [track.sentBefore(runs[0].first), track.sentBefore(runs[runs.length - 1].afterLast)];
+    for (let sent = from; sent < to; sent++) {
+      const key = track.sends.at(sent);
+      senders[key] = senders[key] === 0 || senders[key] === i + 1 ? i + 1 : SEVERAL;
+    }
+  });
+  return lives.flatMap((life) => {
+    const { runs, track: { receives, tags } } = life;
+    const leaders = new Set<number>();
+    for (let step = runs[0].first; step < runs[runs.length - 1].afterLast; step++) {
+      if (REPLICATION.includes(tags.at(step))) leaders.add(senders[receives.at(step)]);
+    }
+    return [...leaders].filter((sender) => sender > 0).map((sender) => [lives[sender - 1], life] as const);
+  });
+}
+
+function tracksOf(group: Group): readonly Track[] {
+  return Array.from(groupBy(group, ({ track }) => track.node).values(), (unsorted) => {
+    const lives = unsorted.toSorted(byStart);
+    const clash = unsorted.find((life, i) => unsorted.slice(0, i).some((other) => overlap(life, other)));
+    if (clash !== undefined) throw duplicateError(clash.track);
+    const [{ track }] = lives;
+    const parts = lives.flatMap(({ runs, track }) => runs.map((run) => ({ run, track })));
+    const isWhole = parts.length === track.runs.length && parts.every((part) => part.track === track);
+    return isWhole ? track : track.joined(parts);
+  });
+}
+
+export function duplicateError({ node, runs }: Track): RecordingError {
+  const reason = `this is another recording of node ${node}, and it may cover the same time: pass only one of them`;
+  return new RecordingError(runs[0].place, reason);
+}
+
+/** The nodes of `second` that started empty after their ids had fallen silent in `first`. */
+function replacementsIn(second: Group, first: Group): readonly Replacement[] {
+  const replacements = second.filter(({ runs }) => beginsEmpty(runs[0]))
+    .map(({ from, to, track: { node } }) => ({ node, from, to }));
+  const isIndependent = replacements.some((one) => first.some((life) => wasActive(one, life)));
+  return isFoundedAfter(second, first) && !isIndependent ? replacements : [];
+}
+
+/** Whether `life` used the id `node`, or heard from it, during a time. */
+function wasActive({ from, node, to }: Replacement, { runs, track }: Life): boolean {
+  return runs.some((run) => {
+    for (let step = run.first; step < run.afterLast; step++) {
+      const isOwn = track.node === node || (track.senders.at(step) === node && track.tags.at(step) !== IGNORED);
+      if (isOwn && dateOf(track, run, step) > from && dateOf(track, run, step) < to) return true;
+    }
+    return false;
+  });
+}
+
+const IGNORED = MESSAGE_TYPES.code("MessageIgnored");
