@@ -57,6 +57,8 @@ export class ForeignReader implements EventReader {
   readonly #unreadable: number[] = [];
   #unreadableCount = 0;
   #line = 0;
+  /** The length of the longest line so far, and whether a line of that length was cut short. */
+  #longest = { length: 0, wasCut: false };
 
   constructor(names: NodeNames = new NodeNames()) {
     this.#names = names;
@@ -104,16 +106,21 @@ export class ForeignReader implements EventReader {
 
   take(raw: string): readonly LogEvent[] {
     const line = ++this.#line;
+    if (raw.length > this.#longest.length) this.#longest = { length: raw.length, wasCut: false };
     try {
       if (raw.length >= MAX_LINE_CHARS) throw MALFORMED;
       // Text that was copied from a web page may have no-break spaces.
       const text = withoutColors(raw).replaceAll("\u00a0", " ");
-      const readings = this.#readMessages(text) ?? this.#readDefaultLine(text.slice(0, MAX_DEFAULT_LINE_CHARS));
+      // A terminal cuts all lines at one width, and may drop a space before it.
+      const isAtCut = this.#longest.wasCut && raw.length >= this.#longest.length - 1;
+      const readings = this.#readMessages(text, isAtCut) ??
+        this.#readDefaultLine(text.slice(0, MAX_DEFAULT_LINE_CHARS));
       if (readings === null) return this.#skip(text);
       const at = readings.length === 0 ? null : timeOf(text);
       return readings.map((reading) => ({ at, line, ...reading }));
     } catch (error) {
       if (error !== MALFORMED) throw error;
+      if (raw.length === this.#longest.length) this.#longest.wasCut = true;
       this.skippedLines++;
       this.#noteUnreadable();
       return [{ node: 0, at: null, line, happened: { marker: "unreadable" } }];
@@ -139,12 +146,14 @@ export class ForeignReader implements EventReader {
     return [{ node: 0, at: null, line: this.#line, happened: { marker: "newCluster" } }];
   }
 
-  #readMessages(text: string): readonly Reading[] | null {
+  #readMessages(text: string, isAtCut: boolean): readonly Reading[] | null {
     const wasOpen = this.#transcript.isOpen;
     const described = this.#transcript.read(text, this.#line);
     if (described !== null) return this.#count("etcd-transcript", described, wasOpen ? 0 : 1);
     const objects = parseJsonObjects(text);
     const protobuf = findProtobuf(text, objects, 0);
+    // Protobuf text has no closing bracket, so a message that has lost its last fields looks complete.
+    if (protobuf !== null && isAtCut && objects.length === 0) throw MALFORMED;
     if (protobuf !== null) return this.#readProtobuf(protobuf, text);
     const rpc = FIGURE_2_WORDS.test(text) ? this.#readRpc(text, objects, 0) : null;
     if (rpc === null) return null;

@@ -45,6 +45,18 @@ describe("a line that is cut short", () => {
     }
   });
 
+  it("is reported if it ends at the width at which another line was cut", () => {
+    const vote = (to: number): string => `msg_type:MsgRequestVoteResponse to:${to} from:2 term:1`;
+    const request = (from: number): string => `msg_type:MsgRequestVote to:2 from:${from} term:1`;
+    const append = "msg_type:MsgAppend to:2 from:1 term:1 entries:<term:1 index:1 >";
+    for (const width of [vote(3).length, vote(3).length + 1]) {
+      const lines = [`> ${request(1)}`, append, request(3), `${vote(3)} reject:true`, vote(1)];
+      const { notes, violations } = right(checkLog(lines.map((line) => line.slice(0, width).trimEnd())));
+      assertEquals(violations, []);
+      assertMatch(notes.join(), /only in part \(lines 2, 4/);
+    }
+  });
+
   it("does not give a leader a shorter term", () => {
     const lines = [...etcdElection("a1", "b2", 12), ...etcdElection("c3", "b2", 123).slice(0, -1)];
     for (const end of ["...", "…", ">"]) {
