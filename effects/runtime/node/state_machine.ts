@@ -99,7 +99,8 @@ export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown>
   query(query: Query, at?: QueriedAt): Answer | Promise<Answer>;
   /**
    * Returns the log time of the state machine's next deadline, such as an expiry, or null. If there are no writes by
-   * then, the leader advances log time, and `apply` is called with a possibly empty batch.
+   * then, the leader advances log time, and `apply` is called with a possibly empty batch. Returning too early a time
+   * is harmless.
    */
   due?(): number | null;
   /**

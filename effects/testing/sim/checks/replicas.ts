@@ -42,6 +42,8 @@ export interface InstrumentedMachine<Command, Reply, Query, Answer> {
   begun: number;
   /** The log index of the last batch or snapshot. */
   index: number;
+  /** The log time of the last batch, or null during a batch and until the first one after a start or a snapshot. */
+  time: number | null;
 }
 
 /** The instrumented state machines of all nodes. */
@@ -51,6 +53,8 @@ export class Replicas<Command, Reply, Query, Answer> {
   readonly #newest = new Map<NodeId, InstrumentedMachine<Command, Reply, Query, Answer>>();
   readonly #pending = new Set<PendingRead<Query, Answer>>();
   readonly #proposed = new Set<PendingProposal<Command>>();
+  /** The latest result of `due` on any replica, by command count and log time. */
+  readonly #deadlines = new Map<string, number>();
   #paused: Promise<void> | null = null;
 
   constructor(report: ReportViolation) {
@@ -118,8 +122,14 @@ export class Replicas<Command, Reply, Query, Answer> {
     machine: StateMachine<Command, Reply, Query, Answer>,
   ): StateMachine<Command, Reply, Query, Answer> {
     const index = machine.durability?.index ?? 0;
-    const count = this.sequence.countAt(index);
-    const watched: InstrumentedMachine<Command, Reply, Query, Answer> = { machine, done: count, begun: count, index };
+    const done = this.sequence.countAt(index);
+    const watched: InstrumentedMachine<Command, Reply, Query, Answer> = {
+      machine,
+      done,
+      begun: done,
+      index,
+      time: null,
+    };
     this.#newest.set(id, watched);
     return {
       codec: { command: this.#numbered(id, machine.codec.command), reply: machine.codec.reply },
@@ -132,8 +142,24 @@ export class Replicas<Command, Reply, Query, Answer> {
       },
       mayGrow: machine.mayGrow?.bind(machine),
       digest: machine.digest?.bind(machine),
-      due: machine.due === undefined ? undefined : () => machine.due?.() ?? null,
+      due: machine.due === undefined ? undefined : () => {
+        const due = machine.due?.() ?? null;
+        this.#bestDeadline(watched, due);
+        return due;
+      },
     };
+  }
+
+  /**
+   * `due` may be earlier than the true deadline, for example after a TTL was removed, and replicas need not agree on it.
+   * The latest one that any replica has reported for the same state is the closest.
+   */
+  #bestDeadline({ done, time }: InstrumentedMachine<Command, Reply, Query, Answer>, due: number | null): number {
+    if (time === null) return due ?? Infinity;
+    const state = `${done} ${time}`;
+    const best = Math.max(due ?? Infinity, this.#deadlines.get(state) ?? 0);
+    this.#deadlines.set(state, best);
+    return best;
   }
 
   #numbered(id: NodeId, codec: Codec<Command>): Codec<Command> {
@@ -173,6 +199,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       records: (replies) => given.records(replies),
     };
     watched.begun += batch.commands.length;
+    watched.time = null;
     const applied = (replies: readonly Reply[]): readonly Reply[] => {
       for (let i = 0; i < replies.length && i < operations.length; i++) {
         const [operation, command, reply] = [operations[i], batch.commands[i], machine.codec.reply.encode(replies[i])];
@@ -180,6 +207,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       }
       watched.done = watched.begun;
       watched.index = batch.index;
+      watched.time = batch.time ?? 0;
       if (batch.commands.length === 0) this.sequence.timePassed(watched.done, batch.time ?? 0);
       this.sequence.reached(id, batch.index, watched.done);
       return replies;
@@ -195,7 +223,7 @@ export class Replicas<Command, Reply, Query, Answer> {
   ): Answer | Promise<Answer> {
     const pending = [...this.#pending].find((one) => one.node === id && Object.is(one.query, query));
     const from = watched.done;
-    if (pending !== undefined) pending.due = watched.machine.due?.();
+    if (pending !== undefined) pending.due = this.#bestDeadline(watched, watched.machine.due?.() ?? null);
     const answered = (answer: Answer): Answer => {
       if (pending !== undefined) {
         pending.seen = { answer: tryClone(answer), from, to: watched.begun, ...(at && { at }) };
@@ -222,6 +250,7 @@ export class Replicas<Command, Reply, Query, Answer> {
     }
     watched.begun = Math.max(watched.begun, count);
     watched.done = Math.min(watched.done, count);
+    watched.time = null;
     await watched.machine.restore({ [Symbol.asyncIterator]: () => iterator }, at);
     watched.begun = count;
     watched.done = count;
