@@ -491,6 +491,9 @@ class Search {
       if (others.some(({ incarnation }) => incarnation !== answer.incarnation)) {
         return `${name} leads to several nodes; list one address per node, or a single name for all of them`;
       }
+      if (answer.address && isOtherNode(answer.address, name, this.#options.peers)) {
+        return `${name} leads to the node that advertises ${answer.address}; DNS is stale, or that address is wrong`;
+      }
       if (clusterOf(answer.founders) !== clusterOf(founders)) {
         return `${name} has a different peer list or expected size`;
       }
@@ -530,6 +533,13 @@ class Search {
     for (const [incarnation, { address }] of answers) this.#proposed.set(incarnation, address);
     return nodes;
   }
+}
+
+/** Whether `advertised` cannot be an alias of the DNS name `listed`: it is listed too, or has another ordinal. */
+function isOtherNode(advertised: Address, listed: Address, peers: readonly Address[]): boolean {
+  if (advertised === listed || isStatic(listed)) return false;
+  const [a, b] = [advertised, listed].map((address) => address.replace(/:\d+$/, ""));
+  return peers.includes(advertised) || (a !== b && a.replace(/\d+/g, "") === b.replace(/\d+/g, ""));
 }
 
 /** Groups the nodes that have an id by cluster. One that does not know its cluster's id yet fits any of that name. */

@@ -195,6 +195,17 @@ describe("discoverCluster", () => {
     await deployment.reaches([1, 2, 4]);
   });
 
+  it("does not bootstrap under the stale name of a founder, but does under an alias", async () => {
+    for (const [address, bootstraps] of [["other:1", false], ["kv-7:1", false], ["kv-0.example:1", true]] as const) {
+      await using deployment = new Deployment();
+      const reasons: string[] = [];
+      deployment.launch("kv-0:1", { peers: ["kv-0:1", "other:1"], expect: 1, address, onWait: (r) => reasons.push(r) });
+      await deployment.clock.advance(5_000);
+      assertEquals(deployment.nodes.size, bootstraps ? 1 : 0, address);
+      if (!bootstraps) assertMatch(reasons.at(-1) ?? "", /kv-0:1 leads to the node that advertises/);
+    }
+  });
+
   it("does not join a cluster that goes by other names", async () => {
     await using deployment = await Deployment.running();
     const inner = deployment.network.transport("x");
