@@ -10,6 +10,9 @@ import type { Random } from "../random/random.ts";
 /** Hints to a leader are ignored for this long after it failed. It may be reachable only by its peers, which forward. */
 const AVOID_FAILED_LEADER_MS = 30_000;
 
+/** A node that has not answered counts as failed only after this long, however soon its callers give up. */
+const MIN_SILENCE_MS = 250;
+
 const MAX_DISCOVERED_URLS = 64;
 
 /** The configured URLs, followed by the members that a node last reported. Shared by a client's requests and watches. */
@@ -44,6 +47,8 @@ export class NodeSelector {
   readonly #urls: NodeUrls;
   readonly #clock: Pick<Clock, "now">;
   readonly #failedAt = new Map<string, number>();
+  /** By URL, the start of the first attempt that was abandoned since the node's last response. */
+  readonly #silentSince = new Map<string, number>();
   #position: number;
   #current: string;
 
@@ -59,14 +64,26 @@ export class NodeSelector {
     return this.#current;
   }
 
-  /** Switches to the `leader` that the node at `source` reported, unless it failed recently. */
+  /** Records a response from `source`, and switches to the `leader` that it reported, unless that failed recently. */
   follow(source: string, leader: string): void {
+    this.#silentSince.delete(source);
     if (leader === "") return;
     const url = withHost(source, leader);
     if (this.#clock.now() - (this.#failedAt.get(url) ?? -Infinity) > AVOID_FAILED_LEADER_MS) this.#current = url;
   }
 
+  /**
+   * Records an attempt that the client gave up on. One caller's abort or short timeout says little about the node, and
+   * must not send all other callers to a node that may be frozen.
+   */
+  markAbandoned(url: string, startedAt: number): void {
+    const since = Math.min(startedAt, this.#silentSince.get(url) ?? Infinity);
+    if (this.#clock.now() - since >= MIN_SILENCE_MS) this.markFailed(url);
+    else this.#silentSince.set(url, since);
+  }
+
   markFailed(url: string): void {
+    this.#silentSince.delete(url);
     const { all } = this.#urls;
     if (this.#failedAt.size > all.length * 2) this.#failedAt.clear(); // drops former members
     this.#failedAt.set(url, this.#clock.now());

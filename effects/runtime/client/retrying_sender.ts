@@ -101,12 +101,16 @@ export class RetryingSender {
   ): Promise<Either<Failure, Bytes>> {
     const { clock, fetch } = this.#parts;
     const timeoutMs = Math.min(MAX_ATTEMPT_MS, left, Math.max(left / 2, MIN_ATTEMPT_MS));
+    const startedAt = clock.now();
     const { hints, result } = await attempt(url, request, { clock, fetch, signal, timeoutMs });
     if (hints !== undefined) {
       this.#urls.learn(url, hints.members);
       this.#selector.follow(url, hints.leader);
     }
-    if (E.isLeft(result) && result.left.retry === "elsewhere") this.#selector.markFailed(url);
+    if (E.isLeft(result) && result.left.retry === "elsewhere") {
+      if (hints === undefined && result.left.reason === "Aborted") this.#selector.markAbandoned(url, startedAt);
+      else this.#selector.markFailed(url);
+    }
     return result;
   }
 }

@@ -152,6 +152,40 @@ Deno.test("if no node responds, the error reports the longest wait", async () =>
   await served.cluster.close();
 });
 
+Deno.test("an impatient caller does not move the other callers off a healthy node", async () => {
+  const served = await ServedCluster.started(3);
+  const { cluster } = served;
+  const host = `node-${(await cluster.leader()).id}`;
+  const client = served.client({ nodes: [`http://${host}`] });
+  served.between = async (request, node) => {
+    await new Promise<void>((resolve) => cluster.clock.after(20, resolve));
+    return node(request);
+  };
+  for (let round = 0; round < 20; round++) {
+    right(await cluster.waitFor(client.propose(1)));
+    const caller = new AbortController();
+    cluster.clock.after(5, () => caller.abort());
+    const options = round % 2 === 0 ? { signal: caller.signal } : { timeoutMs: 5 };
+    assertEquals(left(await cluster.waitFor(client.propose(1, options))).type, "Timeout");
+  }
+  assertEquals(new Set(served.asked), new Set([`${host}/propose`]));
+  await cluster.clock.advance(1_000);
+  await cluster.close();
+});
+
+Deno.test("a client leaves a frozen node even if every call gives up early", async () => {
+  const served = await ServedCluster.started(3);
+  const { cluster } = served;
+  const host = `node-${(await cluster.leader()).id}`;
+  const client = served.client({ nodes: [`http://${host}`], timeoutMs: 100 });
+  right(await cluster.waitFor(client.read(null)));
+  served.between = (request, node) => new URL(request.url).hostname === host ? new Promise(() => {}) : node(request);
+  const read = () => cluster.waitFor(client.read(null, { consistency: "stale" }));
+  for (let call = 0; call < 3; call++) await read();
+  assertEquals(await read(), E.right(0));
+  await cluster.close();
+});
+
 Deno.test("a request ends when its caller gives up, or the client is closed", async () => {
   const served = await ServedCluster.started(1);
   served.between = () => new Promise(() => {});
