@@ -16,11 +16,12 @@ const PROGRAMS = {
   sqlite_worker: "effects/kv/store/sqlite/sqlite_worker.ts",
   seed_worker: "effects/testing/sim/batch/seed_worker.ts",
 };
-const LAST = new URL("command/seed_worker.js", DIST);
+/** Written last, so that a failed or interrupted build is never mistaken for a current one. */
+const STAMP = new URL(".built", DIST);
 
 if (import.meta.main) {
   const changed = await Promise.all(SOURCES.map((name) => lastChange(new URL(name, ROOT))));
-  if (Math.max(...changed) > await lastChange(LAST)) await build();
+  if (Math.max(...changed) > await lastChange(STAMP)) await build();
 }
 
 async function build(): Promise<void> {
@@ -52,6 +53,7 @@ async function build(): Promise<void> {
   // Bundling pins the Lua interpreter, whose behavior is part of the log format.
   const lua = "effects/kv/lua/fengari_modules";
   await run(Deno.execPath(), "bundle", "--quiet", "--output", `dist/${lua}.js`, `${lua}.ts`);
+  await Deno.writeTextFile(STAMP, "");
 }
 
 async function run(program: string, ...args: readonly string[]): Promise<void> {
