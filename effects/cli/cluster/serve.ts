@@ -4,25 +4,29 @@
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
 import { type RaftKvNode, startRaftKvNode } from "../../kv/serve/raftkv_node.ts";
+import type { RaftKvSettings } from "../../kv/serve/settings.ts";
+import { fileRecorder } from "../../replay/recording/file_recorder.ts";
+import { systemClock } from "../../runtime/clock/clock.ts";
+import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
+import { createDataDir } from "../../runtime/input/data_dir.ts";
 import { jsonLogger } from "../../runtime/logging/json_logger.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { textLogger } from "../../runtime/logging/text_logger.ts";
 import { describeStop } from "../../runtime/node/failures.ts";
-import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import type { Recorder } from "../../runtime/node/settings.ts";
+import { attempt, type Problem, reasonOf } from "../../runtime/problem.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
-import { openRecorder } from "./recorder.ts";
 import { TOKEN_VARIABLE } from "./client_token.ts";
 import { readVariable, type ServeOptions } from "./serve_options.ts";
 import { settingsOf } from "./serve_settings.ts";
-import type { RaftKvSettings } from "../../kv/serve/settings.ts";
 
 /** Runs `serve`. Exits with 0 after a graceful shutdown, 1 if the node fails, and 2 if it cannot start. */
 export function serve(options: ServeOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -101,4 +105,35 @@ function readyText({ node, resp, http }: RaftKvNode, { clientTls }: RaftKvSettin
   if (O.isSome(resp)) lines.push(`Redis clients: ${resp.value}${clientTls ? " (TLS)" : ""}`);
   if (O.isSome(http)) lines.push(`HTTP: ${clientTls ? "https" : "http"}://${http.value}/status`);
   return lines.join("\n  ");
+}
+
+// ---- Recorder ----
+// Opens the recorder for `serve --record`.
+
+/** A size-limited recording has this many segments, so that the viewer can load just the newest ones. */
+const SEGMENTS = 64;
+
+/** Returns undefined if `--record` is not given. */
+function openRecorder(
+  { record, recordMib, recordPayloads }: Pick<ServeOptions, "record" | "recordMib" | "recordPayloads">,
+  logger: Logger,
+): TaskEither<Problem, Recorder | undefined> {
+  if (record === undefined) return TE.right(undefined);
+  const maxBytes = (recordMib ?? 0) * 2 ** 20;
+  const open = (): Recorder =>
+    fileRecorder({
+      disk: systemDisk(record),
+      clock: systemClock,
+      payloads: recordPayloads,
+      logger,
+      wall: () => new Date().toISOString(),
+      ...(recordMib === undefined ? {} : { maxBytes, segmentBytes: maxBytes / SEGMENTS, maxLogBytes: maxBytes / 4 }),
+    });
+  return pipe(
+    TE.fromEither(createDataDir(record, "--record")),
+    TE.flatMap(() => attempt(open)),
+    TE.mapLeft((problem) =>
+      problem instanceof BadInput ? problem : new BadInput(`Cannot use --record: ${record}: ${problem.message}.`)
+    ),
+  );
 }

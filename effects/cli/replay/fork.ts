@@ -5,29 +5,31 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
+import type { NodeId } from "../../../core/entry.ts";
+import type { Message } from "../../../core/message.ts";
 import { describeNode } from "../../replay/explain/step.ts";
 import { EditError, forkRun } from "../../replay/fork/fork.ts";
 import { runsOfFork } from "../../replay/fork/fork_runs.ts";
 import { type ForkedTimeline, forkTimeline } from "../../replay/fork/fork_timeline.ts";
+import { decodeAnyMessage } from "../../replay/message_log/any_message.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import type { Reducer, Run } from "../../replay/run/run.ts";
 import { linesOfRuns } from "../../replay/run/write_run.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { many } from "../../replay/timeline/describe.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import type { Timeline } from "../../replay/timeline/timeline.ts";
+import { BadInput, refused } from "../../runtime/input/bad_input.ts";
+import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import { capital, nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { type ClusterEdits, parseClusterEdits, parseNodeEdits } from "./fork_edits.ts";
+import { checkInputs } from "./inputs_only.ts";
 import { openNodes, readTimeline } from "./open_nodes.ts";
 import type { ForkOptions } from "./options.ts";
-import { checkInputs } from "./inputs_only.ts";
 import { makeDirectory, writeFile } from "./output_files.ts";
 import { readNode, runOption, selectRun, withStepProgress } from "./runs.ts";
-import { capital, nodesInWords } from "../../runtime/words.ts";
 
 /** Runs `fork`. Exits with 1 if the recordings do not replay, and with 2 for invalid input. */
 export function fork(options: ForkOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -176,4 +178,61 @@ function attemptEdit<A>(work: () => A): Either<Problem, A> {
 
 function badInput(why: string): TaskEither<Problem, never> {
   return TE.left(new BadInput(why));
+}
+
+// ---- Fork edits ----
+// Parses the `--drop`, `--insert` and `--edit` options of `fork`.
+
+/** Changes after step `at`. */
+interface Edits<Insert> {
+  readonly at: number;
+  readonly drop: readonly number[];
+  readonly insert: readonly Insert[];
+  readonly edit: ReadonlyMap<number, Message>;
+}
+
+type NodeEdits = Edits<Message>;
+
+type ClusterEdits = Edits<{ readonly node: NodeId; readonly message: Message }>;
+
+function parseNodeEdits(options: ForkOptions): Either<Problem, NodeEdits> {
+  return parseEdits(options, (json) => readMessage("--insert", json));
+}
+
+/** For a cluster, an inserted message is prefixed with its receiver: `2:{…}`. */
+function parseClusterEdits(options: ForkOptions): Either<Problem, ClusterEdits> {
+  return parseEdits(options, (text) => {
+    const [, node, json] = /^(\d+):(.*)$/s.exec(text) ?? [];
+    if (json === undefined) {
+      return refused(`--insert: for several recordings, write the node and the message, as in 2:{…}: ${text}`);
+    }
+    return pipe(readMessage("--insert", json), E.map((message) => ({ node: Number(node), message })));
+  });
+}
+
+function parseEdits<Insert>(
+  { at, drop = [], edit, insert }: ForkOptions,
+  readInsert: (text: string) => Either<Problem, Insert>,
+): Either<Problem, Edits<Insert>> {
+  return pipe(
+    E.Do,
+    E.bindW("inserted", () => pipe(insert, E.traverseArray(readInsert))),
+    E.bindW("edited", () => pipe(edit, E.traverseArray(readEdit))),
+    E.map(({ edited, inserted }) => ({ at, drop, insert: inserted, edit: new Map(edited) })),
+  );
+}
+
+function readEdit(text: string): Either<Problem, readonly [number, Message]> {
+  const [, number, json] = /^(\d+)=(.*)$/s.exec(text) ?? [];
+  if (json === undefined) return refused(`--edit: write the step and the message, as in 12={…}: ${text}`);
+  return pipe(readMessage("--edit", json), E.map((message) => [Number(number), message]));
+}
+
+/** Parses a message in the JSON form of a recording or a message log. */
+function readMessage(option: string, text: string): Either<Problem, Message> {
+  return pipe(
+    E.tryCatch((): unknown => JSON.parse(text), (error) => `invalid JSON (${reasonOf(error)})`),
+    E.flatMap((value) => pipe(decodeAnyMessage(value), E.mapLeft((why) => `invalid message (${why})`))),
+    E.mapLeft((why) => new BadInput(`${option}: ${why}: ${text}`)),
+  );
 }

@@ -5,9 +5,9 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
 import {
   describeWrongStep,
   DetailedReplay,
@@ -16,9 +16,23 @@ import {
   type WrongStep,
   wrongStepToJson,
 } from "../../replay/diff/wrong_step.ts";
+import type { StepFunction } from "../../replay/etcd/tracked_node.ts";
 import { findAll } from "../../replay/open/find_recordings.ts";
 import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
+import { addSummary, emptySummary, type RunSummary } from "../../replay/recording/summary.ts";
+import type { Reducer } from "../../replay/run/run.ts";
+import { BadInput } from "../../runtime/input/bad_input.ts";
+import { attempt, type Problem } from "../../runtime/problem.ts";
+import type { ExitCode } from "../exit_code.ts";
+import type { Output } from "../terminal/output.ts";
+import { type Progress, withProgress } from "../terminal/progress.ts";
+import { checkConformance, type ConformanceResult } from "./check_conformance.ts";
+import { loadReducer } from "./load_module.ts";
+import { remainingBytes } from "./open_nodes.ts";
+import type { ReplayOptions } from "./options.ts";
+import { shippedRecordings } from "./recordings.ts";
+import { replayLogs } from "./replay_log.ts";
 import {
   describeDifference,
   describeEvents,
@@ -29,19 +43,7 @@ import {
   replayResultToJson,
   unfinishedRuns,
 } from "./replay_report.ts";
-import { addSummary, emptySummary, type RunSummary } from "../../replay/recording/summary.ts";
-import type { Reducer } from "../../replay/run/run.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
-import type { ExitCode } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
-import { type Progress, withProgress } from "../terminal/progress.ts";
-import { loadReducer } from "./load_module.ts";
-import { remainingBytes } from "./open_nodes.ts";
-import type { ReplayOptions } from "./options.ts";
-import { shippedRecordings } from "./recordings.ts";
-import { replayEtcd } from "./replay_etcd.ts";
-import { replayLogs } from "./replay_log.ts";
+import { formatNumber, formatTable, reasonRows } from "./summary_table.ts";
 
 /** The replay function for one input format. */
 type ReplayFiles = (options: ReplayOptions, output: Output, step?: Reducer) => TaskEither<Problem, ExitCode>;
@@ -156,4 +158,34 @@ function formatResult(replayed: DetailedReplayResult, isOneOfSeveral: boolean): 
 
 function withDetails({ cuts, name, summary, wrong }: DetailedReplayResult): ReplayResult {
   return { name, summary, cuts, differences: wrong.map(wrongStepToJson) };
+}
+
+// ---- Replay etcd ----
+// `replay` for etcd conformance recordings: checks them like `conform`, and adds statistics.
+
+function replayEtcd(
+  { files, json }: ReplayOptions,
+  output: Output,
+  step?: StepFunction,
+): TaskEither<Problem, ExitCode> {
+  return checkConformance(files, { json, step }, output, summary);
+}
+
+function summary({ total, seconds }: ConformanceResult): readonly string[] {
+  const { transitions, ready, init } = total;
+  const { runs, nodes, elected, committed, refused, snapshotsSent, snapshotsInstalled } = total.summary;
+  const { campaigns, followings } = total.summary;
+  const disagree = transitions.disagree + ready.disagree + init.disagree;
+  const rate = Math.round(transitions.total / Math.max(seconds, 0.001));
+  return formatTable([
+    ["runs", `${formatNumber(runs)}, with ${formatNumber(nodes)} node starts`],
+    ["steps", `${formatNumber(transitions.total)} in ${seconds.toFixed(1)} s: ${formatNumber(rate)} a second`],
+    ["elections", `${formatNumber(elected)} won`],
+    ...reasonRows("campaigns because of", campaigns),
+    ...reasonRows("became follower because of", followings),
+    ["commits", `${formatNumber(committed)} entries, counted on every node`],
+    ["snapshots", `${formatNumber(snapshotsSent)} sent, ${formatNumber(snapshotsInstalled)} installed`],
+    ["refused", `${formatNumber(refused)} inputs that no correct sender produces`],
+    ["disagreements", formatNumber(disagree)],
+  ]);
 }

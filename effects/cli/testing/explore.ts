@@ -4,9 +4,9 @@
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
+import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
@@ -18,8 +18,8 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { ExploreOptions } from "./explore_options.ts";
-import { reportJson, reportLines } from "./explore_report.ts";
-import { type Task, taskOf } from "./explore_task.ts";
+import { type Task, taskOf, type TaskPreset } from "./explore_task.ts";
+import { formatCount, table } from "./table.ts";
 
 /** Runs the exploration and prints a table or one JSON object. */
 export function explore(options: ExploreOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -71,4 +71,79 @@ function failureMessage(exploration: Exploration, { preset }: Task, { maxStates 
     return why;
   }
   return `Expected ${preset.states} distinct states, found ${exploration.states}.`;
+}
+
+// ---- Explore report ----
+// Formats the result of an exploration.
+
+/** The report as a table. `why` is the failure message, or null on success. */
+function reportLines(
+  exploration: Exploration,
+  preset: TaskPreset | null,
+  why: string | null,
+): readonly string[] {
+  const { states, transitions, depth, exhausted, computed, hosts, inputs, symmetries, ms } = exploration;
+  const rows: readonly (readonly [string, string])[] = [
+    ["states", `${formatCount(states)} (${exhausted ? "complete" : "incomplete"})`],
+    ...(preset === null ? [] : [["recorded", describeExpectedStates(preset)] as const]),
+    ["transitions", `${formatCount(transitions)}, of which ${formatCount(computed)} had to be computed`],
+    ["machines", `${formatCount(hosts)} distinct, and ${formatCount(inputs)} inputs`],
+    ["symmetries", symmetries > 1 ? `${symmetries} permutations of node IDs count as one state` : "none"],
+    ...(exploration.recoveries === 0
+      ? []
+      : [["recoveries", `${formatCount(exploration.recoveries)} combinations of host states checked`] as const]),
+    ["depth", `${depth} actions`],
+    [
+      "speed",
+      ms > 0 ? `${formatCount(Math.round(states * 1000 / ms))} states/s, ${(ms / 1000).toFixed(1)} s` : "unknown",
+    ],
+    ["memory", `${exploration.bytesPerState} bytes per state`],
+    ["collision", `a state was missed with a probability of ${exploration.collisionProbability.toExponential(1)}`],
+    [
+      "invariants",
+      `${exploration.invariants.length} ${why === null ? `hold${scopeSuffix(exploration)}` : "checked"}`,
+    ],
+    ...(isPartial(exploration)
+      ? [["proven", "nothing: the search stopped early, and the remaining states are unchecked"] as const]
+      : []),
+    ...exploration.goals.map(({ name, trace }, i): readonly [string, string] => [
+      i === 0 ? "goals" : "",
+      `${name}: ${trace === null ? (exhausted ? "never" : "not so far") : `after ${trace.story.length} actions`}`,
+    ]),
+  ];
+  const lines = table(rows, 13);
+  return why === null ? lines : [...lines, "", ...why.split("\n")];
+}
+
+/** The report for `--json`. */
+function reportJson(exploration: Exploration, preset: TaskPreset | null, why: string | null): unknown {
+  const { limits: { settings: _, ...bounds }, goals, counterexample, ...numbers } = exploration;
+  return {
+    good: why === null,
+    why,
+    bounds,
+    preset,
+    ...numbers,
+    goals: goals.map(({ name, trace }) => ({ name, story: trace === null ? null : trace.story })),
+    counterexample: counterexample === null ? null : {
+      check: counterexample.check,
+      sentence: counterexample.sentence,
+      story: counterexample.story,
+    },
+  };
+}
+
+function describeExpectedStates({ name, states, changedBy }: TaskPreset): string {
+  return changedBy.length === 0
+    ? `${formatCount(states)} states for the preset ${name}`
+    : `not compared: ${changedBy.join(", ")} changes the preset ${name}`;
+}
+
+// Whether the search stopped at a limit, without a counterexample.
+function isPartial({ exhausted, counterexample }: Exploration): boolean {
+  return !exhausted && counterexample === null;
+}
+
+function scopeSuffix(exploration: Exploration): string {
+  return isPartial(exploration) ? " in the visited states" : "";
 }

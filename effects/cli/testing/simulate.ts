@@ -3,24 +3,30 @@
  *
  * @module
  */
-import { pipe } from "fp-ts/lib/function.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
+import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
-import { loadSubject } from "../../testing/sim/batch/run_seed.ts";
+import type { SeedResult } from "../../testing/sim/batch/job.ts";
 import { runSeeds } from "../../testing/sim/batch/pool.ts";
+import { loadSubject } from "../../testing/sim/batch/run_seed.ts";
+import type { Subject } from "../../testing/sim/batch/subject.ts";
 import { BatchTotals } from "../../testing/sim/batch/totals.ts";
+import { investigateFailure } from "../../testing/sim/investigate_failure.ts";
 import { missingPairs, unexpectedPairs } from "../../testing/sim/observe/coverage.ts";
+import type { FailedRun } from "../../testing/sim/observe/describe.ts";
+import type { FailedOutcome } from "../../testing/sim/observe/outcome.ts";
 import type { PlanOptions } from "../../testing/sim/plan/plan_options.ts";
 import { PROFILES } from "../../testing/sim/plan/profiles.ts";
 import { countSeeds, describeSeeds, MAX_SEED, type SeedRange, seedsIn } from "../../testing/sim/plan/seeds.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { Progress } from "../terminal/progress.ts";
-import { type HistoryDestination, historyDestinationOf, writeHistory } from "./histories.ts";
-import { investigateFailures } from "./simulate_failures.ts";
+import { commandLine } from "./repro_command.ts";
 import type { SimulateCommandOptions } from "./simulate_options.ts";
 import {
   describeFailed,
@@ -160,4 +166,103 @@ async function runAll(
 function* seedsFrom(ranges: readonly SeedRange[]): Generator<number> {
   yield* seedsIn(ranges);
   yield* seedsIn([{ from: Math.max(...ranges.map(({ to }) => to)) + 1, to: MAX_SEED }]);
+}
+
+// ---- Histories ----
+// Writes the client histories of `simulate` for external linearizability checkers.
+
+type HistoryDestination =
+  | { readonly type: "Nowhere" }
+  | { readonly type: "Lines" }
+  | { readonly type: "File"; readonly path: string }
+  | { readonly type: "Folder"; readonly path: string };
+
+/** Determines the destination from `--export` and `--history`. */
+function historyDestinationOf(
+  { seeds, minutes, export: form, history, json }: SimulateCommandOptions,
+): Either<Problem, HistoryDestination> {
+  const isOne = countSeeds(seeds) === 1 && minutes === undefined;
+  if (form === undefined) {
+    if (history === undefined) return E.right({ type: "Nowhere" });
+    return usageError("--history requires a format: add --export porcupine.");
+  }
+  if (history !== undefined) return E.right({ type: isOne ? "File" : "Folder", path: history });
+  if (!isOne) {
+    return usageError("Exporting several runs requires a directory: pass one with --history.");
+  }
+  if (json) return usageError("Cannot write a history and --json to the same output: specify a file with --history.");
+  return E.right({ type: "Lines" });
+}
+
+function usageError(why: string): Either<Problem, never> {
+  return E.left(new BadInput(why));
+}
+
+async function writeHistory(
+  histories: HistoryDestination,
+  { seed, history }: SeedResult,
+  output: Output,
+): Promise<void> {
+  switch (histories.type) {
+    case "Nowhere":
+      return;
+    case "Lines":
+      return output.out(history.trimEnd());
+    case "File":
+      return await Deno.writeTextFile(histories.path, history);
+    case "Folder":
+      await Deno.mkdir(histories.path, { recursive: true });
+      return await Deno.writeTextFile(`${histories.path}/seed-${seed}.jsonl`, history);
+  }
+}
+
+// ---- Simulate failures ----
+// Records and shrinks the failed runs of `simulate`.
+
+/** The number of failures that are recorded, shrunk and reported in full. The rest get a summary. */
+const MAX_DETAILED_FAILURES = 3;
+/** The maximum number of runs spent shrinking one failure. */
+const SHRINK_RUNS = 400;
+
+/** Examines the failed runs and writes the recordings of the first few to `folder`. */
+async function investigateFailures(
+  failed: readonly FailedOutcome[],
+  { subject, options, folder, output }: {
+    readonly subject: Subject;
+    readonly options: SimulateCommandOptions;
+    readonly folder: string;
+    readonly output: Output;
+  },
+): Promise<readonly FailedRun[]> {
+  const runs: FailedRun[] = [];
+  for (const outcome of failed) {
+    const { failure, plan: { seed } } = outcome;
+    const repeat = reproCommand(options, seed);
+    const isDetailed = runs.length < MAX_DETAILED_FAILURES;
+    // A deployment has no schedule to shrink, and its story has what discovery decided.
+    if (!isDetailed || options.deployments) {
+      runs.push({ seed, failure: isDetailed ? failure : { ...failure, story: [] }, repeat, smallest: null });
+      continue;
+    }
+    const progress = new Progress(output, SHRINK_RUNS);
+    let attempted = 0;
+    const run = async (...[plan, recording]: Parameters<Subject["run"]>) => {
+      await progress.update(++attempted, attempted);
+      return (await subject.run(plan, recording)).outcome;
+    };
+    const shrinkRuns = options.shrink ? SHRINK_RUNS : 0;
+    runs.push(
+      await investigateFailure(outcome, run, { repeat, recordings: folder, shrinkRuns }).finally(() => progress.stop()),
+    );
+  }
+  return runs;
+}
+
+/** The command line that runs `seed` again. */
+function reproCommand(
+  { profile, nodes, clients, seconds, leaseReads, deployments }: SimulateCommandOptions,
+  seeds: number,
+): string {
+  if (deployments) return commandLine("simulate", { seeds, deployments });
+  return commandLine("simulate", { seeds, profile, nodes, clients, seconds, leaseReads });
 }

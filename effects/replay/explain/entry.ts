@@ -3,16 +3,18 @@
  *
  * @module
  */
+import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Timeline } from "../timeline/timeline.ts";
-import { position } from "../timeline/describe.ts";
-import { narrateClientReply } from "./client_reply.ts";
+import { describeRejection, position } from "../timeline/describe.ts";
+import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
+import { narrateAttempts, otherAttempts } from "./attempts.ts";
 import { narrateApplied, narrateCommit } from "./commitment.ts";
-import { narrateReplication } from "./replication.ts";
-import { type EntryHistory, type IndexHistory, indexHistory } from "./entry_history.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { type EntryOrigin, narrateOrigin } from "./origin.ts";
-import { Narrator, type Sentence } from "./sentence.ts";
+import { describeRoute } from "./describe_route.ts";
+import { type EntryCopy, type EntryHistory, type IndexHistory, indexHistory } from "./entry_history.ts";
+import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
+import { narrateReplication } from "./replication.ts";
+import { formatStepTime, Narrator, type Sentence } from "./sentence.ts";
 
 /** Explains every entry that any node held at `index`: its origin, replication, commit and application. */
 export function explainIndex(timeline: Timeline, index: number, options: DescribeOptions = {}): readonly Sentence[] {
@@ -83,4 +85,185 @@ export function narrateOutcome(
   narrateCommit(timeline, entry, all, narrator);
   narrateApplied(timeline, entry, narrator);
   if (origin !== null) narrateClientReply(timeline, origin, { all, entry }, narrator);
+}
+
+// ---- Origin ----
+// Explains the origin of an entry: who proposed, forwarded and appended it, and whether the request was retried.
+
+/** The proposal that produced an entry. */
+interface EntryOrigin {
+  readonly proposal: ProposalHistory;
+  /** The proposal's outcome on the leader that appended the entry. */
+  readonly end: ProposalOutcome;
+}
+
+/** The proposal appended in `step`; null if the leader created the entry itself. */
+function findOrigin(timeline: Timeline, step: number): EntryOrigin | null {
+  const proposal = proposalAt(timeline, step);
+  const end = proposal?.ends.find((one) => one.step === step);
+  return proposal === null || end === undefined ? null : { proposal, end };
+}
+
+/** Reports the origin of an entry, and returns its proposal if it had one. */
+function narrateOrigin(
+  timeline: Timeline,
+  { appended, entry }: EntryHistory,
+  narrator: Narrator,
+  options: DescribeOptions,
+): EntryOrigin | null {
+  if (appended === null) {
+    narrator.say(1, "The step in which the leader appended the entry is not recorded.");
+    return null;
+  }
+  const { leader, step } = appended;
+  const origin = findOrigin(timeline, step);
+  const at = `in step ${step}${formatStepTime(timeline, step)}`;
+  if (origin === null) {
+    const how = timeline.step(step).message.type === "RequestVoteResponse" || entry.type === "normal"
+      ? `Leader ${leader} appended it as the no-op entry of term ${entry.term} ${at}: a leader commits an entry of its own term first.`
+      : `Leader ${leader} created the entry itself ${at}.`;
+    narrator.say(1, how, [step]);
+    return null;
+  }
+  const { end, proposal } = origin;
+  const batch = describeBatch(origin);
+  if (end.hops.length === 0) {
+    narrator.say(1, `The host of leader ${leader} proposed it ${at}, with ticket ${proposal.ticket}${batch}.`, [step]);
+  } else {
+    const asked = proposal.asked === null ? "" : ` in step ${proposal.asked}, with ticket ${proposal.ticket}`;
+    const way = describeRoute(end.hops);
+    narrator.say(
+      1,
+      `The host of node ${proposal.node} proposed it${asked}${batch}; ${way}, which appended it ${at}.`,
+      [proposal.asked, step],
+    );
+  }
+  narrateReplaced(timeline, origin, entry, narrator, options);
+  narrateDuplicates(origin, entry, narrator);
+  narrateAttempts(otherAttempts(timeline, entry, { first: proposal.first, own: entry }), narrator);
+  return origin;
+}
+
+function describeBatch({ end: { appended }, proposal: { entries } }: EntryOrigin): string {
+  if (entries.length < 2 || appended === null) return "";
+  return `, as one of ${entries.length} entries, ${appended.first} to ${appended.first + entries.length - 1}`;
+}
+
+/** A rejected configuration change leaves an empty entry in the log. */
+function narrateReplaced(
+  timeline: Timeline,
+  { end, proposal }: EntryOrigin,
+  entry: Entry,
+  narrator: Narrator,
+  options: DescribeOptions,
+): void {
+  if (entry.type !== "empty" || end.appended === null || end.rejected === null) return;
+  const asked = proposal.entries[entry.index - end.appended.first];
+  if (asked === undefined) return;
+  const what = describeEntry(asked, options, timeline.before(end.step).configuration);
+  narrator.say(1, `It replaces ${what}, which was rejected: ${describeRejection(end.rejected)}.`);
+}
+
+/** A forwarded proposal that the network duplicated is appended twice. */
+function narrateDuplicates({ end, proposal: { ends } }: EntryOrigin, { index }: EntryId, narrator: Narrator): void {
+  for (const other of ends) {
+    if (other === end || other.appended === null || end.appended === null) continue;
+    const twin = { index: other.appended.first + index - end.appended.first, term: other.appended.term };
+    narrator.say(
+      1,
+      `The message that forwarded it was duplicated: its content is at ${
+        position(twin)
+      } too, since step ${other.step}.`,
+      [other.step],
+    );
+  }
+}
+
+// ---- Client reply ----
+// Explains whether the node that received a proposal could reply to its client.
+
+/** Reports whether the client of `proposal`, which was appended as `entry`, could get a reply. */
+function narrateClientReply(
+  timeline: Timeline,
+  { proposal, end }: { readonly proposal: ProposalHistory; readonly end: ProposalOutcome },
+  { all, entry }: { readonly all: IndexHistory; readonly entry: EntryHistory },
+  narrator: Narrator,
+): void {
+  const { asked, node, ticket } = proposal;
+  if (asked === null) return;
+  if (entry.entry.type === "empty" && end.rejected !== null) return narrateRejected(proposal, end, narrator);
+  const { run } = timeline.step(asked);
+  const applied = appliedStep(timeline, entry, node, run);
+  const whose = `The host of node ${node}`;
+  const forwarded = end.hops.length > 0;
+  if (applied !== null) {
+    const at = position(entry.entry);
+    const how = forwarded
+      ? `its node reported ${at} as applied in step ${applied}. ${NO_TICKET}: the host recognizes the entry by its content`
+      : `ticket ${ticket} was assigned to entry ${at}, which its node reported as applied in step ${applied}`;
+    return narrator.say(1, `${whose} could answer its client: ${how}.`, [applied]);
+  }
+  const other = appliedInstead(timeline, all, entry, { node, run });
+  if (other !== null) {
+    const learned = forwarded
+      ? `${whose} is not notified that the entry was discarded. ${NO_TICKET}, so the request times out.`
+      : `${whose} could report the failure to its client: its node applied entry ${other.what} instead, in step ${other.step}.`;
+    return narrator.say(1, learned, forwarded ? [] : [other.step]);
+  }
+  const covered = all.covered.find((one) => one.node === node && timeline.step(one.step).run === run);
+  if (covered !== undefined) {
+    return narrator.say(
+      1,
+      `${whose} does not know the outcome: a snapshot covered the index in step ${covered.step}.`,
+      [covered.step],
+    );
+  }
+  const stopped = endOfRun(timeline, node, run);
+  if (stopped !== null) {
+    return narrator.say(1, `${whose} stopped after step ${stopped}, before it could answer its client.`, [stopped]);
+  }
+  narrator.say(
+    1,
+    `${whose} could not answer its client in these recordings: its node did not report the entry as applied.`,
+  );
+}
+
+/** A rejected configuration change is replaced by an empty entry. */
+function narrateRejected({ node, ticket }: ProposalHistory, { hops, step }: ProposalOutcome, narrator: Narrator): void {
+  const how = hops.length === 0
+    ? `was notified in step ${step} (ticket ${ticket}) that its configuration change was rejected.`
+    : `is not notified that its configuration change was rejected. ${NO_TICKET}, so the request times out.`;
+  narrator.say(1, `The host of node ${node} ${how}`, [step]);
+}
+
+const NO_TICKET = "Forwarded proposals carry no ticket";
+
+/** The step in which `node` reported the entry as applied during `run`, or null. */
+function appliedStep(timeline: Timeline, { copies }: EntryHistory, node: NodeId, run: number): number | null {
+  const isHere = (copy: EntryCopy): copy is EntryCopy & { applied: number } =>
+    copy.node === node && copy.applied !== null && copy.applied > 0 && timeline.step(copy.applied).run === run;
+  return copies.find(isHere)?.applied ?? null;
+}
+
+/** The different entry that `node` applied at the same index, or null. */
+function appliedInstead(
+  timeline: Timeline,
+  { entries }: IndexHistory,
+  own: EntryHistory,
+  { node, run }: Pick<TimelineRun, "node" | "run">,
+): { readonly what: string; readonly step: number } | null {
+  for (const other of entries) {
+    const step = other === own ? null : appliedStep(timeline, other, node, run);
+    if (step !== null) return { what: position(other.entry), step };
+  }
+  return null;
+}
+
+/** The last step of a run that is known to have ended; null if the node may still be running. */
+function endOfRun({ runs }: Timeline, node: NodeId, run: number): number | null {
+  const mine = runs.filter((one) => one.node === node && one.first > 0);
+  const last = mine.findLast((one) => one.run === run);
+  if (last === undefined) return null;
+  const isOver = last.end === "closed" || mine.some((one) => one.run !== run && one.first > last.last);
+  return isOver ? last.last : null;
 }

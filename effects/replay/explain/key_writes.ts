@@ -3,17 +3,22 @@
  *
  * @module
  */
-import type { Bytes, EntryId } from "../../../core/entry.ts";
+import * as O from "fp-ts/lib/Option.js";
+import type { Bytes, EntryId, Proposal } from "../../../core/entry.ts";
+import { COMMANDS_WITHOUT_SCRIPTS } from "../../kv/commands/without_scripts.ts";
+import { CommandTable, fitsArity, keysIn } from "../../kv/engine/command_table.ts";
+import { asLatin1 } from "../../kv/engine/words.ts";
+import type { KvCommand } from "../../kv/machine/command.ts";
+import { isQuery } from "../../kv/machine/transaction_codec.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { LeftOut } from "../recording/payload.ts";
 import { position } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotAppended } from "./attempts.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
 import { decodeKvEntry, describeKvCommand, quoted } from "./kv_data.ts";
-import { keysChangedBy, partAffectingKey } from "./kv_keys.ts";
-import { proposalAt } from "./proposal.ts";
-import { allProposedEntries, type ProposedEntry } from "./proposed_entries.ts";
 import { keyInterpretations, keyText } from "./parse_key.ts";
+import { isProposal, proposalAt } from "./proposal.ts";
 
 const UTF_8 = new TextEncoder();
 const LATIN_1 = new TextDecoder("latin1");
@@ -202,3 +207,98 @@ function truncate(words: string): string {
 
 /** The maximum number of characters shown of a payload that is not a RaftKV command. */
 const MAX_SHOWN_CHARS = 120;
+
+// ---- Kv keys ----
+// Finds the keys that a RaftKV command writes.
+
+const COMMANDS = new CommandTable(COMMANDS_WITHOUT_SCRIPTS);
+
+/** Returns the part of `command` that may change a key accepted by `meant`, or null. */
+function partAffectingKey(command: KvCommand, meant: (key: Bytes) => boolean): KvCommand | null {
+  switch (command.type) {
+    case "SetMany":
+    case "SetNew": {
+      const pairs = command.pairs.filter(({ key }) => meant(key));
+      return pairs.length === 0 ? null : { ...command, pairs };
+    }
+    case "Delete": {
+      const keys = command.keys.filter(meant);
+      return keys.length === 0 ? null : { ...command, keys };
+    }
+    case "Transaction": {
+      const steps = command.steps.flatMap((step) => {
+        const part = isQuery(step) ? null : partAffectingKey(step, meant);
+        return part === null || part.type === "Transaction" || part.type === "Run" ? [] : [part];
+      });
+      return steps.length === 0 ? null : { ...command, steps };
+    }
+    case "Run": {
+      const calls = command.calls
+        .map((call) => ({ ...call, requests: call.requests.filter((request) => mayWrite(request, meant)) }))
+        .filter(({ requests }) => requests.length > 0);
+      return calls.length === 0 ? null : { ...command, calls };
+    }
+    case "Copy":
+      return meant(command.to) || (command.remove && meant(command.key)) ? command : null;
+    case "Publish":
+      return null;
+    case "Clear":
+      return command;
+    default:
+      return meant(command.key) ? command : null;
+  }
+}
+
+/** The keys that `command` may change. */
+function keysChangedBy(command: KvCommand): readonly Bytes[] {
+  const keys: Bytes[] = [];
+  partAffectingKey(command, (key) => keys.push(key) === 0);
+  return keys;
+}
+
+/** For a script, only the keys that it declares are known. */
+function mayWrite(request: readonly Bytes[], meant: (key: Bytes) => boolean): boolean {
+  if (request.length > 2 && /^eval(sha)?$/i.test(asLatin1(request[0]))) {
+    return request.slice(3, 3 + Math.max(0, Number(asLatin1(request[2])) || 0)).some((key) => meant(key));
+  }
+  const spec = request.length === 0 ? undefined : O.toUndefined(COMMANDS.commandOf(request))?.spec;
+  if (!spec?.isWrite || spec.name === "watch" || !fitsArity(spec, request.length)) return false;
+  return /^flush(db|all)$/.test(spec.name) || keysIn(spec, request).some((key) => meant(key));
+}
+
+// ---- Proposed entries ----
+// Enumerates all proposals in a timeline, including entries whose proposal was not recorded.
+
+/** A proposal or an existing log entry. */
+interface ProposedEntry {
+  readonly entry: Proposal;
+  /** The log position; null for a proposal, which must be traced to find it. */
+  readonly id: EntryId | null;
+  /** The step that received the entry; null if a run started with it in the log. */
+  readonly step: number | null;
+  /** The zero-based position within the proposal's batch. */
+  readonly nth: number;
+}
+
+const PROPOSE = MESSAGE_TYPES.code("Propose");
+const FORWARDED = MESSAGE_TYPES.code("ForwardedPropose");
+const APPEND = MESSAGE_TYPES.code("Append");
+
+/** Yields proposals in step order, then the initial logs. An entry that several logs hold is yielded once per log. */
+function* allProposedEntries(timeline: Timeline): Generator<ProposedEntry> {
+  const { cause, message: types } = timeline.columns;
+  for (let number = 1; number <= timeline.length; number++) {
+    const type = types[number - 1];
+    // Skip messages from recorded nodes: their entries were already seen on the sender.
+    if (type !== PROPOSE && (cause[number - 1] !== 0 || (type !== FORWARDED && type !== APPEND))) continue;
+    const { message } = timeline.step(number);
+    if (message.type === "Append") {
+      for (const entry of message.entries) yield { entry, id: entry, step: number, nth: 0 };
+    } else if (isProposal(message)) {
+      for (const [nth, entry] of message.entries.entries()) yield { entry, id: null, step: number, nth };
+    }
+  }
+  for (const { state: { log } } of timeline.runs) {
+    for (const entry of log.slice(log.first, log.last.index)) yield { entry, id: entry, step: null, nth: 0 };
+  }
+}

@@ -14,7 +14,7 @@ import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { countUpTo } from "../timeline/binary_search.ts";
 import { MARKS, type Timeline, type TimelineEvidence, type TimelineRun } from "../timeline/timeline.ts";
-import { evidenceIn } from "./evidence.ts";
+import { forEachSent, unappliedKibOf } from "../timeline/track.ts";
 
 /** One run of a node's process. */
 export interface Uptime extends Span {
@@ -140,4 +140,37 @@ function leadersOf(timeline: Timeline): readonly RecordedElection[] {
 
 function isRequestedCampaign(effect: Effect): boolean {
   return effect.type === "RoleChanged" && effect.reason.type === "TransferRequested";
+}
+
+// ---- Evidence ----
+// Per-step data for the diagnosis.
+
+/** Returns the timeline's precomputed data, or computes it by replaying every step. */
+function evidenceIn(timeline: Timeline): TimelineEvidence {
+  if (timeline.evidence !== undefined) return timeline.evidence;
+  const { length } = timeline;
+  const [from, unapplied, unappliedKib] = Array.from({ length: 3 }, () => new Int32Array(length));
+  const [sent, to, received, waits]: readonly number[][] = [[], [], [], []];
+  for (let number = 1; number <= length; number++) {
+    const { deliveries, message, node, outbox } = timeline.step(number);
+    const after = timeline.after(number);
+    from[number - 1] = "from" in message && message.from !== node ? message.from : 0;
+    unapplied[number - 1] = after.log.last.index - after.applied;
+    unappliedKib[number - 1] = unappliedKibOf(after);
+    const waiting = new Set<unknown>();
+    forEachSent(outbox, (message, waits) => waits && waiting.add(message));
+    for (const delivery of deliveries) {
+      sent.push(number);
+      to.push(delivery.message.type === "Persisted" ? 0 : delivery.to);
+      received.push(delivery.received ?? 0);
+      waits.push(waiting.has(delivery.message) ? 1 : 0);
+    }
+  }
+  const messages = {
+    sent: Int32Array.from(sent),
+    to: Int32Array.from(to),
+    received: Int32Array.from(received),
+    waits: Uint8Array.from(waits),
+  };
+  return { from, unapplied, unappliedKib, messages };
 }

@@ -3,12 +3,12 @@
  *
  * @module
  */
+import type { EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
-import { LogSlices } from "./log_slices.ts";
 import type { PayloadStripper } from "./payload.ts";
 import type { KeyframeRecord } from "./record.ts";
-import { writeFramed, writeKeyframe } from "./record_codec.ts";
+import { writeEntriesRecord, writeFramed, writeKeyframe } from "./record_codec.ts";
 
 /** A periodic keyframe is due only after this multiple of the last one's size has been written. */
 const KEYFRAME_SPACING_FACTOR = 4;
@@ -90,4 +90,41 @@ export function isLongerThan(maxBytes: number, log: Log): boolean {
     bytes += log.at(index).data.length + MAX_ENTRY_OVERHEAD_BYTES;
   }
   return bytes > maxBytes;
+}
+
+// ---- Log slices ----
+// Writes a keyframe's log in slices, so that a long log does not block the event loop.
+
+const MAX_SLICE_ENTRIES = 2048;
+const MAX_SLICE_BYTES = 1 << 18;
+
+/** The entries of one version of a log that are still to be written. */
+class LogSlices {
+  #prev: EntryId;
+  readonly #log: Log;
+  readonly #notes: PayloadStripper;
+
+  /** `log` is immutable, so the node can keep running while it is written. */
+  constructor(log: Log, notes: PayloadStripper) {
+    this.#log = log;
+    this.#notes = notes;
+    this.#prev = log.snapshot;
+  }
+
+  get done(): boolean {
+    return this.#prev.index === this.#log.last.index;
+  }
+
+  /** Writes the next entries in a frame. */
+  write(writer: Writer): void {
+    const [log, prev] = [this.#log, this.#prev];
+    const from = prev.index + 1;
+    let to = from;
+    let bytes = log.at(from).data.length;
+    while (to < log.last.index && to - from < MAX_SLICE_ENTRIES && bytes < MAX_SLICE_BYTES) {
+      bytes += log.at(++to).data.length;
+    }
+    writeFramed(writer, () => writeEntriesRecord(writer, prev, this.#notes.entries(log.slice(from, to))));
+    this.#prev = log.idAt(to);
+  }
 }

@@ -11,7 +11,6 @@ import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
-import { ReplyBudget } from "./reply_budget.ts";
 import type { Retention } from "./stamp.ts";
 import { type CachedReply, decodeSession, encodeSession, type StoredSession } from "./stored_session.ts";
 import type { SystemRecord } from "./system_record.ts";
@@ -291,4 +290,44 @@ function acknowledgeOldest(session: StoredSession): void {
 /** A 48-bit hash, never 0. */
 function digestOf(command: Bytes): number {
   return createHash("sha256").update(command).digest().readUIntBE(0, 6) || 1;
+}
+
+// ---- Reply budget ----
+// Tracks the total size of cached replies, so that the oldest can be dropped without scanning the session table.
+
+class ReplyBudget {
+  /** Sessions with cached replies, least recently used first. */
+  readonly #measured = new Map<string, { readonly session: StoredSession; readonly bytes: number }>();
+  /** Sessions used since the last `takeExcess`. Their replies are filled in after use, so they are measured later. */
+  readonly #unmeasured = new Map<string, StoredSession>();
+  #totalBytes = 0;
+
+  used(name: string, session: StoredSession): void {
+    this.delete(name);
+    this.#unmeasured.set(name, session);
+  }
+
+  delete(name: string): void {
+    this.#totalBytes -= this.#measured.get(name)?.bytes ?? 0;
+    this.#measured.delete(name);
+    this.#unmeasured.delete(name);
+  }
+
+  /** Removes and returns the least recently used sessions until the replies of the rest fit into `maxBytes`. */
+  takeExcess(maxBytes: number): readonly (readonly [string, StoredSession])[] {
+    for (const [name, session] of this.#unmeasured) {
+      let bytes = 0;
+      for (const { reply } of session.replies.values()) bytes += reply.length;
+      if (bytes > 0) this.#measured.set(name, { session, bytes });
+      this.#totalBytes += bytes;
+    }
+    this.#unmeasured.clear();
+    const excess: [string, StoredSession][] = [];
+    for (const [name, { session }] of this.#measured) {
+      if (this.#totalBytes <= maxBytes) break;
+      this.delete(name);
+      excess.push([name, session]);
+    }
+    return excess;
+  }
 }

@@ -4,25 +4,36 @@
  * @module
  */
 import { proposal } from "../../../core/entry.ts";
+import type { Message } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import type { Outbox } from "../../../core/outbox.ts";
 import { Violation } from "../../replay/check.ts";
+import { DISK_INVARIANTS } from "../../replay/invariants/disks.ts";
+import { ELECTION_SAFETY } from "../../replay/invariants/elections.ts";
+import { ONE_LEASE } from "../../replay/invariants/fitness.ts";
+import { LEADER_COMPLETENESS } from "../../replay/invariants/leaders.ts";
+import { LINEARIZABLE_READS } from "../../replay/invariants/reads.ts";
+import { STEP_CHECKS } from "../../replay/invariants/step_checks.ts";
+import { WHOLE_LOGS_MATCH } from "../../replay/invariants/whole_logs.ts";
+import type { Host } from "../../runtime/host/host.ts";
+import { decodeAction, encodeWithInput, type Mode } from "./action.ts";
 import { ApplyGraph } from "./apply_graph.ts";
-import { decodeAction, encodeWithInput } from "./action.ts";
 import type { Limits } from "./bounds.ts";
-import type { ExploreOptions } from "./options.ts";
-import type { Counterexample, Exploration, ReachedGoal, Trace } from "./exploration.ts";
+import { describeAction } from "./describe_action.ts";
+import type { Counterexample, Exploration, ReachedGoal, RecordedRun, Trace } from "./exploration.ts";
 import { Fingerprints } from "./fingerprints.ts";
 import { builtInGoals, type Goal } from "./goals.ts";
-import type { Host } from "../../runtime/host/host.ts";
-import { EXPLORED_INVARIANTS } from "./invariants.ts";
+import { type HostOutcome, type HostRules, PRODUCTION_REDUCER } from "./host_outcome.ts";
+import type { Input } from "./input.ts";
 import { IntList } from "./int_list.ts";
-import { type HostRules, PRODUCTION_REDUCER } from "./host_outcome.ts";
-import { initialHost } from "./start_host.ts";
-import { whyDiscardIsUnsound, whyNotSymmetric } from "./soundness.ts";
-import { RecoveryCheck } from "./recovery.ts";
-import { StateSpace } from "./space.ts";
+import type { ExploreOptions } from "./options.ts";
 import { type Permutation, permuteInput } from "./permute.ts";
+import { RecoveryCheck } from "./recovery.ts";
+import { runInput } from "./run_input.ts";
+import { whyDiscardIsUnsound, whyNotSymmetric } from "./soundness.ts";
+import { StateSpace } from "./space.ts";
+import { initialHost } from "./start_host.ts";
 import { Symmetry } from "./symmetry.ts";
-import { type TracedAction, traceOf } from "./trace.ts";
 import { Transitions } from "./transitions.ts";
 import { viewOf } from "./view.ts";
 
@@ -294,4 +305,69 @@ function composePermutations(names: Permutation, renaming: Permutation): Permuta
   const after = new Array<number>(names.length);
   for (let i = 0; i < names.length; i++) after[renaming[i] - 1] = names[i];
   return after;
+}
+
+// ---- Invariants ----
+// The invariants that the model checker verifies.
+
+/** The names of all invariants that every exploration checks. */
+const EXPLORED_INVARIANTS: readonly string[] = [
+  ELECTION_SAFETY,
+  LEADER_COMPLETENESS,
+  WHOLE_LOGS_MATCH,
+  LINEARIZABLE_READS,
+  ONE_LEASE,
+  DISK_INVARIANTS.start,
+  DISK_INVARIANTS.writes,
+  DISK_INVARIANTS.promises,
+  DISK_INVARIANTS.stable,
+  DISK_INVARIANTS.commits,
+  ...STEP_CHECKS.map(({ name }) => name),
+];
+
+// ---- Trace ----
+// Replays a path through the state space to produce its description and per-node recordings.
+
+interface TracedAction {
+  /** The host's index. */
+  readonly node: number;
+  readonly input: Input;
+  readonly mode: Mode;
+}
+
+interface Run {
+  readonly node: Node;
+  readonly outbox: Outbox;
+  readonly steps: { message: Message; after: Node; outbox: Outbox }[];
+}
+
+/** Replays `actions`, starting from the hosts in `first`. */
+function traceOf(first: readonly Host[], actions: readonly TracedAction[], rules: HostRules): Trace {
+  const real: HostRules = { ...rules, keepsCounters: true };
+  const hosts = [...first];
+  const runs: Run[][] = hosts.map(({ node }) => [{ node, outbox: [], steps: [] }]);
+  const story = actions.map(({ node, input, mode }) => {
+    const before = hosts[node];
+    if (mode === "drop") return describeAction(before, input, mode, emptyOutcome(before));
+    const [outcome] = (input.type === "time" ? [...hosts.keys()] : [node]).map((node) => {
+      const outcome = runInput(hosts[node], input, real, {
+        interrupted: mode === "interrupted",
+        listener: (message, after, outbox) => runs[node].at(-1)?.steps.push({ message, after, outbox }),
+        restarted: (restarted, outbox) => runs[node].push({ node: restarted, outbox, steps: [] }),
+      });
+      hosts[node] = outcome.host;
+      return outcome;
+    });
+    return describeAction(before, input, mode, outcome);
+  });
+  const recorded: readonly (readonly RecordedRun[])[] = runs;
+  return { story: story.map((line, i) => `${i + 1}. ${capitalize(line)}`), runs: recorded };
+}
+
+function emptyOutcome(host: Host): HostOutcome {
+  return { host, sent: [], elected: 0, committed: [], reads: [], applied: [], violation: null };
+}
+
+function capitalize(line: string): string {
+  return line[0].toUpperCase() + line.slice(1);
 }

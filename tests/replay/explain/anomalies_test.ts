@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import type { Entry } from "../../../core/mod.ts";
 import { indexHistory } from "../../../effects/replay/explain/entry_history.ts";
-import { findOverwrittenEntries } from "../../../effects/replay/explain/overwritten_entries.ts";
+import { findOverwrittenEntries } from "../../../effects/replay/explain/anomalies.ts";
 import { explainLeadership, explainOddities, linesOfSentences, position } from "../../../effects/replay/mod.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";

@@ -1,8 +1,7 @@
 /** Explaining the leaders and in-flight writes of a time range. */
 import { assertEquals } from "@std/assert";
 import { linesOfSentences } from "../../../effects/replay/mod.ts";
-import { explainRange } from "../../../effects/replay/explain/time_range.ts";
-import { writeLatenciesIn } from "../../../effects/replay/explain/write_latency.ts";
+import { explainRange, writeLatenciesIn } from "../../../effects/replay/explain/time_range.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { timelineOf } from "../stories/chaos.ts";
 import { LEADER_PARTITIONED, runsIn, timelineIn } from "../stories/stories.ts";

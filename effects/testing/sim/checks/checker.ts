@@ -4,19 +4,19 @@
  * @module
  */
 import type { NodeId } from "../../../../core/entry.ts";
+import { equalBytes } from "../../../runtime/bytes.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
-import type { ClientContext } from "../clients/simulated_nodes.ts";
-import { OperationLog, strictlyIncreasingTime } from "../../history/operation_log.ts";
+import type { ClientOperation, Write } from "../../history/client_operation.ts";
+import { OperationLog, strictlyIncreasingTime, WRITE_MODES } from "../../history/operation_log.ts";
 import { Requests } from "../clients/requests.ts";
+import { type ClientContext, simulatedClient } from "../clients/simulated_nodes.ts";
 import type { SimWorld } from "../workload.ts";
 import type { ReportViolation } from "./guarantees.ts";
-import { RealTimeOrderCheck } from "./order.ts";
-import { checkRecovery } from "./recovery.ts";
+import { describeOperation, RealTimeOrderCheck } from "./order.ts";
+import { applySingle, checkAgainstReference } from "./reference_machine.ts";
 import { Replicas } from "./replicas.ts";
-import { checkAllReplies, checkReplies } from "./replies.ts";
-import { checkAgainstReference } from "./reference_machine.ts";
 import type { Sequence } from "./sequence.ts";
-import { checkFinalStates } from "./states.ts";
+import { deepEqual, show } from "./values.ts";
 
 export class Checker<Command, Reply, Query, Answer> {
   /** The client history. */
@@ -80,4 +80,158 @@ export class Checker<Command, Reply, Query, Answer> {
     const sentence = app.judge?.(operations) ?? null;
     if (sentence !== null) report("Application", sentence);
   }
+}
+
+// ---- Recovery ----
+// Checks that every node serves every kind of client soon after the faults end.
+
+/** The time allowed for recovery, in election timeouts. */
+const RECOVERY_TIMEOUTS = 30;
+
+/** Writes and reads on every node in each write mode, retrying until success or the deadline. */
+async function checkRecovery<C, R, Q, A>(
+  context: ClientContext<C, R, Q, A>,
+  report: ReportViolation,
+): Promise<void> {
+  const { world } = context;
+  const began = world.clock.now();
+  const limitMs = RECOVERY_TIMEOUTS * world.plan.electionMs;
+  const numberOf = (id: number, mode: number): number => world.plan.clients + 1 + mode + WRITE_MODES.length * id;
+  const [first, last] = [numberOf(1, 0), numberOf(world.hosts.length, WRITE_MODES.length - 1)];
+  world.tell(`Every node is asked to write and to read, by clients ${first} to ${last}.`);
+  await Promise.all(world.hosts.map(async ({ id }) => {
+    for (const [i, mode] of WRITE_MODES.entries()) {
+      // Use a client ID that the workload does not use.
+      const { client, nodes } = simulatedClient(numberOf(id, i), mode, context);
+      for (const what of ["write", "read"] as const) {
+        if (!await served(id, (node) => client[what](nodes.endpoint(node)))) {
+          const ms = Math.round(world.clock.now() - began);
+          report("Recovery", `node ${id} has not answered a ${what} for ${ms} ms after healing`);
+          return;
+        }
+      }
+    }
+  }));
+
+  type Ask = (node: NonNullable<(typeof world.hosts)[number]["raft"]>) => Promise<boolean>;
+
+  async function served(id: number, ask: Ask): Promise<boolean> {
+    for (;;) {
+      const host = world.hosts.find((host) => host.id === id);
+      if (host === undefined || host.gone || world.failed) return true;
+      if (host.raft !== null && await ask(host.raft)) return true;
+      if (world.clock.now() > began + limitMs) return false;
+      await world.sleep(world.plan.heartbeatMs);
+    }
+  }
+}
+
+// ---- Replies ----
+// Checks the replies that clients have received.
+
+/** Checks the replies to all writes. `Sequence` has already checked that no command is applied twice. */
+export function checkAllReplies<C, R, Q, A>(
+  operations: readonly ClientOperation<C, R, Q, A>[],
+  sequence: Sequence<C>,
+  report: ReportViolation,
+): void {
+  for (const operation of operations) if (operation.type === "Write") checkReplies(operation, sequence, report);
+}
+
+/** Checks the responses to one write against the applied sequence. */
+function checkReplies<C, R>(operation: Write<C, R>, sequence: Sequence<C>, report: ReportViolation): void {
+  const position = sequence.positionOf(operation.number);
+  if (operation.ok === false && position > 0) {
+    report(
+      "Rejected Is Not Applied",
+      `${describeOperation(operation)} was rejected but applied as command ${position}`,
+    );
+  }
+  for (const { node, reply, bytes } of operation.replies) {
+    if (position === 0) {
+      report("Lasting Writes", `node ${node} acknowledged ${describeOperation(operation)}, but no node has applied it`);
+    } else if (!equalBytes(bytes, sequence.commands[position - 1].reply)) {
+      const sentence = `node ${node} replied ${show(reply)} to ${
+        describeOperation(operation)
+      }, but the state machine gave a different reply`;
+      report("Right Replies", sentence);
+    }
+  }
+}
+
+// ---- States ----
+// Checks that all nodes and their snapshots have the same final state, by comparing their query results and their
+// replies to further commands.
+
+/** The number of random commands and queries used to compare two states. */
+const PROBE_COUNT = 5;
+
+/** Compares each replica with the reference machine, which has applied all commands. Mutates the reference machine. */
+async function checkFinalStates<C, R, Q, A>(
+  world: SimWorld<C, R, Q, A>,
+  replicas: Replicas<C, R, Q, A>,
+  reference: StateMachine<C, R, Q, A>,
+  report: ReportViolation,
+): Promise<void> {
+  const { app, clock } = world;
+  const random = world.chance("probes");
+  const { commands, passed } = replicas.sequence;
+  const count = commands.length;
+  const time = Math.max(commands.at(-1)?.time ?? 0, passed.at(-1)?.time ?? 0);
+  const copies: NamedMachine<C, R, Q, A>[] = [];
+  for (const { id, raft, gone } of world.hosts) {
+    const watched = replicas.newest(id);
+    if (raft === null || gone || watched === undefined) continue;
+    if (watched.done !== count) {
+      report("Lasting Writes", `node ${id} has applied ${watched.done} of ${count} commands at the end of the run`);
+      return;
+    }
+    const restored = app.machine({ clock, random: world.chance(`the snapshot of node ${id}`) });
+    await restored.restore(watched.machine.snapshot(), { index: Math.max(count, watched.index), records: [] });
+    copies.push({ name: `node ${id}`, machine: watched.machine }, {
+      name: `a snapshot of node ${id}`,
+      machine: restored,
+    });
+  }
+  for (let probe = 0; probe < PROBE_COUNT; probe++) await compareAnswers(app.query?.bind(app), reference, copies);
+  const restored = copies.filter((_, i) => i % 2 === 1); // the live state machines must not be mutated
+  for (let probe = 1; probe <= PROBE_COUNT; probe++) {
+    await compareReplies(app.command(random), 2 * count + probe);
+    await compareAnswers(app.query?.bind(app), reference, restored);
+  }
+
+  async function compareAnswers(
+    ask: ((from: typeof random) => Q) | undefined,
+    machine: typeof reference,
+    others: readonly NamedMachine<C, R, Q, A>[],
+  ): Promise<void> {
+    if (ask === undefined) return;
+    const query = ask(random);
+    const answer = await machine.query(query, { time });
+    for (const other of others) {
+      const theirs = await other.machine.query(query, { time });
+      if (deepEqual(answer, theirs)) continue;
+      report(
+        "Equal Replicas",
+        `at the end of the run, ${other.name} answers ${show(theirs)} to ${show(query)}, expected ${show(answer)}`,
+      );
+    }
+  }
+
+  async function compareReplies(command: C, index: number): Promise<void> {
+    const reply = await applySingle(reference, command, { index, time });
+    for (const { name, machine } of restored) {
+      const theirs = await applySingle(machine, command, { index, time });
+      if (equalBytes(reply, theirs)) continue;
+      const sentence = `at the end of the run, ${name} replies ${show(theirs)} to ${show(command)}, expected ${
+        show(reply)
+      }`;
+      report("Equal Replicas", sentence);
+    }
+  }
+}
+
+interface NamedMachine<C, R, Q, A> {
+  readonly name: string;
+  readonly machine: StateMachine<C, R, Q, A>;
 }

@@ -11,7 +11,6 @@ import type { Found } from "../../../runtime/storage/storage.ts";
 import type { HostView } from "../../invariants/mod.ts";
 import type { HostEnvironment } from "./environment.ts";
 import { commitOf, inspectDisk } from "./inspect.ts";
-import { KnownMembers } from "./known_members.ts";
 
 interface AuditedHost extends HostView {
   readonly disk: MemoryDisk;
@@ -72,5 +71,40 @@ export class DiskAudit {
       "Members are remembered",
       `node ${id} has forgotten the data directory ID of node ${forgotten}`,
     );
+  }
+}
+
+// ---- Known members ----
+// Checks that a node remembers its peers' data directory IDs after a crash. Otherwise a member could return with an
+// empty disk and vote twice.
+
+/** The last state of a node before its process ended. */
+interface FinalState {
+  /** The last entry that was applied. */
+  readonly applied: number;
+  /** The configuration at that index. */
+  readonly configuration: { readonly members: readonly NodeId[] };
+}
+
+/** Compares the peers that a node has recorded before and after a crash. */
+export class KnownMembers {
+  #known: readonly NodeId[] = [];
+  #applied = -1;
+  #members: readonly NodeId[] = [];
+
+  /** Keeps the configuration with the highest applied index, because a restarted node replays older ones. */
+  processEnded({ applied, configuration: { members } }: FinalState): void {
+    if (applied < this.#applied) return;
+    const before = this.#members;
+    this.#members = applied === this.#applied ? members.filter((id) => before.includes(id)) : members;
+    this.#applied = applied;
+  }
+
+  /** The previously recorded members that are missing from `found`. */
+  forgotten(found: Iterable<NodeId>): readonly NodeId[] {
+    const known = [...found];
+    const before = this.#known;
+    this.#known = known;
+    return before.filter((id) => this.#members.includes(id) && !known.includes(id));
   }
 }

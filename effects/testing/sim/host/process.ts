@@ -15,11 +15,10 @@ import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import { fileStorage } from "../../../runtime/storage/file_storage.ts";
 import type { OpenTransport, Transport } from "../../../runtime/transport/transport.ts";
 import type { MachineContext } from "../app.ts";
+import { addressOf, type HostEnvironment } from "./environment.ts";
 import type { Gate } from "./gate.ts";
-import { gatedNode } from "./gated_node.ts";
 import { gatedTransport } from "./gated_transport.ts";
 import { DATA_DIR, SEGMENT_BYTES, VOLUME_BYTES } from "./inspect.ts";
-import { addressOf, type HostEnvironment } from "./environment.ts";
 
 export interface ProcessParts<Command, Reply, Query, Answer> {
   readonly host: HostView & { node: Node | null; readonly timeScale: number; readonly priority: number };
@@ -155,4 +154,39 @@ function onVolume(disk: MemoryDisk): MemoryDisk {
     return limited && { freeBytes: limited.freeBytes, totalBytes: Math.max(limited.totalBytes, VOLUME_BYTES) };
   };
   return { ...disk, space };
+}
+
+// ---- Gated node ----
+// Wraps a node so that client requests wait while its process is paused.
+
+function gatedNode<Command, Reply, Query, Answer>(
+  node: RaftNode<Command, Reply, Query, Answer>,
+  gate: Gate,
+): RaftNode<Command, Reply, Query, Answer> {
+  async function passed<A>(ask: () => Promise<A>): Promise<A> {
+    if (gate.frozen) await gate.passed();
+    return await ask();
+  }
+  return {
+    id: node.id,
+    journal: node.journal,
+    stopped: node.stopped,
+    status: () => node.status(),
+    events: () => node.events(),
+    watch: (options) => node.watch(options),
+    propose: (command, options) => passed(() => node.propose(command, options)),
+    read: (query, options) => passed(() => node.read(query, options)),
+    now: () => node.now(),
+    barrier: (options) => passed(() => node.barrier(options)),
+    resetTime: (options) => passed(() => node.resetTime(options)),
+    openSession: (options) => passed(() => node.openSession(options)),
+    whileLeader: (work, options) => passed(() => node.whileLeader(work, options)),
+    setLeaderPriority: (priority) => node.setLeaderPriority(priority),
+    transferLeadership: (to, options) => passed(() => node.transferLeadership(to, options)),
+    changeMembers: (changes, options) => passed(() => node.changeMembers(changes, options)),
+    compact: () => passed(() => node.compact()),
+    backup: (options) => passed(() => node.backup(options)),
+    repairFrom: node.repairFrom?.bind(node),
+    close: (options) => node.close(options),
+  };
 }

@@ -7,7 +7,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { checkAgainstReference } from "../../../../effects/testing/sim/checks/reference_machine.ts";
 import { RealTimeOrderCheck } from "../../../../effects/testing/sim/checks/order.ts";
 import type { Judgement } from "../../../../effects/testing/sim/checks/guarantees.ts";
-import { checkAllReplies } from "../../../../effects/testing/sim/checks/replies.ts";
+import { checkAllReplies } from "../../../../effects/testing/sim/checks/checker.ts";
 import type { ClientOperation, Read, Write } from "../../../../effects/testing/history/client_operation.ts";
 import { Sequence } from "../../../../effects/testing/sim/checks/sequence.ts";
 import { counter } from "../../../examples/counter.ts";

@@ -6,7 +6,7 @@ import { Log } from "../../../../core/log.ts";
 import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
 import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
-import { KnownMembers } from "../../../../effects/testing/sim/host/known_members.ts";
+import { KnownMembers } from "../../../../effects/testing/sim/host/disk_audit.ts";
 import { randomStream } from "../../../../effects/testing/trials/random_stream.ts";
 import { Trace } from "../../../../effects/testing/sim/observe/trace.ts";
 import { firstAlteredIndex, pickByte } from "../../../../effects/testing/sim/host/corruption.ts";
