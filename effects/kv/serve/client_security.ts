@@ -22,6 +22,8 @@ import type { RaftKvSettings } from "./settings.ts";
 /** As for peer certificates. */
 const RELOAD_MS = 10_000;
 
+const MUST_DIFFER = "The token, the read-only token and the admin token must differ.";
+
 export interface ClientSecurity extends Tokens {
   /** Returns the current certificate. Undefined without TLS. */
   readonly tls: (() => ServerCertificate) | undefined;
@@ -42,14 +44,11 @@ export function clientSecurity(
     E.apSW("readToken", tokenIn(settings.readTokenFile)),
     E.apSW("adminToken", tokenIn(settings.adminTokenFile)),
     E.apSW("source", certificateSource(settings, clock, logger)),
-    E.filterOrElseW(
-      ({ adminToken, readToken, token }) => {
-        const secrets = [token, readToken, adminToken].flatMap((read) => O.toUndefined(read()) ?? []);
-        return new Set(secrets).size === secrets.length;
-      },
-      () => new BadInput("The token, the read-only token and the admin token must differ."),
+    E.bindW(
+      "tokens",
+      ({ adminToken, readToken, token }) => distinctTokens([token, readToken, adminToken], clock, logger),
     ),
-    E.map(({ source, ...tokens }): ClientSecurity => ({
+    E.map(({ source, tokens }): ClientSecurity => ({
       ...tokens,
       tls: source && (() => ({ certificate: source.current.cert, key: source.current.key, ca: source.current.ca })),
       watch(changed) {
@@ -62,6 +61,33 @@ export function clientSecurity(
       },
     })),
   );
+}
+
+/**
+ * Keeps the three tokens distinct: a token in two files would get the higher rights. They are adopted together, so that
+ * two files can also swap their tokens.
+ */
+function distinctTokens(
+  getters: readonly (() => Option<string>)[],
+  clock: Clock,
+  logger: Logger,
+): Either<Problem, Tokens> {
+  const log = limitRepeats(logger, { clock, everyMs: 60_000 });
+  const load = (): readonly Option<string>[] => getters.map((get) => get());
+  const areDistinct = (tokens: readonly Option<string>[]): boolean => {
+    const secrets = tokens.flatMap((token) => O.toUndefined(token) ?? []);
+    return new Set(secrets).size === secrets.length;
+  };
+  let current = load();
+  if (!areDistinct(current)) return E.left(new BadInput(MUST_DIFFER));
+  const getter = (i: number) => (): Option<string> => {
+    const loaded = load();
+    if (loaded.every((token, j) => O.toUndefined(token) === O.toUndefined(current[j]))) return current[i];
+    if (areDistinct(loaded)) current = loaded;
+    else log.log("warn", `${MUST_DIFFER} Keeping the previous tokens.`);
+    return current[i];
+  };
+  return E.right({ token: getter(0), readToken: getter(1), adminToken: getter(2) });
 }
 
 function certificateSource(

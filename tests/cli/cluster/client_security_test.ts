@@ -9,6 +9,7 @@ import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import type { RaftKvSettings } from "../../../effects/kv/serve/settings.ts";
 import { httpServer, respServer } from "../../../effects/kv/mod.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { rightsOf } from "../../../effects/runtime/http/token.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import { ReplyError, RespClient } from "../../../effects/testing/processes/resp_client.ts";
@@ -153,4 +154,30 @@ Deno.test(withNodes("serve refuses client security options that would not protec
     const started = await world.tryToStart({ id: "1", cluster: world.cluster(1), store: "memory", ...flags });
     assertStringIncludes(E.isLeft(started) ? started.left.message : "started", why);
   }
+}));
+
+Deno.test(withNodes("a reload never gives one token two roles", async (world) => {
+  const paths = ["read", "write", "admin"].map((name) => world.path(name));
+  const [clock, warnings] = [new SimulatedClock(), [] as string[]];
+  const rotate = async (...secrets: string[]): Promise<void> => {
+    for (const [i, path] of paths.entries()) {
+      await Deno.writeTextFile(path, secrets[i]);
+      await Deno.utime(path, 0, new Date(clock.now() + 1_000));
+    }
+    await clock.advance(1_000);
+  };
+  await rotate("a", "b", "c");
+  const settings = { readTokenFile: paths[0], tokenFile: paths[1], adminTokenFile: paths[2] } as RaftKvSettings;
+  const security = right(clientSecurity(settings, clock, {
+    log: (level, message) => void (level === "warn" && warnings.push(message)),
+  }));
+  const rights = (): string => [..."abc"].map((secret) => rightsOf(security, (token) => token === secret)).join(" ");
+  for (const secrets of ["aac", "aba", "abb", "bbc", "cbc"]) {
+    await rotate(...secrets);
+    assertEquals(rights(), "read write admin", secrets);
+  }
+  assertEquals(warnings.length, 1);
+  assertStringIncludes(warnings[0], "must differ");
+  await rotate("b", "a", "d");
+  assertEquals(rights(), "write read none");
 }));
