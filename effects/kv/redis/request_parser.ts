@@ -144,11 +144,15 @@ export class RequestParser {
     if (first !== DOLLAR) return this.#failed(`expected '$', got '${String.fromCharCode(first)}'`);
     const length = this.#readNumber("too big bulk count string");
     if (length === null) return false;
-    if (Number.isNaN(length) || length < 0 || length > this.#limits.maxBulkBytes) {
-      return this.#failed("invalid bulk length");
+    if (Number.isNaN(length) || length < 0) return this.#failed("invalid bulk length");
+    const { maxBulkBytes, maxRequestBytes } = this.#limits;
+    if (length > maxBulkBytes) {
+      return this.#failed(`invalid bulk length: a word must be at most ${maxBulkBytes} bytes, got ${length}`);
     }
     if (!authenticated && length > UNAUTHENTICATED_BULK_BYTES) return this.#failed("unauthenticated bulk length");
-    if (this.#size + length > this.#limits.maxRequestBytes) return this.#failed("too big request");
+    if (this.#size + length > maxRequestBytes) {
+      return this.#failed(`too big request: its words must total at most ${maxRequestBytes} bytes`);
+    }
     this.#announced = length;
     this.#size += length;
     return true;

@@ -61,6 +61,8 @@ for (const reason of REASONS) {
   Deno.test(`a request rejected for ${reason} is reported as not executed`, async () => {
     const expected = reason === "Overloaded"
       ? `-OVERLOADED not executed: too many requests are pending${CLUE}\r\n`
+      : reason === "TooLarge"
+      ? `-REJECTED TooLarge not executed: a write must fit in one log entry (8 MiB by default); split it${CLUE}\r\n`
       : `-REJECTED ${reason}${CLUE}\r\n`;
     const redis = new TestClient();
     redis.node.failure = O.some(rejection(reason));
