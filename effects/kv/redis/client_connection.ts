@@ -5,7 +5,7 @@
  */
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { CommandTable } from "../engine/command_table.ts";
-import { NOTHING, type RespReply } from "../engine/reply.ts";
+import { error, NOTHING, type RespReply } from "../engine/reply.ts";
 import type { UnreadReplies } from "./client_memory.ts";
 import { isSubscribed } from "./client_state.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
@@ -114,7 +114,7 @@ export class Connection {
         this.#handler.received(count);
       } else {
         // A blocked client that has disconnected must not consume an element.
-        if (client.unblock !== undefined) this.#input.watchForEnd(() => client.unblock && this.#leave());
+        if (client.unblock !== undefined) this.#input.watchForEnd((why) => this.#endBlocking(why));
         await this.#nextProgress();
       }
     }
@@ -149,6 +149,15 @@ export class Connection {
     this.#requestFlush();
     if (this.#stopping && this.#isDone()) this.close();
     else this.#wake();
+  }
+
+  #endBlocking(why: "closed" | "full"): void {
+    const { client, server: { limits: { maxUnansweredBytes } } } = this.#context;
+    if (client.unblock === undefined) return;
+    if (why === "closed") return this.#leave();
+    client.unblock(
+      error(`UNBLOCKED a waiting client may send at most ${maxUnansweredBytes} bytes of further requests`),
+    );
   }
 
   #leave(): void {

@@ -50,7 +50,7 @@ export class ReadAhead {
   #buffered: Bytes = NO_BYTES;
   #pending: Promise<void> | undefined;
   #hasEnded = false;
-  #onEnd: (() => void) | undefined;
+  #onEnd: ((why: "closed" | "full") => void) | undefined;
 
   constructor(socket: Socket, maxBytes: number) {
     this.#socket = socket;
@@ -69,11 +69,12 @@ export class ReadAhead {
     return Promise.resolve(taken.length);
   }
 
-  /** Calls `onEnd` if the peer disconnects before the next `read`. */
-  watchForEnd(onEnd: () => void): void {
+  /** Calls `onEnd` if the peer disconnects before the next `read`, or if the buffer is full, which hides a disconnect. */
+  watchForEnd(onEnd: (why: "closed" | "full") => void): void {
     this.#onEnd = onEnd;
-    if (this.#hasEnded) return onEnd();
-    if (this.#pending !== undefined || this.#buffered.length >= this.#maxBytes) return;
+    if (this.#hasEnded) return onEnd("closed");
+    if (this.#buffered.length >= this.#maxBytes) return onEnd("full");
+    if (this.#pending !== undefined) return;
     const chunk = new Uint8Array(Math.max(1_024, this.#buffered.length));
     this.#pending = this.#socket.read(chunk).catch(() => null).then((count) => {
       this.#pending = undefined;

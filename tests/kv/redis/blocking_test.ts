@@ -49,6 +49,15 @@ describe("a blocked client", () => {
     assertEquals([await ask(other, "CLIENT UNBLOCK 1\n"), take(first), take(second)], [":1", "*-1", "*-1"]);
   });
 
+  withClients("stops waiting once its pipeline could hide a disconnect", async (_, client, writer) => {
+    const value = "v".repeat(600_000);
+    const set = `*3\n$3\nSET\n$1\nk\n$${value.length}\n${value}\n`;
+    await ask(client, "BLPOP l 0\n");
+    const replies = await ask(client, set.repeat(4));
+    assertEquals([await ask(writer, "RPUSH l a\n"), await ask(writer, "LLEN l\n")], [":1", ":1"]);
+    assertMatch(replies + take(client), /^-UNBLOCKED .* at most 1048576 bytes .*\+OK/);
+  });
+
   withClients("consumes nothing after it disconnects", async (_, client, writer) => {
     await ask(client, "BLPOP l 0\n");
     client.end();
