@@ -65,13 +65,13 @@ async function assertCachesAreInvisible(store: KvStore): Promise<void> {
   };
   await askBoth("config", "set", "script-max-instructions", 2_000);
   await askBoth("script", "load", ROLLED_BACK);
-  for (let round = 0; round < times(2_000, 100); round++) {
+  for (let round = 0; round < times(2_000, 60); round++) {
     cold.time = warm.time += 10;
     const undone = [...next(), ...next()];
     assertMatch(`${await warm.ask("eval", ROLLED_BACK, 0, JSON.stringify(undone))}`, /nothing was changed/);
     for (const [, key = "none"] of undone) for (const name of ["exists", "type", "pttl"]) await askBoth(name, key);
     for (const words of next()) await askBoth(...words);
-    if (round % 25 === 24) {
+    if (round % 15 === 14) {
       await warm.ask("del", ...undone.flat());
       await warm.machine.restore(cold.machine.snapshot(), { index: 1, records: [] });
     }

@@ -38,8 +38,8 @@ const CASES: readonly (readonly [name: string, script: string, result: unknown, 
   ],
   [
     "closures in a loop",
-    "local t = {} for i = 1, 2 do local x = slow(i) t[i] = function() x = x + " +
-    "5 return x end end return {t[1](), t[2](), t[1]()}",
+    "local t = {} for i = 1, 2 do local x = slow(i) t[i] = function() x = x + 5 " +
+    "return x end end return {t[1](), t[2](), t[1]()}",
     [6, 7, 11],
     10_208,
   ],
