@@ -38,6 +38,8 @@ export function symmetricInt(word: Bytes): number {
 }
 
 export function float(word: Bytes, otherwise: string | ErrorReply = NOT_A_FLOAT): number {
+  const small = parseSafe(word, 0, word.length);
+  if (!Number.isNaN(small)) return small;
   const digits = asLatin1(word);
   const value = parseDouble(digits) ?? NaN;
   const isOutOfRange = value === 0 ? /^[^ep]*[1-9]/i.test(digits) : !Number.isFinite(value) && !/inf/i.test(digits);

@@ -1,5 +1,5 @@
 /**
- * Adapts fengari's compiler and virtual machine (Lua 5.3) to deterministic, metered Lua 5.1. Its modules copy each
+ * Adapts fengari's compiler and runtime (Lua 5.3) to deterministic, metered Lua 5.1. Its modules copy each
  * other's exports as they load, so they are loaded and patched one at a time. Its standard library is not used.
  *
  * @module

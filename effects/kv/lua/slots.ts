@@ -14,6 +14,7 @@ export interface Slot {
 
 /** fengari's type tags. */
 export const NIL = 0, BOOLEAN = 1, USERDATA = 2, NUMBER = 3, TABLE = 5, LUA_FUNCTION = 6, THREAD = 8, STRING = 20;
+export const NATIVE_FUNCTION = 22;
 
 /** Where an interpreter object caches its `Reference`, which must be unique to serve as a table key. */
 const REFERENCE = Symbol("reference");

@@ -16,6 +16,7 @@ import {
   BOOLEAN,
   LUA_FUNCTION,
   LuaString,
+  NATIVE_FUNCTION,
   NIL,
   NUMBER,
   readSlot,
@@ -73,6 +74,8 @@ const enum Op {
 const FIRST_CONSTANT = 256;
 const ALL_RESULTS = -1;
 const ITEMS_PER_SET_LIST = 50;
+/** The free stack slots that a library function can rely on. */
+const NATIVE_SLOTS = 20;
 const OBJECT_BYTES = 64;
 
 /** Replaces fengari's `CallInfo`, whose numbers start as NaN, which makes V8 box them. */
@@ -96,6 +99,15 @@ class Frame {
 
 export function pushFrame(thread: Untyped): Frame {
   return thread.ci = thread.ci.next = new Frame(thread.ci);
+}
+
+function openFrame(thread: Untyped, at: number, results: number, top: number): Frame {
+  const frame = pushFrame(thread);
+  frame.func = thread.stack[at];
+  frame.funcOff = at;
+  frame.nresults = results;
+  frame.top = top;
+  return frame;
 }
 
 /** Returns the function that runs a thread until its current Lua function returns. */
@@ -342,20 +354,22 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
   /** Calls the value at `at`. Returns true if it is a Lua function, which has yet to run, and false if it has run. */
   function enter(thread: Untyped, at: number, results: number): boolean {
     const callee: Slot = thread.stack[at];
+    if (callee.type === NATIVE_FUNCTION) {
+      luaD_checkstack(thread, NATIVE_SLOTS);
+      openFrame(thread, at, results, thread.top + NATIVE_SLOTS);
+      const count = callee.value(thread);
+      leave(thread, thread.top - count, count);
+      return false;
+    }
     if (callee.type !== LUA_FUNCTION || callee.value.p.is_vararg) return !luaD_precall(thread, at, results);
     const { code, maxstacksize, numparams } = callee.value.p;
     luaD_checkstack(thread, maxstacksize);
     const firstMissing = thread.top;
     setTop(thread, at + 1 + maxstacksize);
     for (let i = firstMissing; i <= at + numparams; i++) set(thread.stack[i], NIL, null);
-    const frame = pushFrame(thread);
-    frame.func = callee;
-    frame.funcOff = at;
-    frame.nresults = results;
-    frame.top = thread.top;
+    const frame = openFrame(thread, at, results, thread.top);
     frame.l_base = at + 1;
     frame.l_code = code;
-    frame.l_savedpc = 0;
     frame.callstatus = CIST_LUA;
     return true;
   }

@@ -9,6 +9,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { Reader } from "../../runtime/wire/reader.ts";
 import { WireError } from "../../runtime/wire/wire_error.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
+import { parseSafe } from "../engine/integer.ts";
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
 
 /** A sign and 19 digits. */
@@ -27,6 +28,8 @@ export function isInt64(n: bigint): boolean {
 /** Returns none unless `bytes` is a canonical decimal integer that fits in 64 bits. */
 export function parseInt64(bytes: Bytes): Option<bigint> {
   if (bytes.length > MAX_LENGTH) return O.none;
+  const small = parseSafe(bytes, 0, bytes.length);
+  if (!Number.isNaN(small)) return O.some(BigInt(small));
   const text = asLatin1(bytes).replace(BOM, "");
   if (!DECIMAL.test(text)) return O.none;
   const n = BigInt(text);

@@ -66,6 +66,17 @@ export function spliced({ items, payload }: Leaf, at: number, count: number, ite
     : leaf(items.toSpliced(at, count, item), rest + item.key.length + item.value.length);
 }
 
+/** Replaces the child at `at` with `parts`, without visiting the other children. */
+export function withChildren({ items, payload, count }: Branch, at: number, parts: readonly Child[]): Branch {
+  const added = branch(parts);
+  return {
+    isLeaf: false,
+    items: items.toSpliced(at, 1, ...parts),
+    payload: payload - items[at].key.length + added.payload,
+    count: count - items[at].count + added.count,
+  };
+}
+
 /** Stands for a page that is not stored. */
 export const EMPTY_PAGE: Page = leaf([]);
 

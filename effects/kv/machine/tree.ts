@@ -12,7 +12,18 @@ import { commonPrefix } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
 import { StoreFailure } from "../store/store.ts";
 import type { Journal } from "./journal.ts";
-import { branch, type Child, EMPTY_PAGE, type Leaf, leaf, type Page, type Pages, spliced } from "./pages.ts";
+import {
+  type Branch,
+  branch,
+  type Child,
+  EMPTY_PAGE,
+  type Leaf,
+  leaf,
+  type Page,
+  type Pages,
+  spliced,
+  withChildren,
+} from "./pages.ts";
 
 const MAX_ITEMS = 32;
 const MAX_PAYLOAD_BYTES = 2_048;
@@ -22,7 +33,7 @@ export const ITEM_BYTES = 250;
 /** A branch on the path to a leaf, and the position of the child that was followed. */
 interface Ancestor {
   readonly id: number;
-  readonly children: readonly Child[];
+  readonly page: Branch;
   readonly at: number;
 }
 
@@ -61,7 +72,7 @@ export class Tree {
   /** The number of items whose key is less than `key`. */
   rank(key: Bytes): number {
     let { path, at: rank } = this.#seekKey(key);
-    for (const { children, at } of path) for (let i = 0; i < at; i++) rank += children[i].count;
+    for (const { page, at } of path) for (let i = 0; i < at; i++) rank += page.items[i].count;
     return rank;
   }
 
@@ -171,7 +182,7 @@ export class Tree {
         else high = middle;
       }
       if (page.isLeaf) return { path, id, page, at: low };
-      path.push({ id, children: page.items, at: low - 1 });
+      path.push({ id, page, at: low - 1 });
       id = page.items[low - 1].id;
     }
   }
@@ -183,7 +194,7 @@ export class Tree {
       if (page.isLeaf) return { path, id, page, at: rank };
       let at = 0;
       while (at < page.items.length - 1 && rank >= page.items[at].count) rank -= page.items[at++].count;
-      path.push({ id, children: page.items, at });
+      path.push({ id, page, at });
       id = page.items[at].id;
     }
   }
@@ -191,11 +202,11 @@ export class Tree {
   /** Replaces the items of a leaf, then splits pages and corrects counts up to the root. */
   #update({ path, id }: Position, page: Page): void {
     for (let level = path.length - 1; level >= 0; level--) {
-      const { children, at } = path[level];
-      const parts = this.#store(id, page, children[at].key);
-      if (parts.length === 1 && parts[0].count === children[at].count) return;
+      const { page: parent, at } = path[level];
+      const parts = this.#store(id, page, parent.items[at].key);
+      if (parts.length === 1 && parts[0].count === parent.items[at].count) return;
       id = path[level].id;
-      page = branch(children.toSpliced(at, 1, ...parts));
+      page = withChildren(parent, at, parts);
     }
     this.#pages.put(
       id,

@@ -76,7 +76,9 @@ export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): L
       const [table, first] = [args.table(1), args.int(2, 1)];
       const length = args.int(3, table.length) - first + 1;
       if (length + args.count > MAX_RESULTS) throw new LuaError("too many results to unpack");
-      return Array.from({ length }, (_, i) => table.get(first + i));
+      const values: Value[] = [];
+      for (let i = 0; i < length; i++) values.push(table.get(first + i));
+      return values;
     },
     tonumber: (args) => args.int(2, 10) === 10 ? toNumber(args.any(1)) : parseUnsigned(args.scanned(1), args.int(2)),
     *tostring(args, state): Task {
