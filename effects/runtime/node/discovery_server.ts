@@ -286,10 +286,11 @@ export class DiscoveryServer {
     const isEstablished = own.hasCommands && dateOf(clock) - own.foundedAt > ESTABLISHED_AFTER_MS;
     const isCertain = cluster.strangers.get(sighting.name)?.hasDialed || now - since >= DNS_CACHE_MS;
     if (why === null || (isEstablished && !isCertain)) return;
-    // Other namespaces use the same shared name. A cluster of IP addresses has nothing else in common with this one, so
-    // it counts only if the name leads to it for longer than a stale answer would.
-    const isNamesake = this.#sharedName !== undefined && [...answer.founders.values()].every(isStatic);
-    if (isNamesake && (sighting.name !== this.#sharedName || now - since < DNS_CACHE_MS)) return;
+    // Other namespaces use the same shared name, so a cluster counts only if the name leads to it for longer than a stale
+    // answer would. A sole founder that meets a cluster of named members does not wait: it has very likely started over.
+    const mayBeNamesake = this.#sharedName !== undefined &&
+      (identity.members.size > 1 || [...answer.founders.values()].every(isStatic));
+    if (mayBeNamesake && (sighting.name !== this.#sharedName || now - since < DNS_CACHE_MS)) return;
     this.#stop(
       own.clusterId,
       `Node ${identity.id} belongs to a second cluster (${own.clusterId}), which must not serve ` +
