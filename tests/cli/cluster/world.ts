@@ -18,16 +18,12 @@ import { type Reservation, reserveAddresses } from "../../../effects/testing/pro
 import { type RaftKvNode, startRaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { bytes } from "../../bytes.ts";
 import { right } from "../../either.ts";
-import { isGranted } from "../../permissions.ts";
+import { runsLongTests } from "../../long.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 
-/** Registers a test that gets a {@linkcode World}. */
+/** Defines a test that gets a {@linkcode World}. It is a long test, because its nodes run in real time. */
 export function withNodes(name: string, fn: (world: World) => Promise<void>): Deno.TestDefinition {
-  return {
-    name,
-    ignore: !isGranted("read", "write", "net", "env"),
-    fn: inWorld(fn),
-  };
+  return { name, ignore: !runsLongTests, fn: inWorld(fn) };
 }
 
 /** Runs `fn` with a new {@linkcode World} and cleans up afterwards. */
