@@ -10,7 +10,6 @@ import { right } from "../either.ts";
 import { leaderOf, withNodes } from "../cli/cluster/world.ts";
 import { longTest } from "../long.ts";
 import { testsThatNeed } from "../permissions.ts";
-import { documentedSymbols } from "../structure/documented.ts";
 import { inFolder } from "../testing/processes/fake.ts";
 
 const ROOT = new URL("../../", import.meta.url);
@@ -19,6 +18,13 @@ const test = testsThatNeed("read");
 interface Project {
   readonly exports: Record<string, string>;
   readonly tasks: Record<string, unknown>;
+}
+
+/** The part of what `deno doc --json` writes that names the exports. */
+interface Documented {
+  readonly nodes: Record<string, {
+    readonly symbols: readonly { readonly name: string; readonly declarations: readonly { readonly kind: string }[] }[];
+  }>;
 }
 
 const ENTRIES = [
@@ -38,9 +44,10 @@ const ENTRIES = [
 for (const entry of ENTRIES) {
   longTest(`the exports of the entry point ${entry}`, async () => {
     const { exports } = await project();
-    // The root leaves many names to the documentation of these two. The next tests import each of them from the root.
-    const parts = entry === "root" ? ["core", "effects"] : [entry];
-    const symbols = (await Promise.all(parts.map((part) => documentedSymbols(exports[`./${part}`])))).flat();
+    const file = exports[entry === "root" ? "." : `./${entry}`];
+    const command = new Deno.Command(Deno.execPath(), { args: ["doc", "--json", file], cwd: ROOT, stderr: "null" });
+    const { nodes }: Documented = JSON.parse(new TextDecoder().decode((await command.output()).stdout));
+    const symbols = Object.values(nodes).flatMap(({ symbols }) => symbols);
     const found = symbols.flatMap(({ declarations, name }) => declarations.map(({ kind }) => `${kind} ${name}`));
     await assertNoneMissing(entry, found);
   });

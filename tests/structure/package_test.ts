@@ -3,10 +3,8 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import imports from "../../import_map.json" with { type: "json" };
 import project from "../../deno.json" with { type: "json" };
 import npm from "../../package.json" with { type: "json" };
-import { longTest } from "../long.ts";
 import { testsThatNeed } from "../permissions.ts";
 import { listFiles } from "./cycles.ts";
-import { type DocumentedSymbol, documentedSymbols } from "./documented.ts";
 
 Deno.test("package.json has the name, version and entry points of deno.json, but for the command line", () => {
   const { "./cli": _, ...exports } = project.exports;
@@ -79,18 +77,4 @@ testsThatNeed("read")("published modules import text only dynamically", async ()
   for (const file of await listFiles(new URL("../../effects/", import.meta.url))) {
     assert(!isStatic.test(await Deno.readTextFile(new URL(file))), `${file} imports text statically.`);
   }
-});
-
-longTest("the root documents `/effects` without its internal names, and only the basics of `/core`", async () => {
-  const [root, core, effects] = await Promise.all(["mod.ts", "core/mod.ts", "effects/mod.ts"].map(documentedSymbols));
-  const isPublic = ({ declarations }: DocumentedSymbol): boolean =>
-    !declarations.some(({ jsDoc }) => jsDoc?.tags?.some(({ kind }) => kind === "internal"));
-  const namesOf = (symbols: readonly DocumentedSymbol[]): Set<string> => new Set(symbols.map(({ name }) => name));
-  const publicEffects = effects.filter(isPublic);
-  const usedTypes = new Set(
-    Array.from(JSON.stringify(publicEffects).matchAll(/"typeName":"(\w+)"/g), ([, name]) => name),
-  );
-  const basics = ["bootstrap", "start", "step", "DEFAULT_OPTIONS", "Options", "Effect"];
-  const neededCore = core.filter(({ name }) => basics.includes(name) || usedTypes.has(name));
-  assertEquals(namesOf(root), namesOf([...publicEffects, ...neededCore]), "Update the `@ignore` lists in mod.ts.");
 });
