@@ -1,5 +1,5 @@
 /** Backup, restore, recovery and restarts of real nodes. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { backupCommand, recoverCommand, restoreCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
@@ -72,12 +72,13 @@ longTest(
       assertEquals(await read(joined, 60), values(60));
       some(joined.node.status().lead);
 
-      // The lost nodes return and form a separate cluster, which must not affect this one.
+      // The lost nodes return. The recovered cluster must not be affected, and the old one must give way to it.
       const lost = await Promise.all(
         IDS.filter((lost) => lost !== `${id}`).map((id) => world.start({ id, cluster })),
       );
-      await write(await leaderOf(lost), 60, 70);
-      assertEquals(await read(survivor, 70), [...values(60), ...Array(10).fill("nothing")]);
+      const reason = await Promise.race(lost.map(({ node }) => node.stopped));
+      assertMatch(JSON.stringify(reason), /belongs to a second cluster .* that one was restored or recovered later/);
+      assertEquals(await read(survivor, 60), values(60));
       const names = [survivor, joined, ...lost].map(({ node }) => node.status().cluster);
       assertEquals([names[0] === names[1], names[2] === names[3], names[0] === names[2]], [true, true, false]);
       assertEquals(survivor.node.status().configuration.voters, [id, 4]);
