@@ -42,7 +42,10 @@ export interface Call {
   readonly watched?: readonly WatchedKey[];
   /** Marks the retry of a blocked request, which keeps waiting if a key has changed its type. Default: false. */
   readonly isRetry?: boolean;
-  /** Identifies the client of a blocking pop, so that nodes serve clients in order. It needs cluster version 4. */
+  /**
+   * Identifies the client of a blocking pop, so that nodes serve clients in order. If the popped key has a TTL, the
+   * reply is a `Push` of the pop's reply and the key's deadline. It needs cluster version 4.
+   */
   readonly ticket?: string;
   /** Overrides the default limits. */
   readonly limits?: CallLimits;

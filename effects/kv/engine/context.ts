@@ -68,6 +68,8 @@ export class Context {
   readonly space: KeySpace;
   readonly limits: CallLimits;
   isInScript = false;
+  /** The deadline of the key that a pop has chosen. */
+  poppedDeadline = Infinity;
   #random: Random | undefined;
 
   constructor(readonly environment: Environment, readonly commands: CommandTable<DataCommand>, readonly call: Call) {
@@ -152,9 +154,10 @@ export class Context {
   *firstOf(keys: readonly Bytes[], type: KeyType): Steps<Collection | undefined> {
     for (const key of keys) {
       yield;
-      if (this.call.isRetry && this.space.describe(key)?.type !== type) continue;
-      const found = this.find(key, type);
-      if (found.exists) return found;
+      const attributes = this.space.describe(key);
+      if (attributes === undefined || this.call.isRetry && attributes.type !== type) continue;
+      this.poppedDeadline = attributes.deadline;
+      return this.find(key, type);
     }
     return undefined;
   }

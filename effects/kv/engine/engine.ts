@@ -22,7 +22,7 @@ import type { Call } from "./call.ts";
 import { fitsArity } from "./command_table.ts";
 import { Context, type DataCommand, type Environment } from "./context.ts";
 import { LimitExceeded, unknownCommand, wrongArity } from "./errors.ts";
-import { error, type ErrorReply, list, NO_LIST, type RespReply, sizeOfReply } from "./reply.ts";
+import { error, type ErrorReply, integer, list, NO_LIST, type RespReply, sizeOfReply } from "./reply.ts";
 import { countSteps, isSteps, type Steps } from "./steps.ts";
 import { WaitingLines } from "./waiting_lines.ts";
 
@@ -131,6 +131,9 @@ export function* runCall(
       bytes += sizeOfReply(reply);
       if (bytes > MAX_REPLY_BYTES && (call.multi || reply.type !== "Bulk")) {
         throw new LimitExceeded(`the reply would be larger than ${MAX_REPLY_BYTES >> 20} MiB`);
+      }
+      if (call.ticket !== undefined && context.poppedDeadline < Infinity) {
+        return { type: "Push", items: [reply, integer(context.poppedDeadline)] };
       }
       if (!call.multi) return reply;
       replies.push(reply);

@@ -137,9 +137,9 @@ export class BlockedClients {
     const call = { ...this.#backend.callOf([request]), isRetry };
     if (!command.isWrite) return (await this.#backend.read([call], client.readOnly))[0];
     const withdrawn = (): RespReply | undefined => client.hasLeft ? NOTHING : isRetry ? waiter.result : undefined;
-    const reply = await this.#pops.pop({ ...call, ticket }, withdrawn);
-    if (!client.hasLeft) return reply;
-    await this.#pops.putBack(command, request, reply);
+    const popped = await this.#pops.pop({ ...call, ticket }, withdrawn);
+    if (!client.hasLeft) return popped.reply;
+    await this.#pops.putBack(command, request, popped);
     return NOTHING;
   }
 

@@ -30,8 +30,25 @@ const MAX_BYTES = 1 << 20;
 /** Giving up would lose the elements. Clients are disconnected much earlier if the cluster is unreachable. */
 const TIMEOUT_MS = 600_000;
 
-/** Returns a moved element, unless another client has taken it. ARGV: the element, LREM's count, the push command. */
-const MOVE_BACK = "if redis.call('lrem', KEYS[2], ARGV[2], ARGV[1]) > 0 then redis.call(ARGV[3], KEYS[1], ARGV[1]) end";
+/**
+ * Reverts a move, unless another client has taken the element, or a pop from a key with a TTL. KEYS: the source, and the
+ * destination of a move. ARGV: the deadline or 0, LREM's count, the command that adds the elements, and the elements.
+ */
+const PUT_BACK = `
+local isNew = redis.call('exists', KEYS[1]) == 0
+if KEYS[2] and redis.call('lrem', KEYS[2], ARGV[2], ARGV[4]) == 0 then return end
+for from = 4, #ARGV, 1000 do
+  local to = math.min(from + 999, #ARGV)
+  if ARGV[3] == 'zadd' then redis.call('zadd', KEYS[1], 'nx', unpack(ARGV, from, to))
+  else redis.call(ARGV[3], KEYS[1], unpack(ARGV, from, to)) end
+end
+if isNew and ARGV[1] ~= '0' then redis.call('pexpireat', KEYS[1], ARGV[1]) end`;
+
+interface Popped {
+  readonly reply: RespReply;
+  /** When the key was to expire, if it had a TTL. A pop that empties the key deletes the TTL with it. */
+  readonly deadline?: number;
+}
 
 interface QueuedCall {
   readonly call: Call;
@@ -53,16 +70,18 @@ export class Pops {
   }
 
   /** Executes a pop, unless `withdrawn` returns a reply before it is proposed. */
-  pop(call: Call, withdrawn: QueuedCall["withdrawn"]): Promise<RespReply> {
-    return new Promise((resolve) => {
+  async pop(call: Call, withdrawn: QueuedCall["withdrawn"]): Promise<Popped> {
+    const reply = await new Promise<RespReply>((resolve) => {
       this.#queue.push({ call, withdrawn, resolve });
       void this.#proposeAll();
     });
+    if (reply.type !== "Push" || reply.items[1].type !== "Integer") return { reply };
+    return { reply: reply.items[0], deadline: Number(reply.items[1].value) };
   }
 
   /** Reverts a pop whose reply cannot be delivered. */
-  async putBack(command: DataCommand, request: readonly Bytes[], popped: RespReply): Promise<void> {
-    const inverse = inverseOf(command, request, wordsIn(popped));
+  async putBack(command: DataCommand, request: readonly Bytes[], popped: Popped): Promise<void> {
+    const inverse = inverseOf(command, request, popped);
     if (inverse === undefined) return;
     const reply = await new Promise<RespReply>((resolve) => {
       this.#queue.unshift({ call: this.#backend.callOf([inverse]), withdrawn: () => undefined, resolve });
@@ -148,25 +167,31 @@ function wordsIn(general: RespReply): readonly Bytes[] {
   return "items" in reply ? reply.items.flatMap(wordsIn) : "bytes" in reply ? [reply.bytes] : [];
 }
 
-/** The request that reverts a blocking pop, given the strings in its reply. */
+/** The request that reverts a blocking pop. */
 function inverseOf(
   { name, group }: DataCommand,
   request: readonly Bytes[],
-  [first, ...elements]: readonly Bytes[],
+  { reply, deadline = 0 }: Popped,
 ): readonly Bytes[] | undefined {
+  const [first, ...rest] = wordsIn(reply);
   if (first === undefined) return undefined;
-  const pushTo = (isLeft: boolean): Bytes => fromLatin1(isLeft ? "lpush" : "rpush");
+  const script = (keys: readonly Bytes[], count: number, add: string, elements: readonly Bytes[]): readonly Bytes[] => [
+    ...["eval", PUT_BACK, `${keys.length}`].map(fromLatin1),
+    ...keys,
+    ...[`${deadline}`, `${count}`, add].map(fromLatin1),
+    ...elements,
+  ];
+  if (name === "blmove" || name === "brpoplpush") {
+    const fromLeft = name === "blmove" && isWord(request[3], "left");
+    const toLeft = name === "brpoplpush" || isWord(request[4], "left");
+    return script(request.slice(1, 3), toLeft ? 1 : -1, fromLeft ? "lpush" : "rpush", [first]);
+  }
   if (group !== "list") {
     // Members and scores alternate. A member that was added again keeps its new score.
-    return [fromLatin1("zadd"), first, fromLatin1("nx"), ...elements.map((_, i) => elements[i ^ 1])];
-  }
-  if (name === "blmove" || name === "brpoplpush") {
-    const [fromLeft, toLeft] = name === "blmove"
-      ? [isWord(request[3], "left"), isWord(request[4], "left")]
-      : [false, true];
-    const count = fromLatin1(toLeft ? "1" : "-1");
-    return [...["eval", MOVE_BACK, "2"].map(fromLatin1), request[1], request[2], first, count, pushTo(fromLeft)];
+    const pairs = rest.map((_, i) => rest[i ^ 1]);
+    return deadline > 0 ? script([first], 0, "zadd", pairs) : [fromLatin1("zadd"), first, fromLatin1("nx"), ...pairs];
   }
   const isLeft = name === "blmpop" ? isWord(request[3 + int(request[2])], "left") : name === "blpop";
-  return [pushTo(isLeft), first, ...elements.reverse()];
+  const [push, elements] = [isLeft ? "lpush" : "rpush", rest.toReversed()];
+  return deadline > 0 ? script([first], 0, push, elements) : [fromLatin1(push), first, ...elements];
 }

@@ -17,6 +17,19 @@ function withClients(name: string, test: (setup: Setup, ...clients: FakeSocket[]
   });
 }
 
+/** Disconnects `client` after its pop was proposed and before it is applied. */
+async function disconnectDuring(pop: string, node: Setup["node"], client: FakeSocket, meanwhile?: () => unknown) {
+  node.held = true;
+  await ask(client, `${pop}\n`);
+  client.end();
+  await settle();
+  assertEquals(node.waiting, 1);
+  await meanwhile?.();
+  node.held = false;
+  node.release();
+  while (!client.closed) await settle();
+}
+
 describe("a blocked client", () => {
   withClients("is served in arrival order, before its later requests", async (_, first, second, writer) => {
     assertEquals([
@@ -73,25 +86,40 @@ describe("a blocked client", () => {
       ["RPUSH k a b c", "BLMPOP 0 1 k RIGHT COUNT 3"],
       ["RPUSH k a b c", "BLMOVE k taken LEFT RIGHT 0"],
       ["RPUSH k a b c", "BRPOPLPUSH k taken 0"],
+      ["RPUSH k a", "BRPOPLPUSH k taken 0"],
+      [`RPUSH k ${Array.from({ length: 8_100 }, (_, i) => i).join(" ")}`, "BLMPOP 0 1 k LEFT COUNT 9000"],
+      ["ZADD k 1.5 a", "BZPOPMAX k 0"],
       ["ZADD k 1.5 a -inf b", "BZPOPMIN k 0"],
       ["ZADD k 1.5 a 2 b 3 c", "BZMPOP 0 1 k MAX COUNT 2"],
     ]
   ) {
-    withClients(`returns the elements if it disconnects during ${pop}`, async ({ node }, client, writer) => {
-      const contents = () => ask(writer, `${push[0] === "Z" ? "ZRANGE k 0 -1 WITHSCORES" : "LRANGE k 0 -1"}\nDBSIZE\n`);
-      await ask(writer, `${push}\n`);
-      const before = await contents();
-      node.held = true;
-      await ask(client, `${pop}\n`);
-      client.end();
-      await settle();
-      assertEquals(node.waiting, 1);
-      node.held = false;
-      node.release();
-      while (!client.closed) await settle();
-      assertEquals([await contents(), take(client)], [before, ""]);
-    });
+    for (const ttl of ["", "EXPIRE k 100\n"]) {
+      const name = `returns the elements${ttl && " and the TTL"} if it disconnects during ${pop.slice(0, 40)}`;
+      withClients(`${name} after ${push.slice(0, 25)}`, async ({ node }, client, writer) => {
+        node.about = { clusterVersion: 4 };
+        const range = push[0] === "Z" ? "ZRANGE k 0 -1 WITHSCORES" : "LRANGE k 0 -1";
+        const contents = () => ask(writer, `${range}\nPEXPIRETIME k\nDBSIZE\n`);
+        await ask(writer, `${push}\n${ttl}`);
+        const before = await contents();
+        await disconnectDuring(pop, node, client);
+        assertEquals([await contents(), take(client)], [before, ""]);
+      });
+    }
   }
+
+  withClients("does not return the TTL to a list that was created since", async ({ node }, client, writer) => {
+    node.about = { clusterVersion: 4 };
+    await ask(writer, "RPUSH k a\nEXPIRE k 100\n");
+    await disconnectDuring("BLPOP k 0", node, client, () => ask(writer, "RPUSH k b\n"));
+    take(writer);
+    assertEquals(await ask(writer, "LRANGE k 0 -1\nTTL k\n"), "*2 $1 a $1 b :-1");
+  });
+
+  withClients("gets a plain reply from a key with a TTL", async ({ node }, client) => {
+    node.about = { clusterVersion: 4 };
+    await ask(client, "RPUSH k a\nEXPIRE k 100\n");
+    assertEquals(await ask(client, "BLPOP k 0\n"), "*2 $1 k $1 a");
+  });
 
   withClients(
     "gets the result of a pop that was proposed before its timeout",
