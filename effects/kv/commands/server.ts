@@ -17,7 +17,12 @@ import { either, int, keyword } from "./parse.ts";
 import { asResult, asStatus } from "./replies.ts";
 
 const MAX_WATCH_BYTES = 16 << 20;
-const MIN_SETTINGS = new Map([["request-max-memory", 1 << 20], ["script-max-instructions", 1_000]]);
+
+/** The settings that `CONFIG SET` can change, with their minimum values. */
+export const MIN_SETTINGS: ReadonlyMap<string, number> = new Map([["request-max-memory", 1 << 20], [
+  "script-max-instructions",
+  1_000,
+]]);
 
 export const SERVER_COMMANDS: readonly DataCommand[] = [
   ...inGroup("server", [
@@ -95,8 +100,7 @@ function configure({ space: { limits } }: Context, [action, name, value, ...memb
   if (value === undefined) fail(SYNTAX_ERROR);
   if (either(action, "set", "budget")) {
     const setting = keyword(name);
-    const min = MIN_SETTINGS.get(setting) ??
-      fail(`Unknown option or number of arguments for CONFIG SET - '${setting}'`);
+    const min = MIN_SETTINGS.get(setting) ?? fail(`unknown setting '${setting}'`);
     const number = int(value);
     if (number !== 0 && number < min) fail(`${setting} must be 0 for the default, or at least ${min}, got ${number}`);
     limits.update({ [setting]: number });

@@ -42,6 +42,10 @@ export const NOT_UPGRADED: ErrorReply = error(
   "ERR a member may run a release that lacks this command: upgrade every node first",
 );
 
+const EXCEEDS_MEMORY = error(
+  "ERR the request needs more memory than the cluster allows (request-max-memory); nothing was changed",
+);
+
 /** How long a stale read waits to replicate its cursor. It must also work without a quorum. */
 const STALE_FOLLOW_UP_MS = 250;
 
@@ -110,7 +114,10 @@ export class Backend {
   /** The action for a request that translates to a typed command. */
   typedAction({ command, reply }: Translation): Action {
     if (command.type === "Set" && command.condition === "always" && !command.returnOld) return { type: "Put", command };
-    const write: Write = { type: "Write", command, reply };
+    // The length of a string is checked before it is proposed, so `TooLong` can only mean the memory limit.
+    const toReply = (result: KvReply): RespReply =>
+      result.type === "Failed" && result.reason === "TooLong" ? EXCEEDS_MEMORY : reply(result);
+    const write: Write = { type: "Write", command, reply: toReply };
     if (command.type === "AppendValue") return alone(async () => await this.#checkAppend(command) ?? this.write(write));
     return this.#hasLogTime || BASE_COMMANDS.has(command.type)
       ? write

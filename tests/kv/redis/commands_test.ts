@@ -69,7 +69,7 @@ Deno.test("CAS sets a value only if the current one matches", async () => {
   assertEquals(await redis.ask("CAS k w x y"), "-ERR wrong number of arguments for 'cas' command\r\n");
 });
 
-Deno.test("a TooLong failure becomes the Redis error", async () => {
+Deno.test("a TooLong failure becomes an error that names the memory limit", async () => {
   class Full extends FakeNode {
     override propose(command: KvCommand): ReturnType<FakeNode["propose"]> {
       const reply: KvReply = { type: "Failed", reason: "TooLong" };
@@ -78,9 +78,8 @@ Deno.test("a TooLong failure becomes the Redis error", async () => {
     }
   }
   const redis = new TestClient({ node: new Full() });
-  const tooLong = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n";
   for (const line of ["APPEND k v", "SETNX k v", "SET k v NX", "SET k v GET", "MSET k v", "CAS k v w"]) {
-    assertEquals(await redis.ask(line), tooLong, line);
+    assertMatch(await redis.ask(line), /^-ERR .* \(request-max-memory\)/, line);
   }
 });
 

@@ -25,7 +25,34 @@ describe("the cluster's limits", () => {
       await ask(client, "CONFIG SET request-max-memory 1gb\nCONFIG GET request-max-memory\n"),
       / 1073741824$/,
     );
-    assertMatch(await ask(client, "CONFIG SET maxmemory 1\n"), /Unknown option/);
+    await setup.server.close();
+  });
+
+  it("are the only settings, and CONFIG SET rejects the others as 0.2.0 did", async () => {
+    const setup = new Setup();
+    const client = await setup.connect();
+    for (const rest of ["maxmemory 1", "save 1 appendonly no"]) {
+      assertMatch(
+        await ask(client, `CONFIG SET ${rest}\n`),
+        /^-ERR unknown subcommand 'SET'. Try CONFIG HELP. .* only/,
+      );
+    }
+    assertMatch(await ask(client, "CONFIG SET request-max-memory 1gb save 1\n"), /wrong number of arguments/);
+    assertEquals(setup.node.asked, []);
+    await setup.server.close();
+  });
+
+  it("are named by every command that exceeds them", async () => {
+    const setup = new Setup();
+    setup.node.about = { clusterVersion: 4 };
+    const client = await setup.connect();
+    await ask(client, "SETRANGE big 2000000 x\nCONFIG SET request-max-memory 1mb\n");
+    for (
+      const request of ["SETRANGE k 2000000 x", "SETBIT k 16000000 1", "APPEND big x", "GETDEL big", "GETSET big x"]
+    ) {
+      assertMatch(await ask(client, `${request}\n`), /^-ERR .*\(request-max-memory\); nothing was changed$/, request);
+    }
+    assertMatch(await ask(client, "SETRANGE k 20000000 x\n"), /string exceeds maximum allowed size/);
     await setup.server.close();
   });
 

@@ -42,7 +42,7 @@ const BYTES_PER_STEP = 1_024;
 
 const sharedWords = Array.from({ length: 1_024 }, () => ({ word: "", bytes: NO_BYTES }));
 const [MAX_SHARED_LENGTH, HASHED_LENGTH] = [64, 8];
-/** V8 copies/** V8 copies shorter substrings. */
+/** V8 copies shorter substrings. */
 const MIN_SLICE_LENGTH = 13;
 
 export const REDIS: Library<RedisState> = {

@@ -4,8 +4,11 @@
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
+import { keyword } from "../../commands/parse.ts";
+import { MIN_SETTINGS } from "../../commands/server.ts";
+import { unknownSubcommand, wrongArity } from "../../engine/errors.ts";
 import { matchesGlob } from "../../engine/glob.ts";
-import { map, text } from "../../engine/reply.ts";
+import { error, type ErrorReply, map, text } from "../../engine/reply.ts";
 import { asLatin1, toLower } from "../../engine/words.ts";
 import { DEFAULT_INSTRUCTIONS } from "../../machine/cluster_limits.ts";
 import type { ClusterLimits } from "../../machine/query.ts";
@@ -38,15 +41,17 @@ export const CONFIG: CommandSpec = container(
       }),
   }, {
     name: "set",
-    arity: 4,
+    arity: -4,
     flags: ["admin", "noscript", "loading", "stale"],
     summary: "Sets request-max-memory or script-max-instructions for the whole cluster; 0 restores the default",
     since: "2.0.0",
     group: "server",
     complexity: "O(1)",
     arguments: [{ name: "parameter", type: "string" }, { name: "value", type: "string" }],
-    interpret: ([name, action, parameter, value], { server: { backend, node } }) =>
+    interpret: ([name, action, parameter, value, ...more], { server: { backend, node } }) =>
       alone(async () => {
+        if (!MIN_SETTINGS.has(keyword(parameter))) return unsupportedSetting(action);
+        if (more.length > 0) return wrongArity("config|set");
         const refusal = await backend.probe();
         if (refusal !== undefined) return refusal;
         if (!backend.hasEngine || (node.status().clusterVersion ?? 0) < LIMITS_VERSION) return NOT_UPGRADED;
@@ -56,6 +61,12 @@ export const CONFIG: CommandSpec = container(
       }),
   }],
 );
+
+/** It begins with the error of 0.2.0, which had no `CONFIG SET`, because clients that try a setting may expect that. */
+function unsupportedSetting(action: Bytes): ErrorReply {
+  const settable = [...MIN_SETTINGS.keys()].join(" and ");
+  return error(`${unknownSubcommand("config", action).text} (RaftKV supports CONFIG SET only for ${settable})`);
+}
 
 /** Converts a size such as `512mb`, in the units of `redis.conf`, to a number. */
 function withoutUnit(value: Bytes): Bytes {
