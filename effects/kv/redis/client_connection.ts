@@ -105,7 +105,7 @@ export class Connection {
       if (wants === "nothing") return "closed by the server";
       if (this.#stopping || this.#closed) return "closed by the client";
       if (wants === "bytes") {
-        const turn = requests.turnOf(this);
+        const turn = requests.turnOf(this, this.#handler.growth);
         if (turn !== undefined) await turn;
         const count = await this.#input.read(this.#handler.room());
         if (count === null) return "closed by the client"; // A half-closed client still gets its replies.
@@ -127,7 +127,7 @@ export class Connection {
       while (writer.size > 0) {
         this.#context.server.counters.bytesSent += writer.size;
         this.#unread.begin(this, writer.size);
-        for (const segment of writer.take()) {
+        for (const segment of writer.take(this.#context.server.requests.bufferBytes)) {
           const written = await this.#socket.write(segment);
           if (written < segment.length) await writeAll(this.#socket, segment.subarray(written));
         }

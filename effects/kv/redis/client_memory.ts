@@ -10,8 +10,8 @@ export interface Receiver {
   close(): void;
 }
 
-/** Replies and incomplete requests up to this size are not tracked. */
-const SMALL_BYTES = 65_536;
+/** Incomplete requests and unread replies up to these sizes are not tracked. */
+const [SMALL_REQUEST_BYTES, SMALL_REPLY_BYTES] = [8_192, 65_536];
 
 /** How long an incomplete request may stall while other clients wait for its memory. */
 const STALL_MS = 5_000;
@@ -28,7 +28,7 @@ const NO_MEMORY: RequestMemory = { incomplete: 0, inFlight: 0 };
 
 /**
  * Slows clients down while requests take too much memory. Each connection then has one request in flight, and large
- * requests are received one at a time, oldest first.
+ * requests wait in line for memory. The oldest one may exceed the limit, so that some request always completes.
  */
 export class PendingRequests {
   readonly #max: number;
@@ -36,7 +36,7 @@ export class PendingRequests {
   readonly #memory = new Map<Receiver, RequestMemory>();
   /** The connections with a large incomplete request, oldest first. */
   readonly #large = new Set<Receiver>();
-  readonly #waiting = new Map<Receiver, () => void>();
+  readonly #waiting = new Map<Receiver, { readonly bytes: number; readonly resolve: () => void }>();
   #inFlight = 0;
   #incomplete = 0;
   #cancelStallCheck: Cancel | undefined;
@@ -47,37 +47,70 @@ export class PendingRequests {
   }
 
   get isFull(): boolean {
-    return this.#inFlight + this.#incomplete > this.#max;
+    return !this.#fits(0);
+  }
+
+  /** The size that each of a connection's buffers may keep, so that they shrink when there are many connections. */
+  get bufferBytes(): number {
+    return Math.floor(this.#max / Math.max(1, this.#memory.size));
   }
 
   /** Records the memory of a connection, or none after it has closed. */
   update(receiver: Receiver, memory: RequestMemory = NO_MEMORY): void {
+    if (memory === NO_MEMORY) this.#resume(receiver);
+    this.#record(receiver, memory);
+    if (this.#waiting.size === 0) return this.#stopStallCheck();
+    for (const [waiter, { bytes }] of this.#waiting) {
+      if (!this.#fits(bytes)) break;
+      this.#resume(waiter);
+    }
+    const oldest = this.#oldest;
+    if (oldest !== undefined && this.#mayExceed(oldest)) this.#resume(oldest);
+  }
+
+  /** Reserves `bytes` for more input. Returns a promise if the connection must wait for them. */
+  turnOf(receiver: Receiver, bytes: number): Promise<void> | undefined {
+    const { incomplete } = this.#memory.get(receiver) ?? NO_MEMORY;
+    if (bytes === 0 || incomplete + bytes <= SMALL_REQUEST_BYTES) return undefined;
+    this.#large.add(receiver);
+    if (this.#waiting.size === 0 && this.#fits(bytes) || this.#mayExceed(receiver)) {
+      return void this.#reserve(receiver, bytes);
+    }
+    if (this.#cancelStallCheck === undefined) this.#checkForStall();
+    return new Promise((resolve) => this.#waiting.set(receiver, { bytes, resolve }));
+  }
+
+  #fits(bytes: number): boolean {
+    return this.#inFlight + this.#incomplete + bytes <= this.#max;
+  }
+
+  #mayExceed(receiver: Receiver): boolean {
+    return this.#inFlight <= this.#max && this.#oldest === receiver;
+  }
+
+  #resume(receiver: Receiver): void {
+    const waiter = this.#waiting.get(receiver);
+    if (waiter === undefined) return;
+    this.#waiting.delete(receiver);
+    this.#reserve(receiver, waiter.bytes);
+    waiter.resolve();
+  }
+
+  #reserve(receiver: Receiver, bytes: number): void {
+    const { incomplete, inFlight } = this.#memory.get(receiver) ?? NO_MEMORY;
+    this.#record(receiver, { incomplete: incomplete + bytes, inFlight });
+  }
+
+  #record(receiver: Receiver, memory: RequestMemory): void {
     const before = this.#memory.get(receiver) ?? NO_MEMORY;
     if (memory === NO_MEMORY) this.#memory.delete(receiver);
     else this.#memory.set(receiver, memory);
     this.#inFlight += memory.inFlight - before.inFlight;
-    if (before.incomplete > SMALL_BYTES) this.#incomplete -= before.incomplete;
-    if (memory.incomplete > SMALL_BYTES) {
+    if (before.incomplete > SMALL_REQUEST_BYTES) this.#incomplete -= before.incomplete;
+    if (memory.incomplete > SMALL_REQUEST_BYTES) {
       this.#incomplete += memory.incomplete;
       this.#large.add(receiver);
-    } else if (before.incomplete > SMALL_BYTES) this.#large.delete(receiver);
-    if (this.#waiting.size === 0) return;
-    for (const [waiter, resume] of this.#waiting) {
-      if (this.#mayRead(waiter) && this.#waiting.delete(waiter)) resume();
-    }
-    if (this.#waiting.size === 0) this.#stopStallCheck();
-  }
-
-  /** Returns a promise if the connection must wait before it reads more input. */
-  turnOf(receiver: Receiver): Promise<void> | undefined {
-    if (this.#mayRead(receiver)) return undefined;
-    if (this.#cancelStallCheck === undefined) this.#checkForStall();
-    return new Promise((resolve) => this.#waiting.set(receiver, resolve));
-  }
-
-  #mayRead(receiver: Receiver): boolean {
-    if (!this.isFull || !this.#large.has(receiver)) return true;
-    return this.#inFlight <= this.#max && this.#oldest === receiver;
+    } else if (this.#large.size > 0 && !this.#waiting.has(receiver)) this.#large.delete(receiver);
   }
 
   get #oldest(): Receiver | undefined {
@@ -122,7 +155,7 @@ export class UnreadReplies {
   }
 
   #hold(receiver: Receiver, bytes: number, mayClose: boolean): void {
-    if (bytes <= SMALL_BYTES) return;
+    if (bytes <= SMALL_REPLY_BYTES) return;
     this.#total += bytes - (this.#bytes.get(receiver) ?? 0);
     this.#bytes.set(receiver, bytes);
     for (const longest of this.#bytes.keys()) {

@@ -126,8 +126,8 @@ export class ReplyWriter {
     this.#rest(bytes);
   }
 
-  /** The encoded replies, in order. They stay valid until the next call. */
-  take(): readonly Bytes[] {
+  /** The encoded replies, in order. They stay valid until the next call. A buffer above `maxReused` bytes is dropped. */
+  take(maxReused: number = MAX_REUSED_BYTES): readonly Bytes[] {
     this.#closeSegment();
     const segments = this.#segments;
     this.#taken = this.#inSegments;
@@ -135,7 +135,7 @@ export class ReplyWriter {
     this.#inSegments = 0;
     const written = this.#buffer;
     this.#buffer = this.#other.length === 0 ? new Uint8Array(INITIAL_SIZE) : this.#other;
-    this.#other = written.length > MAX_REUSED_BYTES ? new Uint8Array(0) : written;
+    this.#other = written.length > Math.min(maxReused, MAX_REUSED_BYTES) ? new Uint8Array(0) : written;
     this.#from = this.#to = 0;
     return segments;
   }

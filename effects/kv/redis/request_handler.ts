@@ -57,7 +57,12 @@ export class RequestHandler {
 
   /** The buffer to read input into. */
   room(): Bytes {
-    return this.#parser.room();
+    return this.#parser.room(this.#context.server.requests.bufferBytes);
+  }
+
+  /** About how many bytes the next `room` allocates. */
+  get growth(): number {
+    return this.#parser.growth;
   }
 
   /** Call after reading `count` bytes into `room()`. */

@@ -23,7 +23,7 @@ const STAR = 0x2a;
 const MIN_READ_BYTES = 1_024;
 const MIN_BUFFER = 4_096;
 const MAX_BUFFER = 65_536;
-const LARGE_WORD_BYTES = 16_384; // Words of this size get their own buffer.
+const LARGE_WORD_BYTES = 16_384; // Words of this size, or of half the buffer, get their own buffer.
 const MAX_PREALLOCATION = 1_048_576; // The most that is allocated for a word before its bytes arrive.
 const UNAUTHENTICATED_ARGUMENTS = 10; // As in Redis, this bounds the memory of unauthenticated clients.
 const UNAUTHENTICATED_BULK_BYTES = 16_384;
@@ -72,10 +72,16 @@ export class RequestParser {
     return complete + WORD_BYTES * this.#words.length + (this.#large?.length ?? 0);
   }
 
-  /** The buffer to read input into. It is never empty. */
-  room(): Bytes {
+  /** About how many bytes the next `room` adds to `memory`. */
+  get growth(): number {
+    if (this.#large === null) return this.#buffer.length - this.#to < MIN_READ_BYTES ? MIN_BUFFER : 0;
+    return this.#largeFilled < this.#large.length ? 0 : this.#grownLength(this.#large) - this.#large.length;
+  }
+
+  /** The buffer to read input into. It is never empty. Only an incomplete word or line can make it exceed `maxBytes`. */
+  room(maxBytes: number = MAX_BUFFER): Bytes {
     if (this.#large !== null && this.#largeFilled < this.#announced) return this.#roomInLarge(this.#large);
-    if (this.#buffer.length - this.#to < MIN_READ_BYTES) this.#renewBuffer();
+    if (this.#buffer.length - this.#to < MIN_READ_BYTES) this.#renewBuffer(Math.min(maxBytes, MAX_BUFFER));
     return this.#buffer.subarray(this.#to);
   }
 
@@ -163,7 +169,7 @@ export class RequestParser {
     const from = this.#from;
     const end = from + this.#announced;
     if (end > this.#to) {
-      if (this.#announced >= LARGE_WORD_BYTES) this.#beginLarge();
+      if (this.#announced >= Math.min(LARGE_WORD_BYTES, this.#buffer.length / 2)) this.#beginLarge();
       return null;
     }
     return this.#readLineEnd(end) ? this.#buffer.subarray(from, end) : null;
@@ -175,20 +181,21 @@ export class RequestParser {
     return large;
   }
 
-  /** Moves the start of a large word into its own buffer, which then receives the rest. */
+  /** The word gets its own buffer in `room`, so a connection that has to wait for memory allocates nothing. */
   #beginLarge(): void {
-    const there = this.#to - this.#from;
-    const large = new Uint8Array(Math.min(this.#announced, Math.max(MAX_PREALLOCATION, 2 * there)));
-    large.set(this.#buffer.subarray(this.#from, this.#to));
+    this.#large = this.#buffer.subarray(this.#from, this.#to);
+    this.#largeFilled = this.#large.length;
     this.#from = this.#to;
-    this.#large = large;
-    this.#largeFilled = there;
   }
 
-  /** Grows with the bytes that arrive, not with the announced length: announcing a large value costs no memory. */
+  /** A word grows with the bytes that arrive, so announcing a very large one costs little memory. */
+  #grownLength({ length }: Bytes): number {
+    return Math.min(this.#announced, Math.max(MAX_PREALLOCATION, 2 * length));
+  }
+
   #roomInLarge(large: Bytes): Bytes {
     if (this.#largeFilled < large.length) return large.subarray(this.#largeFilled);
-    const larger = new Uint8Array(Math.min(this.#announced, 2 * large.length));
+    const larger = new Uint8Array(this.#grownLength(large));
     larger.set(large);
     this.#large = larger;
     return larger.subarray(this.#largeFilled);
@@ -231,9 +238,9 @@ export class RequestParser {
     return at > from && this.#buffer[at - 1] === CR ? at - 1 : at;
   }
 
-  #renewBuffer(): void {
+  #renewBuffer(maxBytes: number): void {
     const kept = this.#to - this.#from;
-    const wanted = Math.max(MIN_BUFFER, Math.min(MAX_BUFFER, 4 * this.#largestRead), 2 * kept + MIN_READ_BYTES);
+    const wanted = Math.max(MIN_BUFFER, Math.min(maxBytes, 4 * this.#largestRead), 2 * kept + MIN_READ_BYTES);
     const buffer = new Uint8Array(wanted);
     buffer.set(this.#buffer.subarray(this.#from, this.#to));
     this.#searched = Math.max(0, this.#searched - this.#from);

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertLess, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { shareBudget } from "../../../effects/kv/share_budget.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
@@ -95,6 +95,20 @@ describe("while requests take too much memory", () => {
     setup.node.release();
     await settle();
     assertEquals([take(first), take(second)], [":1 :2 :3 :4 :5", ":1 :2 :3"]);
+    await setup.server.close();
+  });
+
+  it("many connections with medium requests read little more than the limit, and all are served", async () => {
+    const setup = new Setup({ limits: { maxPendingBytes: 100_000 } });
+    const clients = [];
+    for (let i = 0; i < 50; i++) clients.push(await setup.connect());
+    setup.node.held = true;
+    for (const client of clients) await ask(client, `${partialSet(12_000)}v\n`);
+    assertLess(setup.node.waiting, 10);
+    setup.node.held = false;
+    setup.node.release();
+    await settle();
+    assertEquals(clients.map(take), Array(50).fill("+OK"));
     await setup.server.close();
   });
 
