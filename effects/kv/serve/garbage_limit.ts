@@ -9,10 +9,11 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 const CHECK_MS = 20;
+const GLIBC_SYMBOLS = { malloc_trim: { parameters: ["usize"], result: "i32" } } as const;
 
 /** A forced collection pauses the node for tens of milliseconds, so it runs only near the limit and if it can help. */
 export function needsCollection(budget: number, rss: number, growth: number): boolean {
-  // The allocator keeps freed buffers, so the process shrinks slowly and collections must start well below the limit.
+  // One turn of the event loop can allocate tens of MiB, so collections must start well below the limit.
   return rss > 0.65 * budget && growth > budget / (rss > 0.8 * budget ? 32 : 16);
 }
 
@@ -21,13 +22,35 @@ export function limitGarbage(budget: number): { close(): void } {
   if (budget === Infinity) return { close() {} };
   setFlagsFromString("--expose-gc");
   const collect: (() => void) | undefined = runInNewContext("globalThis.gc");
+  const glibc = openGlibc();
   let lowest = Infinity;
+  let hasCollected = false;
   const timer = setInterval(() => {
+    // V8 frees buffers on another thread, shortly after the collection.
+    if (hasCollected) glibc?.symbols.malloc_trim(0n);
     const { external, heapUsed, rss } = process.memoryUsage();
     lowest = Math.min(lowest, external + heapUsed);
-    if (!needsCollection(budget, rss, external + heapUsed - lowest)) return;
+    hasCollected = needsCollection(budget, rss, external + heapUsed - lowest);
+    if (!hasCollected) return;
     collect?.();
     lowest = Infinity;
   }, CHECK_MS);
-  return { close: () => clearInterval(timer) };
+  let isClosed = false;
+  return {
+    close(): void {
+      clearInterval(timer);
+      if (!isClosed) glibc?.close();
+      isClosed = true;
+    },
+  };
+}
+
+/** glibc keeps freed buffers resident, tens of MiB under large writes, until `malloc_trim` returns them to the kernel. */
+function openGlibc(): Deno.DynamicLibrary<typeof GLIBC_SYMBOLS> | undefined {
+  if (Deno.build.os !== "linux" || Deno.permissions.querySync({ name: "ffi" }).state !== "granted") return undefined;
+  try {
+    return Deno.dlopen("libc.so.6", GLIBC_SYMBOLS);
+  } catch {
+    return undefined; // Another C library.
+  }
 }

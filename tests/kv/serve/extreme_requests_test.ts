@@ -76,8 +76,8 @@ longTest("extreme requests do not exhaust a node with a budget of 256 MiB", asyn
     // The test command hides /proc from this process.
     const { stdout } = await new Deno.Command("cat", { args: [`/proc/${node.pid}/status`] }).output();
     const peakMib = Number(/VmHWM:\s*(\d+)/.exec(new TextDecoder().decode(stdout))?.[1]) / 1024;
-    // The peak depends on when V8 collects garbage. It is typically 5 % below the budget.
-    assert(peakMib <= 1.1 * BUDGET_MIB, `seed ${seed}: the node took ${peakMib} MiB`);
+    // The peak depends on when V8 collects garbage. It is typically 10 % below the budget.
+    assert(peakMib <= BUDGET_MIB, `seed ${seed}: the node took ${peakMib} MiB`);
   } finally {
     await client.quit().catch(() => {});
     await node[Symbol.asyncDispose]();
