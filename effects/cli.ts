@@ -56,4 +56,16 @@ export async function main(args: readonly string[], output: Output = processOutp
   return code;
 }
 
-if (import.meta.main) Deno.exit(await main(Deno.args));
+/** Deno's `fetch` sends even loopback requests to `HTTP_PROXY`, which would get the token but not reach the node. */
+function bypassProxyForLoopback(): void {
+  const names = ["NO_PROXY", "no_proxy"];
+  if (names.some((variable) => Deno.permissions.querySync({ name: "env", variable }).state !== "granted")) return;
+  const hosts = names.map((name) => Deno.env.get(name)).find(Boolean);
+  if (hosts === "*") return;
+  for (const name of names) Deno.env.set(name, `localhost,127.0.0.0/8,::1${hosts === undefined ? "" : `,${hosts}`}`);
+}
+
+if (import.meta.main) {
+  bypassProxyForLoopback();
+  Deno.exit(await main(Deno.args));
+}

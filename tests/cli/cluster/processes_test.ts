@@ -101,6 +101,16 @@ test(
   },
 );
 
+test("status reaches a node on loopback although a proxy is set", async (folder, made) => {
+  const [peer, closed] = freeAddresses(2);
+  const { http, resp } = right(await made(serve(folder, `1=${peer}`)).ready);
+  assertEquals(await ask(resp, "SET", "key", "value"), "OK");
+  const [program, ...args] = [...COMMAND, "status", http];
+  const env = { HTTP_PROXY: `http://${closed}`, NO_PROXY: "example.com", no_proxy: "example.com" };
+  const { stdout } = await new Deno.Command(program, { args, env }).output();
+  assertStringIncludes(new TextDecoder().decode(stdout), "1 of 1 voters up");
+});
+
 test("invalid options exit with code 2 and a helpful message", async (folder) => {
   const usual = ["serve", "--id", "1", "--cluster", `1=${freeAddresses(1)[0]}`, "--data", `${folder}/data`];
   const wrong: readonly (readonly [readonly string[], string])[] = [
