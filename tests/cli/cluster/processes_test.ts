@@ -151,7 +151,9 @@ test("a corrupt log fails startup with exit code 2, naming the file and offset",
   const raft = `${folder}/1/raft`;
   const segment = [...Deno.readDirSync(raft)].map(({ name }) => name).find((name) => name.endsWith(".seg"));
   const content = await Deno.readFile(`${raft}/${segment}`);
-  await Deno.writeFile(`${raft}/${segment}`, content.with(900, content[900] ^ 1));
+  // Corrupt an entry. The node could rebuild a record that holds only metadata.
+  const at = new TextDecoder("latin1").decode(content).indexOf("valuevalue");
+  await Deno.writeFile(`${raft}/${segment}`, content.with(at, content[at] ^ 1));
   const again = made(serve(folder, cluster, "--store", "memory"));
   left(await again.ready);
   assertEquals(await again.exited, { code: 2, signal: null });
