@@ -38,6 +38,8 @@ export class ChangeHistory<Command, Reply> {
   /** The history is complete after this index. */
   #begin: number;
   #last: number;
+  /** Nothing is kept for the indexes up to this one. */
+  #releasedTo = 0;
   /** The indexes at which the log time changed, in ascending order. */
   #times: TimePoint[];
   /** Replies for watchers, by index. Null marks an entry that changed nothing. */
@@ -92,6 +94,7 @@ export class ChangeHistory<Command, Reply> {
   /** Advances the applied index and wakes the watchers. */
   appliedUpTo(index: number): void {
     this.#last = index;
+    if (this.#releasedTo < this.first) this.#releaseUnreadable();
     if (this.#waiting.length > 0) this.wake();
   }
 
@@ -122,6 +125,17 @@ export class ChangeHistory<Command, Reply> {
     const change = read === null || expired === undefined ? read : { ...read, expired };
     if (change !== null) this.#recent[index % CACHE_SIZE] = change;
     return change;
+  }
+
+  /** Commands and replies can hold views of their entry, which would keep its memory after the log is compacted. */
+  #releaseUnreadable(): void {
+    const { first } = this;
+    for (let index = Math.max(this.#releasedTo, first - CAPACITY) + 1; index <= first; index++) {
+      this.#replies?.release(index);
+      this.#expired?.release(index);
+      if ((this.#recent[index % CACHE_SIZE]?.index ?? Infinity) <= index) this.#recent[index % CACHE_SIZE] = undefined;
+    }
+    this.#releasedTo = first;
   }
 
   #read(index: number): Change<Command, Reply> | null {
@@ -217,6 +231,11 @@ export class IndexRing<A> {
   get(index: number): A | undefined {
     const slot = index % CAPACITY;
     return this.#indexes[slot] === index ? this.#values[slot] : undefined;
+  }
+
+  /** Removes the value at `index`, or an older one in its slot. */
+  release(index: number): void {
+    if (this.#indexes[index % CAPACITY] <= index) this.#clear(index % CAPACITY);
   }
 
   #clear(slot: number): number {

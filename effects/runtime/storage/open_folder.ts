@@ -220,7 +220,7 @@ class OpenFileStorage implements OpenStorage {
   #identified: boolean;
   #closed = false;
 
-  constructor(readonly found: Found, parts: StorageParts) {
+  constructor(public found: Found, parts: StorageParts) {
     this.#parts = parts;
     this.#identified = O.isSome(found.identity);
   }
@@ -269,6 +269,8 @@ class OpenFileStorage implements OpenStorage {
       const { log, snapshots } = this.#parts;
       if (to.index > log.last) throw misuse(`Cannot compact the log up to ${to.index}: it ends at ${log.last}.`);
       log.compact(to, snapshots.covering(to));
+      // Otherwise the recovered entries, and those appended to the same chunk, would stay in memory for good.
+      if (to.index >= this.found.log.last.index) this.found = { ...this.found, log: Log.after(this.found.log.last) };
     });
   }
 

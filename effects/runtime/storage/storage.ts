@@ -101,7 +101,7 @@ export interface Storage {
  * is a snapshot that does not fit on the disk: its file is deleted, and the storage remains usable.
  */
 export interface OpenStorage {
-  /** The state recovered on open. */
+  /** The state recovered on open. The entries of its log may be released once they are all compacted. */
   readonly found: Found;
   /** Durably records the storage's owner. May be called only once. */
   identify(identity: Identity): Promise<void>;

@@ -231,3 +231,21 @@ Deno.test("the ring buffer evicts its oldest values beyond the byte limit, but n
   ]);
   assertEquals([ring.get(9), ring.get(10)], [undefined, "x"]);
 });
+
+Deno.test("the history keeps nothing of compacted entries", () => {
+  const command = encodeEnvelope({ type: "Plain", command: new Counter().codec.command.encode(5) });
+  const log = Log.of(ORIGIN, [1, 2, 3].map((index) => entryAt(proposal(command), index, 1)));
+  const engine = { node: { ...right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1])), log } };
+  const machine = { codec: new Counter().codec, toWatchers: (_: number, reply: number) => reply };
+  const history = new ChangeHistory<number, number>(engine, machine, { index: 0, time: 0 });
+  const replies = (visit: (index: number, command: number, reply: number) => void) =>
+    [1, 2, 3].forEach((index) => visit(index, 5, 5 * index));
+  history.applied({ first: 1, time: 0, unchanged: [], replies } as never);
+  const repliesKept = () => [1, 2, 3].map((index) => (history.at(index) as AppliedCommand<number, number>).reply);
+  history.appliedUpTo(3);
+  assertEquals(repliesKept(), [5, 10, 15]);
+  engine.node = { ...engine.node, log: Log.of({ index: 2, term: 1 }, log.slice(3, 3)) };
+  history.appliedUpTo(3);
+  engine.node = { ...engine.node, log }; // makes the compacted indexes readable, to see what is left of them
+  assertEquals(repliesKept(), [undefined, undefined, 15]);
+});

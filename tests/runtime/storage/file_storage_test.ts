@@ -94,6 +94,20 @@ Deno.test("the last hard state wins", async () => {
   await again.close();
 });
 
+Deno.test("the recovered entries are released once they are compacted", async () => {
+  const disk = memoryDisk();
+  const first = await open(disk);
+  first.write([persistOf({ entries: [entryOf(1, 1, "a"), entryOf(2, 1, "b")] })]);
+  await first.sync();
+  await first.close();
+  const storage = await open(disk);
+  storage.compact({ index: 1, term: 1 });
+  assertEquals(logOf(storage), ["1/1 a", "2/1 b"]);
+  storage.compact({ index: 2, term: 1 });
+  assertEquals([logOf(storage), storage.found.log.last.index], [[], 2]);
+  await storage.close();
+});
+
 Deno.test("a compacted log starts after its compaction point", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
