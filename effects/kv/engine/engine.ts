@@ -10,7 +10,7 @@ import { DATA_COMMANDS } from "../commands/mod.ts";
 import { hasChanged } from "../commands/server.ts";
 import { MAX_REPLY_BYTES } from "../machine/answer_query.ts";
 import type { Ran, Run } from "../machine/command.ts";
-import { Journal } from "../machine/journal.ts";
+import { Journal, SHARED_LIMIT } from "../machine/journal.ts";
 import type { KeySpace } from "../machine/key_space.ts";
 import { Pages } from "../machine/pages.ts";
 import type { Read, Replies } from "../machine/query.ts";
@@ -25,6 +25,10 @@ import { LimitExceeded, unknownCommand, wrongArity } from "./errors.ts";
 import { error, type ErrorReply, integer, list, NO_LIST, type RespReply, sizeOfReply } from "./reply.ts";
 import { countSteps, isSteps, type Steps } from "./steps.ts";
 import { WaitingLines } from "./waiting_lines.ts";
+
+/** Every replica stores the replies to blocking pops in a session, which copies them several times. */
+const MAX_POPPED_BYTES = 1 << 20;
+const TOO_MANY_POPS = error(`TRYAGAIN ${SHARED_LIMIT} more than 1 MiB for their replies; nothing was changed`);
 
 export class Engine {
   readonly #space: KeySpace;
@@ -43,11 +47,18 @@ export class Engine {
     }
     const environment: Environment = { space, now: space.time, registries: [space.registries], changes: [], logs: [] };
     const replies: RespReply[] = [];
-    let used = 0;
+    let [used, poppedBytes] = [0, 0];
     for (const call of calls) {
+      if (call.ticket !== undefined && poppedBytes > MAX_POPPED_BYTES) {
+        replies.push(TOO_MANY_POPS);
+        continue;
+      }
       const reply = yield* runCall(environment, call, { used });
       replies.push(reply);
-      if (call.ticket !== undefined) this.#observe(call.ticket, call.requests[0] ?? [], reply);
+      if (call.ticket !== undefined) {
+        poppedBytes += sizeOfReply(reply);
+        this.#observe(call.ticket, call.requests[0] ?? [], reply);
+      }
       used += space.journal.memory;
       yield;
     }
@@ -145,7 +156,8 @@ export function* runCall(
     yield* space.journal.rollBack();
     changes.length = changesBefore;
     writes?.splice(0);
-    return error(`${call.multi ? "EXECABORT Transaction discarded:" : "ERR"} ${cause.message}; nothing was changed`);
+    const code = cause.message.startsWith(SHARED_LIMIT) ? "TRYAGAIN" : "ERR";
+    return error(`${call.multi ? "EXECABORT Transaction discarded:" : code} ${cause.message}; nothing was changed`);
   } finally {
     space.journal.commit();
   }

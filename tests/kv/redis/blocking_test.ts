@@ -142,6 +142,24 @@ describe("a blocked client", () => {
     assertEquals([node.asked.filter(({ type }) => type === "Run").length, take(second)], [2, "*2 $1 l $1 b"]);
   });
 
+  withClients("gets a large job in a later entry than the jobs before it", async (setup, writer) => {
+    setup.node.about = { clusterVersion: 4 };
+    const [job, workers] = ["j".repeat(600_000), []] as [string, FakeSocket[]];
+    for (let i = 0; i < 6; i++) await ask(workers[i] = await setup.connect(), "BLPOP l 0\n");
+    await setup.node.propose({
+      type: "Run",
+      cf: "default",
+      calls: [callOf(["rpush", "ready", ...Array(6).fill(job)])],
+    });
+    setup.node.asked.length = 0;
+    await ask(writer, "RENAME ready l\n");
+    const pops = setup.node.asked.flatMap((one) => one.type === "Run" && one.calls[0].ticket ? one.calls.length : []);
+    assertEquals([pops, workers.map((worker) => take(worker) === `*2 $1 l $600000 ${job}`)], [
+      [6, 4, 2],
+      Array(6).fill(true),
+    ]);
+  });
+
   withClients("is woken by a push that its node receives in a snapshot", async ({ node }, client, writer) => {
     await ask(client, "BLPOP l 0\n");
     const emit = node.emit.bind(node);
