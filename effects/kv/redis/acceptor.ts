@@ -58,7 +58,6 @@ export class Acceptor implements RespServer {
   readonly #commands: CommandTable<CommandSpec> = allCommands();
   readonly #flusher: Flusher;
   readonly #time: Pick<Clock, "now">;
-  readonly #unread: UnreadReplies;
   readonly #hasRoom: () => boolean;
   /** A rate-limited logger for accept failures. */
   readonly #failures: Logger;
@@ -78,11 +77,11 @@ export class Acceptor implements RespServer {
     this.#listener = listener;
     this.#flusher = new Flusher(clock);
     this.#time = turnTime(clock);
-    this.#unread = new UnreadReplies(limits.maxUnreadBytes);
     this.#hasRoom = options.hasRoom ?? (() => true);
     const { node, logger = errorLogger, clientAddress = advertisedBy(node) } = options;
     const access = { node, clock, logger, clientAddress };
     const backend = new Backend(access, limits, options.memoryBytes ?? Infinity);
+    const unread = new UnreadReplies(limits.maxUnreadBytes, clock);
     this.#failures = limitRepeats(logger, { clock, everyMs: 60_000 });
     this.#context = {
       ...access,
@@ -100,7 +99,8 @@ export class Acceptor implements RespServer {
       info: options.info ?? (() => ({})),
       backend,
       requests: new PendingRequests(limits.maxPendingBytes, clock),
-      blocked: new BlockedClients(access, backend),
+      unread,
+      blocked: new BlockedClients(access, backend, unread),
       subscriptions: new Subscriptions(node, logger),
       clients: this.#clients,
       counters: newCounters(),
@@ -220,7 +220,7 @@ export class Acceptor implements RespServer {
         rights: rightsOf(server.passwords, () => false),
         readOnly: server.readOnlyDefault,
       });
-      const shared = { commands: this.#commands, flusher: this.#flusher, unread: this.#unread, time: this.#time };
+      const shared = { commands: this.#commands, flusher: this.#flusher, logger: this.#failures, time: this.#time };
       return O.some([client, new Connection(socket, { server, client }, shared)]);
     } catch (cause) { // The peer has already reset the connection.
       server.logger.log("debug", "A connection failed during setup", { cause: String(cause) });

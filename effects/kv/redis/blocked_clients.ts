@@ -10,13 +10,15 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Cancel } from "../../runtime/clock/clock.ts";
+import type { Call } from "../engine/call.ts";
 import type { DataCommand } from "../engine/context.ts";
-import { NO_LIST, NOTHING, type RespReply } from "../engine/reply.ts";
+import { NO_LIST, NOTHING, type RespReply, sizeOfReply } from "../engine/reply.ts";
 import { awaitedKeys, poppedType } from "../engine/waiting_lines.ts";
 import { asLatin1 } from "../engine/words.ts";
 import { eventsOf } from "../machine/key_changes.ts";
 import type { LineAnswer, LineQuery } from "../machine/query.ts";
 import type { Backend } from "./backend.ts";
+import { SMALL_REPLY_BYTES, type UnreadReplies } from "./client_memory.ts";
 import type { Client } from "./client_state.ts";
 import { clusterTime, type NodeAccess } from "./node_access.ts";
 import { Pops } from "./pops.ts";
@@ -79,6 +81,7 @@ export class BlockedClients {
   readonly #access: NodeAccess;
   readonly #backend: Backend;
   readonly #pops: Pops;
+  readonly #unread: UnreadReplies;
   readonly #lines = new Map<string, Line>();
   /** The lines in which a client's turn may have come. */
   readonly #changed = new Set<Line>();
@@ -88,7 +91,8 @@ export class BlockedClients {
   #lastTicket = 0;
   #watch: AbortController | undefined;
 
-  constructor(access: NodeAccess, backend: Backend) {
+  constructor(access: NodeAccess, backend: Backend, unread: UnreadReplies) {
+    this.#unread = unread;
     this.#access = access;
     this.#backend = backend;
     this.#pops = new Pops(access, backend);
@@ -135,12 +139,26 @@ export class BlockedClients {
   async #attempt(waiter: Waiter, command: DataCommand, request: RespRequest, isRetry: boolean): Promise<RespReply> {
     const { client, ticket } = waiter;
     const call = { ...this.#backend.callOf([request]), isRetry };
-    if (!command.isWrite) return (await this.#backend.read([call], client.readOnly))[0];
+    if (!command.isWrite) return await this.#readInTurn(call, client);
     const withdrawn = (): RespReply | undefined => client.hasLeft ? NOTHING : isRetry ? waiter.result : undefined;
     const popped = await this.#pops.pop({ ...call, ticket }, withdrawn);
     if (!client.hasLeft) return popped.reply;
     await this.#pops.putBack(command, request, popped);
     return NOTHING;
+  }
+
+  /** One large entry can wake many readers. As in a pipeline, a reply without room is discarded and read again. */
+  async #readInTurn(call: Call, client: Client): Promise<RespReply> {
+    let reply: RespReply | undefined = (await this.#backend.read([call], client.readOnly))[0];
+    const bytes = sizeOfReply(reply);
+    if (bytes <= SMALL_REPLY_BYTES) return reply;
+    if (!this.#unread.accepts(bytes)) reply = undefined;
+    await new Promise<void>((resolve) => this.#unread.reserve(bytes, resolve));
+    try {
+      return reply ?? (await this.#backend.read([call], client.readOnly))[0];
+    } finally {
+      this.#access.clock.soon(() => this.#unread.release(bytes)); // By then the connection holds the reply.
+    }
   }
 
   async #wait(

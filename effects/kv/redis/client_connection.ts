@@ -3,7 +3,8 @@
  *
  * @module
  */
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
+import type { Logger } from "../../runtime/logging/logger.ts";
 import type { CommandTable } from "../engine/command_table.ts";
 import { error, NOTHING, type RespReply } from "../engine/reply.ts";
 import type { UnreadReplies } from "./client_memory.ts";
@@ -11,7 +12,10 @@ import { isSubscribed } from "./client_state.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
 import type { Flusher } from "./flusher.ts";
 import { RequestHandler } from "./request_handler.ts";
-import { closeGracefully, ReadAhead, type Socket, writeAll } from "./socket.ts";
+import { closeGracefully, ReadAhead, type Socket } from "./socket.ts";
+
+/** A client that reads nothing for this long is probably still sending its pipeline. */
+const NOT_READING_MS = 250;
 
 /** Reads requests and writes replies until either side closes the connection. */
 export class Connection {
@@ -21,24 +25,28 @@ export class Connection {
   readonly #flusher: Flusher;
   readonly #time: Pick<Clock, "now">;
   readonly #unread: UnreadReplies;
+  readonly #logger: Logger;
   readonly #handler: RequestHandler;
   #stopping = false;
   #closed = false;
   #flushing = false; // A flush is scheduled.
   #writing = false;
+  #cancelReadCheck: Cancel | undefined;
   #wake: () => void = () => {};
 
-  constructor(socket: Socket, context: CommandContext, { commands, flusher, time, unread }: {
+  constructor(socket: Socket, context: CommandContext, { commands, flusher, logger, time }: {
     readonly commands: CommandTable<CommandSpec>;
     readonly flusher: Flusher;
     readonly time: Pick<Clock, "now">;
-    readonly unread: UnreadReplies;
+    /** It must limit repeated messages. */
+    readonly logger: Logger;
   }) {
     this.#socket = socket;
     this.#context = context;
     this.#flusher = flusher;
     this.#time = time;
-    this.#unread = unread;
+    this.#unread = context.server.unread;
+    this.#logger = logger;
     this.#handler = new RequestHandler(context, commands, () => this.#progress());
     context.client.push = (message) => this.#push(message);
     context.client.disconnect = () => this.close();
@@ -86,9 +94,16 @@ export class Connection {
     if (this.#closed) return;
     this.#closed = true;
     this.#context.server.requests.update(this);
+    this.#unread.sent(this);
+    this.#endReadCheck(); // Its replies are no longer counted, so it must stay within its own limit.
     this.#socket.close();
     this.#leave();
     this.#wake();
+  }
+
+  drop(reason: string): void {
+    if (!this.#closed) this.#logger.log("warn", `Disconnected a client: ${reason}.`, { client: this.client });
+    this.close();
   }
 
   flush(): void {
@@ -115,6 +130,7 @@ export class Connection {
       } else {
         // A blocked client that has disconnected must not consume an element.
         if (client.unblock !== undefined) this.#input.watchForEnd((why) => this.#endBlocking(why));
+        this.#checkIfReading();
         await this.#nextProgress();
       }
     }
@@ -126,21 +142,44 @@ export class Connection {
     try {
       while (writer.size > 0) {
         this.#context.server.counters.bytesSent += writer.size;
-        this.#unread.begin(this, writer.size);
         for (const segment of writer.take(this.#context.server.requests.bufferBytes)) {
-          const written = await this.#socket.write(segment);
-          if (written < segment.length) await writeAll(this.#socket, segment.subarray(written));
+          for (let at = 0; at < segment.length;) {
+            at += await this.#socket.write(at === 0 ? segment : segment.subarray(at));
+            this.#endReadCheck();
+            if (at < segment.length) this.#checkIfReading();
+          }
         }
         writer.sent();
-        this.#unread.end(this);
+        if (!this.#closed) this.#unread.sent(this, writer.unsent);
       }
     } catch {
-      this.#unread.end(this);
       this.close(); // The client has disconnected.
     }
     this.#writing = false;
     if (!this.#closed) this.#handler.resume();
     this.#progress();
+  }
+
+  /** Many clients send a whole pipeline before they read, so pausing them until they read would deadlock. */
+  #checkIfReading(): void {
+    const { clock, limits: { maxUnwrittenBytes } } = this.#context.server;
+    if (this.#closed || this.#handler.writer.unsent < maxUnwrittenBytes) return;
+    if (!this.#handler.writer.isBeingRead && !this.#unread.hasSpareRoom) {
+      const message = "A client is paused until it reads its replies. If it hangs, make its pipelines shorter.";
+      this.#logger.log("warn", message, { client: this.client, unreadBytes: this.#handler.writer.unsent });
+    }
+    this.#cancelReadCheck ??= clock.after(NOT_READING_MS, () => {
+      this.#cancelReadCheck = undefined;
+      this.#handler.writer.isBeingRead = false;
+      this.#handler.resume();
+      this.#progress();
+    });
+  }
+
+  #endReadCheck(): void {
+    this.#cancelReadCheck?.();
+    this.#cancelReadCheck = undefined;
+    this.#handler.writer.isBeingRead = true;
   }
 
   /** Wakes the read loop, or completes `stop`, after a reply was produced or written. */
@@ -166,14 +205,16 @@ export class Connection {
   }
 
   #reportMemory(): void {
-    if (!this.#closed) this.#context.server.requests.update(this, this.#handler.memory);
+    if (this.#closed) return;
+    this.#context.server.requests.update(this, this.#handler.memory);
+    this.#unread.hold(this, this.#handler.writer.unsent);
   }
 
   #push(message: RespReply): void {
     if (this.#closed) return;
     const { writer } = this.#handler;
     writer.push(message);
-    if (this.#writing) this.#unread.grow(this, writer.unsent);
+    if (this.#writing) this.#unread.hold(this, writer.unsent, true);
     this.#requestFlush();
   }
 

@@ -7,14 +7,54 @@
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
 
 export interface Receiver {
-  close(): void;
+  /** Closes the connection, and logs why. */
+  drop(reason: string): void;
 }
 
 /** Incomplete requests and unread replies up to these sizes are not tracked. */
-const [SMALL_REQUEST_BYTES, SMALL_REPLY_BYTES] = [8_192, 65_536];
+export const [SMALL_REQUEST_BYTES, SMALL_REPLY_BYTES] = [8_192, 65_536];
 
-/** How long an incomplete request may stall while other clients wait for its memory. */
-const STALL_MS = 5_000;
+/** How long an incomplete request, and an unread reply, may hold memory that other clients wait for. */
+const [REQUEST_STALL_MS, REPLY_STALL_MS] = [5_000, 500];
+
+/** Drops the connections that hold memory for a whole interval while others wait for it. */
+class StallCheck {
+  /** The connections that have held memory since the interval began. */
+  #suspects = new Set<Receiver>();
+  #cancel: Cancel | undefined;
+
+  constructor(
+    readonly clock: Clock,
+    readonly ms: number,
+    readonly reason: string,
+    readonly holders: () => Receiver[],
+  ) {}
+
+  /** Call when a connection begins to wait. */
+  start(): void {
+    if (this.#cancel !== undefined) return;
+    this.#suspects = new Set(this.holders());
+    this.#cancel = this.clock.after(this.ms, () => {
+      for (const receiver of [...this.#suspects]) receiver.drop(this.reason);
+      if (this.#cancel === undefined) return; // Nobody waits any more.
+      this.stop();
+      this.start();
+    });
+  }
+
+  /** Call when a connection has released its memory, or has to wait for more. */
+  clear(receiver: Receiver): void {
+    if (this.#suspects.size > 0) this.#suspects.delete(receiver);
+  }
+
+  /** Call when nobody waits any more. */
+  stop(): void {
+    if (this.#cancel === undefined) return;
+    this.#cancel();
+    this.#cancel = undefined;
+    this.#suspects.clear();
+  }
+}
 
 /** The memory of one connection's requests, in bytes. */
 export interface RequestMemory {
@@ -32,18 +72,19 @@ const NO_MEMORY: RequestMemory = { incomplete: 0, inFlight: 0 };
  */
 export class PendingRequests {
   readonly #max: number;
-  readonly #clock: Clock;
+  readonly #stalls: StallCheck;
   readonly #memory = new Map<Receiver, RequestMemory>();
   /** The connections with a large incomplete request, oldest first. */
   readonly #large = new Set<Receiver>();
   readonly #waiting = new Map<Receiver, { readonly bytes: number; readonly resolve: () => void }>();
   #inFlight = 0;
   #incomplete = 0;
-  #cancelStallCheck: Cancel | undefined;
 
   constructor(max: number, clock: Clock) {
     this.#max = max;
-    this.#clock = clock;
+    const holders = (): Receiver[] => [...this.#large].filter((receiver) => !this.#waiting.has(receiver));
+    const reason = "it did not complete a large request while others waited for memory (maxPendingBytes)";
+    this.#stalls = new StallCheck(clock, REQUEST_STALL_MS, reason, holders);
   }
 
   get isFull(): boolean {
@@ -59,7 +100,11 @@ export class PendingRequests {
   update(receiver: Receiver, memory: RequestMemory = NO_MEMORY): void {
     if (memory === NO_MEMORY) this.#resume(receiver);
     this.#record(receiver, memory);
-    if (this.#waiting.size === 0) return this.#stopStallCheck();
+    if (this.#waiting.size > 0) this.#resumeWaiters();
+    if (this.#waiting.size === 0) this.#stalls.stop();
+  }
+
+  #resumeWaiters(): void {
     for (const [waiter, { bytes }] of this.#waiting) {
       if (!this.#fits(bytes)) break;
       this.#resume(waiter);
@@ -76,8 +121,10 @@ export class PendingRequests {
     if (this.#waiting.size === 0 && this.#fits(bytes) || this.#mayExceed(receiver)) {
       return void this.#reserve(receiver, bytes);
     }
-    if (this.#cancelStallCheck === undefined) this.#checkForStall();
-    return new Promise((resolve) => this.#waiting.set(receiver, { bytes, resolve }));
+    const turn = new Promise<void>((resolve) => this.#waiting.set(receiver, { bytes, resolve }));
+    this.#stalls.clear(receiver);
+    this.#stalls.start();
+    return turn;
   }
 
   #fits(bytes: number): boolean {
@@ -110,65 +157,95 @@ export class PendingRequests {
     if (memory.incomplete > SMALL_REQUEST_BYTES) {
       this.#incomplete += memory.incomplete;
       this.#large.add(receiver);
-    } else if (this.#large.size > 0 && !this.#waiting.has(receiver)) this.#large.delete(receiver);
+    } else if (this.#large.size > 0 && !this.#waiting.has(receiver)) {
+      this.#large.delete(receiver);
+      this.#stalls.clear(receiver);
+    }
   }
 
   get #oldest(): Receiver | undefined {
     return this.#large.values().next().value;
   }
-
-  /** Closes the oldest connection if it keeps the others waiting without completing its request. */
-  #checkForStall(): void {
-    const oldest = this.#oldest;
-    this.#cancelStallCheck = this.#clock.after(STALL_MS, () => {
-      this.#cancelStallCheck = undefined;
-      if (oldest !== undefined && oldest === this.#oldest && !this.#waiting.has(oldest)) oldest.close();
-      if (this.#waiting.size > 0) this.#checkForStall();
-    });
-  }
-
-  #stopStallCheck(): void {
-    this.#cancelStallCheck?.();
-    this.#cancelStallCheck = undefined;
-  }
 }
 
+/**
+ * A read with a large reply waits in line until there is room for it. Replies to writes and pushed messages cannot wait,
+ * so at the limit the clients that have not read for the longest time are dropped.
+ */
 export class UnreadReplies {
   readonly #max: number;
+  readonly #stalls: StallCheck;
   /** Pending bytes per connection, oldest write first. */
   readonly #bytes = new Map<Receiver, number>();
+  readonly #waiting: { readonly bytes: number; readonly resume: () => void }[] = [];
   #total = 0;
+  /** The room of the reads that have left the line and are being repeated. */
+  #reserved = 0;
 
-  /** Above `max` bytes, the connections with the oldest writes are closed. */
-  constructor(max: number) {
+  constructor(max: number, clock: Clock) {
     this.#max = max;
+    this.#stalls = new StallCheck(clock, REPLY_STALL_MS, UNREAD, () => [...this.#bytes.keys()]);
   }
 
-  /** Call when a write starts. */
-  begin(receiver: Receiver, bytes: number): void {
-    this.#hold(receiver, bytes, false);
+  /** Whether connections may buffer more than their own limit. */
+  get hasSpareRoom(): boolean {
+    return this.#total < this.#max / 2;
   }
 
-  /** Call when pushed messages pile up during a write. This may close `receiver` itself. */
-  grow(receiver: Receiver, bytes: number): void {
-    this.#hold(receiver, bytes, true);
+  /** Whether the reply to a read can be kept. If not, the read must be repeated after `reserve`. */
+  accepts(bytes: number): boolean {
+    return this.#waiting.length === 0 && this.#fits(bytes);
   }
 
-  #hold(receiver: Receiver, bytes: number, mayClose: boolean): void {
+  /** Calls `resume` once room for `bytes` is reserved. The caller must `release` it. */
+  reserve(bytes: number, resume: () => void): void {
+    this.#waiting.push({ bytes, resume });
+    this.#stalls.start();
+    this.#resumeWaiters();
+  }
+
+  release(bytes: number): void {
+    this.#reserved -= bytes;
+    this.#resumeWaiters();
+  }
+
+  /** Records a connection's unsent bytes. Only pushed messages, which never end, can drop `receiver` itself. */
+  hold(receiver: Receiver, bytes: number, isPush = false): void {
     if (bytes <= SMALL_REPLY_BYTES) return;
-    this.#total += bytes - (this.#bytes.get(receiver) ?? 0);
+    const growth = bytes - (this.#bytes.get(receiver) ?? 0);
+    this.#total += growth;
     this.#bytes.set(receiver, bytes);
-    for (const longest of this.#bytes.keys()) {
-      if (this.#total <= this.#max || longest === receiver && !mayClose) return;
-      this.end(longest);
-      longest.close();
+    if (growth <= 0) return;
+    for (const slowest of this.#bytes.keys()) {
+      if (this.#total <= this.#max || slowest === receiver && !isPush) return;
+      slowest.drop(UNREAD);
     }
   }
 
-  /** Call when the write completes or the connection closes. */
-  end(receiver: Receiver): void {
+  /** Call when a write has completed, with the bytes that are left, and when the connection closes. */
+  sent(receiver: Receiver, left = 0): void {
     if (this.#bytes.size === 0) return;
     this.#total -= this.#bytes.get(receiver) ?? 0;
     this.#bytes.delete(receiver);
+    this.#stalls.clear(receiver);
+    this.hold(receiver, left);
+    this.#resumeWaiters();
+  }
+
+  /** A quarter of the limit is left for the replies that cannot wait. */
+  #fits(bytes: number): boolean {
+    const used = this.#total + this.#reserved;
+    return used === 0 || used + bytes <= 0.75 * this.#max;
+  }
+
+  #resumeWaiters(): void {
+    for (let next; (next = this.#waiting[0]) !== undefined && this.#fits(next.bytes);) {
+      this.#waiting.shift();
+      this.#reserved += next.bytes;
+      next.resume();
+    }
+    if (this.#waiting.length === 0) this.#stalls.stop();
   }
 }
+
+const UNREAD = "it did not read its replies, and the memory for unread replies is used up (maxUnreadBytes)";

@@ -14,7 +14,7 @@ import type { DataCommand } from "../engine/context.ts";
 import type { Action } from "./action.ts";
 import type { Backend } from "./backend.ts";
 import type { BlockedClients } from "./blocked_clients.ts";
-import type { PendingRequests } from "./client_memory.ts";
+import type { PendingRequests, UnreadReplies } from "./client_memory.ts";
 import type { Client } from "./client_state.ts";
 import type { RespLimits } from "./limits.ts";
 import type { RespNode } from "./node_access.ts";
@@ -62,6 +62,7 @@ export interface ServerContext {
   readonly info: () => InfoSections;
   readonly backend: Backend;
   readonly requests: PendingRequests;
+  readonly unread: UnreadReplies;
   readonly blocked: BlockedClients;
   readonly subscriptions: Subscriptions;
   readonly clients: ReadonlyMap<number, Client>;

@@ -11,7 +11,8 @@ import { type Clock, dateOf } from "../../runtime/clock/clock.ts";
 import { clueInWords } from "../../runtime/findings/clue.ts";
 import type { ProposalRejected, ProposeError, WhyRejected } from "../../runtime/node/raft_node.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
-import { error, type ErrorReply, failure } from "../engine/reply.ts";
+import { error, type ErrorReply, failure, type RespReply } from "../engine/reply.ts";
+import { SHARED_LIMIT } from "../machine/journal.ts";
 
 /** Replies to requests that hit a defect. */
 export const INTERNAL_READ_ERROR: ErrorReply = failure("ERR an internal error");
@@ -65,3 +66,10 @@ function rejected({ reason, leader, message }: ProposalRejected, clientAddress: 
   const where = O.isSome(known) ? known : address;
   return O.isSome(where) ? error(`NOTLEADER ${id} ${where.value}`) : failure(`REJECTED ${reason}`);
 }
+
+/** Whether a call changed nothing because the calls before it had used up the memory of their log entry. */
+export function isLeftOver(reply: RespReply): boolean {
+  return reply.type === "Error" && LEFT_OVER.test(reply.text);
+}
+
+const LEFT_OVER = new RegExp(`^(TRYAGAIN|EXECABORT Transaction discarded:) ${SHARED_LIMIT}`);

@@ -12,8 +12,9 @@ import { OK, type RespReply, sizeOfReply } from "../engine/reply.ts";
 import type { KvCommand } from "../machine/command.ts";
 import { kvMerging } from "../machine/merging.ts";
 import type { Action, Put, ReadAction } from "./action.ts";
+import { SMALL_REPLY_BYTES } from "./client_memory.ts";
 import type { ServerContext } from "./context.ts";
-import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR } from "./error_replies.ts";
+import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR, isLeftOver } from "./error_replies.ts";
 import { ReplyOrder, type Slot } from "./reply_order.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
@@ -35,8 +36,15 @@ interface Group<A> {
   readonly slots: Slot[];
 }
 
+interface ReadGroup extends Group<ReadAction> {
+  /** Orders the groups of a connection. */
+  readonly number: number;
+}
+
 const MAX_GROUP_SIZE = 256;
 const MAX_GROUP_BYTES = 65_536;
+/** How often a call is proposed again because it did not fit into a shared log entry. */
+const MAX_RETRIES = 20;
 /** Each query in flight may return `maxUnwrittenBytes`. */
 const MAX_QUERIES = 4;
 /** Bounds on the writes in flight whose replies may be large. The bound adapts to the size of recent replies. */
@@ -54,8 +62,11 @@ export class Pipeline {
   #puts: Group<Put> | undefined;
   #putBytes = 0;
   /** Reads that have not started, possibly because the client has not consumed earlier replies. */
-  readonly #reads: Group<ReadAction>[] = [];
+  readonly #reads: ReadGroup[] = [];
+  #lastGroup = 0;
   #queries = 0;
+  /** While replies are large, reads run one at a time, so that no reply waits for an earlier one. */
+  #maxQueries = MAX_QUERIES;
 
   /** Calls `progress` after writing replies to `writer`. */
   constructor(server: ServerContext, writer: ReplyWriter, progress: () => void) {
@@ -78,6 +89,12 @@ export class Pipeline {
     return this.#kind === "alone";
   }
 
+  /** Whether more replies may be produced. A client that does not read yet may exceed its limit while memory lasts. */
+  get hasRoomForReplies(): boolean {
+    const { limits, unread } = this.#server;
+    return this.#writer.unsent < limits.maxUnwrittenBytes || !this.#writer.isBeingRead && unread.hasSpareRoom;
+  }
+
   /** Whether `action` may start now. If not, ask again after progress. */
   accepts(action: Action): boolean {
     if (this.#large >= this.#window && action.type === "Write" && mayBeLarge(action.command)) return false;
@@ -95,10 +112,13 @@ export class Pipeline {
     switch (action.type) {
       case "Read": {
         const last = this.#reads.at(-1);
-        if (last?.actions[0].stale === action.stale && last.slots.length < MAX_GROUP_SIZE) {
+        if (
+          last?.number === this.#lastGroup && last.actions[0].stale === action.stale &&
+          last.slots.length < MAX_GROUP_SIZE
+        ) {
           return append(last, action, slot);
         }
-        return void this.#reads.push({ actions: [action], slots: [slot] });
+        return void this.#reads.push({ number: ++this.#lastGroup, actions: [action], slots: [slot] });
       }
       case "Put":
         if (this.#puts?.slots.length === MAX_GROUP_SIZE || this.#putBytes + size > MAX_GROUP_BYTES) this.#startPuts();
@@ -120,9 +140,10 @@ export class Pipeline {
 
   /** Starts waiting reads while the client keeps up with the replies. */
   resume(): void {
-    while (this.#queries < MAX_QUERIES && this.#writer.unsent < this.#server.limits.maxUnwrittenBytes) {
+    while (this.#queries < this.#maxQueries && this.hasRoomForReplies) {
       const group = this.#reads.shift();
       if (group === undefined) return;
+      this.#queries++;
       this.#read(group);
     }
   }
@@ -135,16 +156,32 @@ export class Pipeline {
     void this.#write(slots, () => this.#server.backend.write({ command, reply: () => OK }), false);
   }
 
-  #read({ actions, slots }: Group<ReadAction>): void {
+  /**
+   * The size of a reply is known only after the read. A large one that cannot be written now is discarded, and the read
+   * is repeated later. `reserved` is the room that such a read has waited for.
+   */
+  #read(group: ReadGroup, reserved = 0): void {
+    const { backend, unread } = this.#server;
+    const { actions, slots } = group;
     const finish = (replies: readonly RespReply[]): void => {
-      const { length } = replies;
+      const bytes = replies.reduce((sum, reply) => sum + sizeOfReply(reply), 0);
+      const [isLarge, isNext] = [bytes > SMALL_REPLY_BYTES, this.#replies.isNext(slots[0])];
+      if (isLarge && isNext && reserved === 0 && !unread.accepts(bytes)) {
+        this.#maxQueries = 1;
+        return unread.reserve(bytes, () => this.#read(group, bytes));
+      }
+      const length = isLarge && !isNext ? 0 : replies.length;
       this.#queries--;
       for (let i = 0; i < length; i++) slots[i].reply = replies[i];
-      if (length < slots.length) this.#reads.unshift({ actions: actions.slice(length), slots: slots.slice(length) });
+      if (length < slots.length) {
+        this.#reads.push({ ...group, actions: actions.slice(length), slots: slots.slice(length) });
+        this.#reads.sort((a, b) => a.number - b.number);
+        this.#maxQueries = 1;
+      } else if (isNext && !isLarge) this.#maxQueries = MAX_QUERIES;
       this.#replied(length);
+      if (reserved > 0) unread.release(reserved);
     };
-    this.#queries++;
-    this.#server.backend.read(actions.map(({ call }) => call), actions[0].stale).then(finish, (cause) => {
+    backend.read(actions.map(({ call }) => call), actions[0].stale).then(finish, (cause) => {
       this.#logFailure(cause);
       finish(slots.map(() => INTERNAL_READ_ERROR));
     });
@@ -155,6 +192,8 @@ export class Pipeline {
     if (isLarge) this.#large++;
     try {
       reply = await work();
+      // A retry must not run after a later request of the connection.
+      for (let i = 0; i < MAX_RETRIES && isLeftOver(reply) && this.#replies.isLast(slots[0]); i++) reply = await work();
     } catch (cause) {
       this.#logFailure(cause);
     }

@@ -17,11 +17,10 @@ import type { DataCommand } from "../engine/context.ts";
 import { forProtocol, type RespReply } from "../engine/reply.ts";
 import { fromLatin1, isWord } from "../engine/words.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
-import { SHARED_LIMIT } from "../machine/journal.ts";
 import { mayGrow } from "../machine/growth.ts";
 import { LIMITS_VERSION } from "../share_budget.ts";
 import type { Backend } from "./backend.ts";
-import { INTERNAL_WRITE_ERROR } from "./error_replies.ts";
+import { INTERNAL_WRITE_ERROR, isLeftOver } from "./error_replies.ts";
 import { errorOf, type NodeAccess } from "./node_access.ts";
 
 const cf = "default";
@@ -103,7 +102,6 @@ export class Pops {
         group = this.#takeGroup();
         const replies = refusal === undefined ? await this.#propose(group) : group.map(() => refusal);
         // The calls of an entry share its memory limit. Those that did not fit get another entry.
-        const isLeftOver = (reply: RespReply): boolean => reply.type === "Error" && reply.text.includes(SHARED_LIMIT);
         this.#queue.unshift(...group.filter((_, i) => isLeftOver(replies[i])));
         group.forEach(({ resolve }, i) => isLeftOver(replies[i]) || resolve(replies[i]));
       } catch (cause) {

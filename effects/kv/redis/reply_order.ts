@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { RespReply } from "../engine/reply.ts";
+import { NOTHING, type RespReply } from "../engine/reply.ts";
 import type { ServerContext } from "./context.ts";
 import { withDiagnostics } from "./error_replies.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
@@ -38,6 +38,16 @@ export class ReplyOrder {
     return this.#unansweredBytes;
   }
 
+  /** Whether the reply of `slot` is the next one to be written. */
+  isNext(slot: Slot): boolean {
+    return this.#slots[this.#written] === slot;
+  }
+
+  /** Whether no request has started after that of `slot`. */
+  isLast(slot: Slot): boolean {
+    return this.#slots.at(-1) === slot;
+  }
+
   /** Reserves the next slot for a request of `size` bytes. */
   open(size: number): Slot {
     const slot: Slot = { reply: null, size };
@@ -58,7 +68,7 @@ export class ReplyOrder {
     while (this.#written < slots.length) {
       const { reply, size } = slots[this.#written];
       if (reply === null) break;
-      this.#written++;
+      slots[this.#written++].reply = NOTHING; // The slot itself is dropped later.
       this.#unansweredBytes -= size;
       this.#write(reply);
     }

@@ -114,12 +114,12 @@ export class RequestHandler {
   }
 
   #mayStart(): boolean {
-    const { limits: { maxUnanswered, maxUnansweredBytes, maxUnwrittenBytes }, requests } = this.#context.server;
+    const { limits: { maxUnanswered, maxUnansweredBytes }, requests } = this.#context.server;
     return !this.#pipeline.alone &&
       (this.#pipeline.unanswered === 0 || !requests.isFull) &&
       this.#pipeline.unanswered < maxUnanswered &&
       this.#pipeline.unansweredBytes < maxUnansweredBytes &&
-      this.writer.unsent < maxUnwrittenBytes;
+      this.#pipeline.hasRoomForReplies;
   }
 
   #next(): Option<DeferredRequest> {

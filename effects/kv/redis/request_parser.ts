@@ -190,7 +190,7 @@ export class RequestParser {
 
   /** A word grows with the bytes that arrive, so announcing a very large one costs little memory. */
   #grownLength({ length }: Bytes): number {
-    return Math.min(this.#announced, Math.max(MAX_PREALLOCATION, 2 * length));
+    return Math.min(this.#announced, Math.max(length < MAX_BUFFER ? MAX_BUFFER : MAX_PREALLOCATION, 2 * length));
   }
 
   #roomInLarge(large: Bytes): Bytes {

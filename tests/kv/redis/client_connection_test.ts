@@ -5,6 +5,8 @@
  */
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { times } from "../../long.ts";
 import { FakeSocket } from "./fake_socket.ts";
 import { settle, Setup } from "./setup.ts";
 import { request } from "./test_client.ts";
@@ -67,16 +69,139 @@ Deno.test("reading pauses while a client does not consume its replies", async ()
   await setup.server.close();
 });
 
-Deno.test("the slowest clients are disconnected when unread replies exceed the total limit", async () => {
-  const setup = new Setup({ limits: { maxUnreadBytes: 250_000 } });
-  const writer = await setup.connect();
-  writer.give(`SET large ${"x".repeat(60_000)}\r\nAPPEND large ${"x".repeat(40_000)}\r\n`);
+Deno.test("a client that sends its whole pipeline before it reads is served while memory lasts", async () => {
+  const setup = new Setup({ limits: { maxUnwrittenBytes: 10_000, maxUnreadBytes: 1_000_000 } });
+  const socket = await setup.connect();
+  socket.stuck = true;
+  for (let i = 0; i < 1_000; i++) socket.give(`PING ${"x".repeat(900)}\r\n`);
+  for (let i = 0; i < 20; i++) {
+    await settle();
+    setup.clock.fire();
+  }
+  const { requests } = setup.server.counters();
+  assert(requests > 500 && requests < 600, `${requests} requests`);
+  socket.unstick();
+  while (socket.written.length < 1_000 * 908) await settle();
+  await setup.server.close();
+});
+
+/** A server with room for two replies with the value of `large`. */
+async function withLargeValue(): Promise<Setup> {
+  const setup = new Setup({ limits: { maxUnreadBytes: 280_000, maxUnwrittenBytes: 50_000 } });
+  (await setup.connect()).give(request("SET", "large", LARGE));
   await settle();
+  return setup;
+}
+
+const LARGE = "x".repeat(100_000);
+const LARGE_REPLY = `$100000\r\n${LARGE}\r\n`;
+
+for (const isReading of [true, false]) {
+  Deno.test(`a large read waits until the clients ahead ${isReading ? "have read" : "are dropped"}`, async () => {
+    const setup = await withLargeValue();
+    const clients: FakeSocket[] = [];
+    for (let i = 0; i < 5; i++) {
+      clients.push(await setup.connect());
+      clients[i].stuck = i < 2;
+      clients[i].give(i < 4 ? "GET large\r\n" : "STRLEN large\r\n");
+      await settle();
+    }
+    const header = "$100000\r\n";
+    assertEquals(clients.map(({ closed, written }) => closed || written), [header, header, "", "", ":100000\r\n"]);
+    if (isReading) { for (const client of clients) client.unstick(); }
+    else setup.clock.fire();
+    await settle();
+    assertEquals(
+      clients.slice(0, 4).map(({ closed, written }) => closed ? "closed" : written === LARGE_REPLY),
+      isReading ? [true, true, true, true] : ["closed", "closed", true, true],
+    );
+    await setup.server.close();
+  });
+}
+
+Deno.test("a large stream entry wakes its readers one after another", async () => {
+  const setup = await withLargeValue();
+  const readers: FakeSocket[] = [];
+  for (let i = 0; i < 6; i++) (readers[i] = await setup.connect()).give("XREAD BLOCK 0 STREAMS s 0\r\n");
+  await settle();
+  (await setup.connect()).give(request("XADD", "s", "1", "f", LARGE));
+  while (!readers.every(({ closed, written }) => closed || written.endsWith(LARGE_REPLY))) await settle();
+  assertEquals(readers.filter(({ closed }) => closed).length, 0);
+  await setup.server.close();
+});
+
+Deno.test("when memory is scarce, each client gets all its replies in order or is disconnected", async () => {
+  let served = 0;
+  for (let seed = 1; seed <= times(40, 5); seed++) {
+    const random = seededRandom(seed);
+    const below = (count: number): number => Math.floor(random.next() * count);
+    const setup = new Setup({
+      limits: { maxPendingBytes: 120_000, maxUnreadBytes: 400_000, maxUnwrittenBytes: 90_000 },
+    });
+    const clients: { socket: FakeSocket; stored: string; expected: string }[] = [];
+    for (let i = 0; i < 5; i++) clients.push({ socket: await setup.connect(), stored: "$-1\r\n", expected: "" });
+    for (let step = 0; step < 60; step++) {
+      const key = below(clients.length);
+      const [client, action] = [clients[key], below(20)];
+      if (action < 5) {
+        const value = `${step % 10}`.repeat([1, 10_000, 70_000][below(3)]);
+        client.socket.give(request("SET", `${key}`, value));
+        client.stored = `$${value.length}\r\n${value}\r\n`;
+        client.expected += "+OK\r\n";
+      } else if (action < 13) {
+        const count = 1 + below(4);
+        client.socket.give(`GET ${key}\r\n`.repeat(count));
+        client.expected += client.stored.repeat(count);
+      } else if (action < 15) client.socket.stuck = true;
+      else if (action < 17) client.socket.unstick();
+      else if (action < 19) setup.node.held = !setup.node.held;
+      else setup.clock.fire();
+      if (!setup.node.held) setup.node.release();
+      await settle();
+    }
+    setup.node.held = false;
+    setup.node.release();
+    for (const { socket } of clients) socket.unstick();
+    const isDone = ({ expected, socket }: typeof clients[0]) =>
+      socket.closed || socket.written.length >= expected.length;
+    for (let i = 0; i < 500 && !clients.every(isDone); i++) await settle();
+    for (const [key, { expected, socket: { closed, written } }] of clients.entries()) {
+      const isRight = closed ? expected.startsWith(written) : written === expected;
+      assert(isRight, `seed ${seed}: client ${key} got ${written.length} of ${expected.length} bytes`);
+      if (!closed) served++;
+    }
+    await setup.server.close();
+  }
+  assert(served > 4 * times(40, 5), `only ${served} clients were served`);
+});
+
+Deno.test("large replies do not pile up behind an earlier one, and stay in order", async () => {
+  const setup = await withLargeValue();
+  const socket = await setup.connect();
+  setup.node.held = true;
+  for (let i = 0; i < 4; i++) {
+    socket.give(`${"GET large\r\n".repeat(5)}ECHO ${i}\r\n`);
+    await settle();
+  }
+  setup.node.asked.length = 0;
+  setup.node.held = false;
+  setup.node.release();
+  const expected = [0, 1, 2, 3].map((i) => `${LARGE_REPLY.repeat(5)}$1\r\n${i}\r\n`).join("");
+  while (socket.written.length < expected.length) await settle();
+  assert(socket.written === expected, "the replies differ");
+  // Each query returns one value, so reading in order leaves one call fewer for the next query of its group.
+  const calls = setup.node.asked.flatMap((query) => query.type === "Read" ? query.calls.length : []);
+  assertEquals(calls.slice(-15), [5, 4, 3, 2, 1, 5, 4, 3, 2, 1, 5, 4, 3, 2, 1]);
+  await setup.server.close();
+});
+
+Deno.test("the slowest clients are disconnected when replies to writes exceed the total limit", async () => {
+  const setup = await withLargeValue();
   const clients: FakeSocket[] = [];
   for (let i = 0; i < 5; i++) {
     const client = await setup.connect();
     client.stuck = i !== 1; // this one reads
-    client.give("GET large\r\n");
+    client.give(request("GETSET", "large", LARGE));
     await settle();
     clients.push(client);
   }

@@ -5,7 +5,11 @@
  */
 import { assertEquals, assertLess, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import type { Ran } from "../../../effects/kv/machine/command.ts";
 import { shareBudget } from "../../../effects/kv/share_budget.ts";
+import { right } from "../../either.ts";
+import { callOf } from "../engine/replica.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
 
 const MIB = 1 << 20;
@@ -34,11 +38,34 @@ describe("the cluster's limits", () => {
     for (const rest of ["maxmemory 1", "save 1 appendonly no"]) {
       assertMatch(
         await ask(client, `CONFIG SET ${rest}\n`),
-        /^-ERR unknown subcommand 'SET'. Try CONFIG HELP. .* only/,
+        /^-ERR unknown subcommand 'SET \w+'. Try CONFIG HELP. .* only/,
       );
     }
     assertMatch(await ask(client, "CONFIG SET request-max-memory 1gb save 1\n"), /wrong number of arguments/);
     assertEquals(setup.node.asked, []);
+    await setup.server.close();
+  });
+
+  it("retry a call that did not fit into a shared log entry, unless a later one has started", async () => {
+    const setup = new Setup();
+    setup.node.about = { clusterVersion: 4 };
+    const client = await setup.connect();
+    await ask(client, "CONFIG SET request-max-memory 1mb\n");
+    const big = ["eval", "redis.call('set', KEYS[1], ('x'):rep(140000))", 1];
+    const propose = setup.node.propose.bind(setup.node);
+    let isShared = false;
+    setup.node.propose = async (command) => {
+      if (command.type !== "Run" || !isShared) return await propose(command);
+      isShared = false;
+      const ran = right(await propose({ ...command, calls: [callOf([...big, "other"]), ...command.calls] })) as Ran;
+      return E.right({ ...ran, replies: ran.replies.slice(1) });
+    };
+    for (const [key, later, expected] of [["a", "", /^\$-1$/], ["b", "SADD s b\n", /^-TRYAGAIN .* :1$/]] as const) {
+      isShared = true;
+      let replies = await ask(client, `EVAL "${big[1]}" 1 ${key}\n${later}`);
+      while (replies === "") replies = await ask(client, "");
+      assertMatch(replies, expected);
+    }
     await setup.server.close();
   });
 
@@ -109,6 +136,18 @@ describe("while requests take too much memory", () => {
     setup.node.release();
     await settle();
     assertEquals(clients.map(take), Array(50).fill("+OK"));
+    await setup.server.close();
+  });
+
+  it("all clients that have stalled are dropped together", async () => {
+    const setup = new Setup({ limits: { maxPendingBytes: 100_000 } });
+    const clients = [];
+    for (let i = 0; i < 6; i++) clients.push(await setup.connect());
+    for (const client of clients.slice(0, 5)) await ask(client, partialSet(19_000));
+    assertEquals(await ask(clients[5], `${partialSet(60_000)}v\n`), "");
+    setup.clock.fire();
+    await settle();
+    assertEquals([clients.map(({ closed }) => closed), take(clients[5])], [[...Array(5).fill(true), false], "+OK"]);
     await setup.server.close();
   });
 

@@ -5,6 +5,8 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import { ReplyOrder } from "../../../effects/kv/redis/reply_order.ts";
+import { ReplyWriter } from "../../../effects/kv/redis/reply_writer.ts";
 import { plainSet } from "../../../effects/kv/commands/strings.ts";
 import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import type { KvQuery } from "../../../effects/kv/machine/query.ts";
@@ -293,4 +295,12 @@ Deno.test("Pipeline turns an exception of the node into an error reply", async (
   redis.send(lines("SET a 1", "SET b 2", "INCR c", "GET a", "GET b", "DBSIZE", "RAFT SNAPSHOT", "PING"));
   assertEquals(await redis.replies(), `${write.repeat(3)}${read.repeat(3)}${write}+PONG\r\n`);
   assertEquals(journal.lines, Array.from({ length: 4 }, () => "error: A request failed with an internal error"));
+});
+
+Deno.test("a written reply is released while later ones are pending", () => {
+  const order = new ReplyOrder(new ReplyWriter(), new TestClient().server);
+  const [first] = [order.open(0), order.open(0)];
+  first.reply = { type: "Bulk", bytes: new Uint8Array(100_000) };
+  order.writeCompleted();
+  assertEquals([first.reply, order.unanswered], [{ type: "Nothing" }, 1] as unknown);
 });

@@ -161,11 +161,11 @@ Deno.test("RequestParser reads a large word directly into its own buffer", () =>
   const parser = new RequestParser(DEFAULT_RESP_LIMITS);
   give(parser, bytes("*2\r\n$3\r\nSET\r\n$100000\r\n"));
   const value = seededRandom(1).bytes(100_000);
-  assertEquals(give(parser, value.subarray(0, 50_000)), []);
+  assertEquals(give(parser, value.subarray(0, 70_000)), []);
   const room = parser.room();
-  assertEquals(room.length, 50_000);
-  room.set(value.subarray(50_000));
-  parser.received(50_000);
+  assertEquals(room.length, 30_000);
+  room.set(value.subarray(70_000));
+  parser.received(30_000);
   assertEquals(parser.next(), O.none);
   const [words] = give(parser, bytes("\r\n"));
   assertEquals(words[1], value);
@@ -175,7 +175,7 @@ Deno.test("RequestParser reads a large word directly into its own buffer", () =>
 Deno.test("RequestParser allocates for received bytes, not for the announced length", () => {
   const parser = new RequestParser(DEFAULT_RESP_LIMITS);
   give(parser, bytes(`*1\r\n$${64 * 1024 * 1024}\r\nx`));
-  assertLessOrEqual(parser.room().buffer.byteLength, 1024 * 1024);
+  assertLessOrEqual(parser.room().buffer.byteLength, 64 * 1024);
   const piece = new Uint8Array(3 * 1024 * 1024);
   give(parser, piece);
   assertLessOrEqual(parser.room().buffer.byteLength, 2 * (piece.length + 1));

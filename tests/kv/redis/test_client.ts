@@ -10,7 +10,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { allCommands } from "../../../effects/kv/redis/all_commands.ts";
 import { Backend } from "../../../effects/kv/redis/backend.ts";
 import { BlockedClients } from "../../../effects/kv/redis/blocked_clients.ts";
-import { PendingRequests } from "../../../effects/kv/redis/client_memory.ts";
+import { PendingRequests, UnreadReplies } from "../../../effects/kv/redis/client_memory.ts";
 import { type Client, newClient } from "../../../effects/kv/redis/client_state.ts";
 import { type InfoSections, newCounters, type ServerContext } from "../../../effects/kv/redis/context.ts";
 import { DEFAULT_RESP_LIMITS, type RespLimits } from "../../../effects/kv/redis/limits.ts";
@@ -61,6 +61,7 @@ export class TestClient {
     const clients = new Map<number, Client>();
     const access = { ...options, node: this.node, clock: this.clock };
     const backend = new Backend(access, limits, Infinity);
+    const unread = new UnreadReplies(limits.maxUnreadBytes, this.clock);
     this.server = {
       node: this.node,
       limits,
@@ -74,7 +75,8 @@ export class TestClient {
       info: options.info ?? (() => ({})),
       backend,
       requests: new PendingRequests(limits.maxPendingBytes, this.clock),
-      blocked: new BlockedClients(access, backend),
+      unread,
+      blocked: new BlockedClients(access, backend, unread),
       subscriptions: new Subscriptions(this.node, silentLogger),
       clients,
       counters: newCounters(),

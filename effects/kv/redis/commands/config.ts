@@ -50,7 +50,7 @@ export const CONFIG: CommandSpec = container(
     arguments: [{ name: "parameter", type: "string" }, { name: "value", type: "string" }],
     interpret: ([name, action, parameter, value, ...more], { server: { backend, node } }) =>
       alone(async () => {
-        if (!MIN_SETTINGS.has(keyword(parameter))) return unsupportedSetting(action);
+        if (!MIN_SETTINGS.has(keyword(parameter))) return unsupportedSetting(parameter);
         if (more.length > 0) return wrongArity("config|set");
         const refusal = await backend.probe();
         if (refusal !== undefined) return refusal;
@@ -62,10 +62,11 @@ export const CONFIG: CommandSpec = container(
   }],
 );
 
-/** It begins with the error of 0.2.0, which had no `CONFIG SET`, because clients that try a setting may expect that. */
-function unsupportedSetting(action: Bytes): ErrorReply {
+/** It has the form of the error in 0.2.0, which had no `CONFIG SET`, because clients that try a setting may expect that. */
+function unsupportedSetting(parameter: Bytes): ErrorReply {
   const settable = [...MIN_SETTINGS.keys()].join(" and ");
-  return error(`${unknownSubcommand("config", action).text} (RaftKV supports CONFIG SET only for ${settable})`);
+  const { text } = unknownSubcommand("config", ASCII.encode(`SET ${keyword(parameter)}`));
+  return error(`${text} (RaftKV can set only ${settable}, one at a time)`);
 }
 
 /** Converts a size such as `512mb`, in the units of `redis.conf`, to a number. */
