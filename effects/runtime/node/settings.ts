@@ -81,7 +81,7 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
    * drawn from one to two times that. Default: 1,000.
    */
   readonly electionMs?: number;
-  /** The heartbeat interval in milliseconds, at most half of `electionMs`. Default: 100. */
+  /** The heartbeat interval in milliseconds, at most half of `electionMs`. Default: 100, or that half if it is 75 to 100. */
   readonly heartbeatMs?: number;
   /** The timeout of requests without their own `timeoutMs`, in milliseconds. Default: 5,000. */
   readonly requestTimeoutMs?: number;
@@ -166,7 +166,9 @@ const NO_CLIENTS: ClientAddresses = {};
 export function completeSettings<Command, Reply, Query, Answer>(
   settings: NodeSettings<Command, Reply, Query, Answer>,
 ): CompleteSettings<Command, Reply, Query, Answer> {
-  const { electionMs = 1_000, heartbeatMs = 100, memoryBytes = containerMemory() } = settings;
+  const { electionMs = 1_000, memoryBytes = containerMemory() } = settings;
+  // Released versions accepted an `electionMs` from 150 with the default heartbeat.
+  const { heartbeatMs = electionMs >= 150 ? Math.min(100, electionMs / 2) : 100 } = settings;
   const shares = memoryShares(memoryBytes);
   const { maxCommandBytes, maxWaiting } = requestLimitsOf(settings);
   return {
@@ -378,8 +380,7 @@ function findTimingError(
       return `\`${name}\` must be a positive number of milliseconds, got ${formatValue(ms)}.`;
     }
   }
-  // Released versions rounded the ratio, so they accepted up to two thirds.
-  if (1.5 * heartbeatMs <= electionMs && electionTick < Infinity) return null;
+  if (2 * heartbeatMs <= electionMs && electionTick < Infinity) return null;
   return `\`heartbeatMs\` must be at most half of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
 }
 

@@ -12,6 +12,7 @@ const REFUSED: readonly (readonly [Wishes, string])[] = [
   [{ id: 0 }, "`id` must be a positive integer, got 0"],
   [{ id: NaN }, "`id` must be a positive integer, got NaN"],
   [{ electionMs: 100, heartbeatMs: 200 }, "`heartbeatMs` must be at most half of `electionMs` (100)"],
+  [{ electionMs: 1_000, heartbeatMs: 650 }, "`heartbeatMs` must be at most half of `electionMs` (1000), got 650"],
   [{ electionMs: 100 }, "`heartbeatMs` must be at most half of `electionMs` (100)"],
   [{ heartbeatMs: 0 }, "`heartbeatMs` must be a positive number of milliseconds, got 0"],
   [{ electionMs: Infinity }, "at most half of `electionMs` (Infinity)"],
@@ -36,7 +37,8 @@ for (const [overrides, message] of REFUSED) {
 const UNUSUAL: readonly Wishes[] = [
   { requestTimeoutMs: 1_000 / 3 },
   { requestTimeoutMs: Infinity },
-  { electionMs: 150, heartbeatMs: 100 },
+  { electionMs: 150, heartbeatMs: undefined },
+  { electionMs: 200, heartbeatMs: 100 },
   { sessions: { entries: 10, sessions: 10, rememberMs: 60_000.5 } },
   { electionMs: 1_000 / 3, heartbeatMs: 100 / 3 },
   { peers: { 2: "node-2", 3: "node-3" } }, // a plain object, like `cluster`
