@@ -8,7 +8,7 @@ import map from "../../import_map.json" with { type: "json" };
 
 const REAL = { "@std/assert": "jsr:@std/assert@^1", "@std/testing/": "jsr:/@std/testing@^1/" };
 
-const others = Object.entries(map.scopes["./"]).filter(([name]) => !name.startsWith("@std/"))
+const others = Object.entries(map.scopes["/"])
   .map(([name, path]) => [name, new URL(`../../${path}`, import.meta.url).href]);
 const imports = { ...map.imports, ...Object.fromEntries(others), ...REAL };
 
