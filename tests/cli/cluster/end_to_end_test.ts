@@ -7,13 +7,10 @@ import { freeAddresses } from "../../ports.ts";
 import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { right, some } from "../../either.ts";
-import { httpOf, inWorld, leaderOf, read, values, type World, write } from "./world.ts";
+import { CALM, httpOf, inWorld, leaderOf, read, values, type World, write } from "./world.ts";
 import { longTest } from "../../long.ts";
 
 const IDS = ["1", "2", "3"];
-
-/** Shorter timeouts cause spurious elections on a busy machine. */
-const CALM = { electionMs: "1000", heartbeatMs: "50" };
 
 async function startAll(world: World, cluster: string, name = ""): Promise<readonly RaftKvNode[]> {
   return await Promise.all(IDS.map((id) => world.start({ id, cluster, ...CALM, data: world.path(`${name}${id}`) })));
@@ -62,12 +59,12 @@ longTest(
       const output = new CapturedOutput();
       const flags = { forceNewCluster: true, id: `${id}`, data: world.path(`${id}`), yes: true };
       assertEquals(await recoverCommand.run(flags, output), 0, output.errors.join());
-      const survivor = await world.start({ id: `${id}`, cluster });
+      const survivor = await world.start({ id: `${id}`, cluster, ...CALM });
       await leaderOf([survivor]);
       assertEquals(await read(survivor, 50), values(50));
       await write(survivor, 50, 60);
       assertEquals(survivor.node.status().configuration.voters, [id]);
-      const joined = await world.start({ id: "4", cluster, join: true, listen: freeAddresses(1)[0] });
+      const joined = await world.start({ id: "4", cluster, ...CALM, join: true, listen: freeAddresses(1)[0] });
       right(await survivor.node.changeMembers({ add: new Map([[4, joined.node.status().address]]) }));
       assertEquals(await read(joined, 60), values(60));
       some(joined.node.status().lead);
@@ -83,7 +80,7 @@ longTest(
       assertEquals([names[0] === names[1], names[2] === names[3], names[0] === names[2]], [true, true, false]);
       assertEquals(survivor.node.status().configuration.voters, [id, 4]);
       await world.stop(joined);
-      const again = await world.start({ id: "4", cluster, join: true, listen: joined.node.status().address });
+      const again = await world.start({ id: "4", cluster, ...CALM, join: true, listen: joined.node.status().address });
       await write(await leaderOf([survivor, again]), 60, 62);
       assertEquals(again.node.status().cluster, names[0]);
     },

@@ -1,11 +1,11 @@
 /** A node that runs on an old copy of its data directory is detected. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { leaderOf, read, withNodes, write } from "./world.ts";
+import { CALM, leaderOf, read, withNodes, write } from "./world.ts";
 
 Deno.test(withNodes("a rolled-back node is refused over TCP", async (world) => {
   const cluster = world.cluster(3);
-  const start = (id: string) => world.start({ id, cluster, store: "memory" });
+  const start = (id: string) => world.start({ id, cluster, store: "memory", ...CALM });
   const servers = await Promise.all(["1", "2", "3"].map(start));
   const leader = await leaderOf(servers);
   await write(leader, 0, 5);
@@ -21,9 +21,11 @@ Deno.test(withNodes("a rolled-back node is refused over TCP", async (world) => {
   for (const { name } of Deno.readDirSync(log)) Deno.removeSync(`${log}/${name}`);
   for (const [name, bytes] of copy) Deno.writeFileSync(`${log}/${name}`, bytes);
 
-  const refused = leader.node.events()[Symbol.asyncIterator]().next();
+  const events = leader.node.events()[Symbol.asyncIterator]();
+  let next = events.next();
   const old = await start(id);
-  const { value: refusal } = await refused;
+  while ((await next).value?.type === "RoleChanged") next = events.next();
+  const { value: refusal } = await next;
   assert(refusal?.type === "PeerRefused", refusal?.type);
   assertEquals(refusal.peer, old.node.id);
   assertStringIncludes(refusal.message, `The data of node ${id} is older than it was`);

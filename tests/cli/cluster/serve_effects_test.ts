@@ -90,7 +90,6 @@ Deno.test(
   ),
 );
 
-/** Polls until the condition holds. The test timeout bounds the wait. */
 /** Returns what `observe` sees while `follower` follows `leader`. Retries, because load can cause an election at any time. */
 async function whileLeading<A>(leader: RaftKvNode, follower: RaftKvNode, observe: () => Promise<A>): Promise<A> {
   for (;; await wait(5, systemClock, new AbortController().signal)) {
@@ -105,6 +104,7 @@ async function whileLeading<A>(leader: RaftKvNode, follower: RaftKvNode, observe
   }
 }
 
+/** Polls until the condition holds. The test timeout bounds the wait. */
 async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await wait(5, systemClock, new AbortController().signal);
 }

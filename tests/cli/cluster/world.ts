@@ -39,6 +39,9 @@ export function inWorld(fn: (world: World) => Promise<void>): () => Promise<void
     });
 }
 
+/** For tests that rely on a stable leader. The shorter defaults cause spurious elections on a busy machine. */
+export const CALM = { electionMs: "1000", heartbeatMs: "50" };
+
 /** Raw `serve` options. */
 export type ServeFlags = Parameters<typeof serveCommand.parse>[0];
 
