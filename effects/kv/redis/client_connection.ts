@@ -14,7 +14,7 @@ import type { Flusher } from "./flusher.ts";
 import { RequestHandler } from "./request_handler.ts";
 import { closeGracefully, ReadAhead, type Socket } from "./socket.ts";
 
-/** A client that reads nothing for this long is probably still sending its pipeline. */
+/** A client that reads nothing for this long may still be sending its pipeline. */
 const NOT_READING_MS = 250;
 
 /** Reads requests and writes replies until either side closes the connection. */
@@ -31,6 +31,8 @@ export class Connection {
   #closed = false;
   #flushing = false; // A flush is scheduled.
   #writing = false;
+  /** Whether the client has read none of its many replies for a while. */
+  #isStuck = false;
   #cancelReadCheck: Cancel | undefined;
   #wake: () => void = () => {};
 
@@ -130,7 +132,8 @@ export class Connection {
       } else {
         // A blocked client that has disconnected must not consume an element.
         if (client.unblock !== undefined) this.#input.watchForEnd((why) => this.#endBlocking(why));
-        this.#checkIfReading();
+        else if (this.#isStuck) this.#preventDeadlock();
+        this.#startReadCheck();
         await this.#nextProgress();
       }
     }
@@ -146,7 +149,7 @@ export class Connection {
           for (let at = 0; at < segment.length;) {
             at += await this.#socket.write(at === 0 ? segment : segment.subarray(at));
             this.#endReadCheck();
-            if (at < segment.length) this.#checkIfReading();
+            if (at < segment.length) this.#startReadCheck();
           }
         }
         writer.sent();
@@ -160,17 +163,13 @@ export class Connection {
     this.#progress();
   }
 
-  /** Many clients send a whole pipeline before they read, so pausing them until they read would deadlock. */
-  #checkIfReading(): void {
+  /** Sets `#isStuck` unless the client reads soon. It repeats, so that a stuck connection notices spare room. */
+  #startReadCheck(): void {
     const { clock, limits: { maxUnwrittenBytes } } = this.#context.server;
     if (this.#closed || this.#handler.writer.unsent < maxUnwrittenBytes) return;
-    if (!this.#handler.writer.isBeingRead && !this.#unread.hasSpareRoom) {
-      const message = "A client is paused until it reads its replies. If it hangs, make its pipelines shorter.";
-      this.#logger.log("warn", message, { client: this.client, unreadBytes: this.#handler.writer.unsent });
-    }
     this.#cancelReadCheck ??= clock.after(NOT_READING_MS, () => {
       this.#cancelReadCheck = undefined;
-      this.#handler.writer.isBeingRead = false;
+      this.#isStuck = true;
       this.#handler.resume();
       this.#progress();
     });
@@ -179,7 +178,21 @@ export class Connection {
   #endReadCheck(): void {
     this.#cancelReadCheck?.();
     this.#cancelReadCheck = undefined;
-    this.#handler.writer.isBeingRead = true;
+    this.#isStuck = this.#handler.writer.mayExceedLimit = false;
+  }
+
+  /**
+   * Many clients send a whole pipeline before they read, so pausing them until they read would deadlock. Reading ahead
+   * lets a short pipeline end. If the client still sends after that, it may have more unread replies.
+   */
+  #preventDeadlock(): void {
+    const { writer } = this.#handler;
+    if (!writer.mayExceedLimit) {
+      return this.#input.watchForEnd((why) => writer.mayExceedLimit = this.#isStuck && why === "full");
+    }
+    if (this.#unread.hasSpareRoom) return;
+    const message = "A client is paused until it reads its replies. If it hangs, make its pipelines shorter.";
+    this.#logger.log("warn", message, { client: this.client, unreadBytes: writer.unsent });
   }
 
   /** Wakes the read loop, or completes `stop`, after a reply was produced or written. */

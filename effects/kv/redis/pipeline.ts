@@ -92,7 +92,7 @@ export class Pipeline {
   /** Whether more replies may be produced. A client that does not read yet may exceed its limit while memory lasts. */
   get hasRoomForReplies(): boolean {
     const { limits, unread } = this.#server;
-    return this.#writer.unsent < limits.maxUnwrittenBytes || !this.#writer.isBeingRead && unread.hasSpareRoom;
+    return this.#writer.unsent < limits.maxUnwrittenBytes || this.#writer.mayExceedLimit && unread.hasSpareRoom;
   }
 
   /** Whether `action` may start now. If not, ask again after progress. */

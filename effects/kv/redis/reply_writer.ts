@@ -29,8 +29,8 @@ const TEXT_FORMAT = new TextEncoder().encode("txt:");
 
 /** Uses two buffers: one is filled while the other is being sent. */
 export class ReplyWriter {
-  /** False while the socket accepts no bytes for a long time. The connection maintains it. */
-  isBeingRead = true;
+  /** Set by the connection while its client will read only after it has sent more requests. */
+  mayExceedLimit = false;
   #buffer = new Uint8Array(INITIAL_SIZE);
   #other = new Uint8Array(0);
   /** The range of the buffer that is not yet in a segment. */

@@ -70,7 +70,9 @@ Deno.test("reading pauses while a client does not consume its replies", async ()
 });
 
 Deno.test("a client that sends its whole pipeline before it reads is served while memory lasts", async () => {
-  const setup = new Setup({ limits: { maxUnwrittenBytes: 10_000, maxUnreadBytes: 1_000_000 } });
+  const setup = new Setup({
+    limits: { maxUnansweredBytes: 20_000, maxUnwrittenBytes: 10_000, maxUnreadBytes: 1_000_000 },
+  });
   const socket = await setup.connect();
   socket.stuck = true;
   for (let i = 0; i < 1_000; i++) socket.give(`PING ${"x".repeat(900)}\r\n`);
@@ -82,6 +84,21 @@ Deno.test("a client that sends its whole pipeline before it reads is served whil
   assert(requests > 500 && requests < 600, `${requests} requests`);
   socket.unstick();
   while (socket.written.length < 1_000 * 908) await settle();
+  await setup.server.close();
+});
+
+Deno.test("a client that has sent all its requests and does not read stays paused", async () => {
+  const setup = new Setup({ limits: { maxUnwrittenBytes: 10_000 } });
+  const socket = await setup.connect();
+  socket.stuck = true;
+  for (let i = 0; i < 200; i++) socket.give(`PING ${"x".repeat(900)}\r\n`);
+  for (let i = 0; i < 20; i++) {
+    await settle();
+    setup.clock.fire();
+  }
+  assertLessOrEqual(setup.server.counters().requests, 20);
+  socket.unstick();
+  while (socket.written.length < 200 * 908) await settle();
   await setup.server.close();
 });
 
@@ -136,7 +153,12 @@ Deno.test("when memory is scarce, each client gets all its replies in order or i
     const random = seededRandom(seed);
     const below = (count: number): number => Math.floor(random.next() * count);
     const setup = new Setup({
-      limits: { maxPendingBytes: 120_000, maxUnreadBytes: 400_000, maxUnwrittenBytes: 90_000 },
+      limits: {
+        maxPendingBytes: 120_000,
+        maxUnansweredBytes: 80_000,
+        maxUnreadBytes: 400_000,
+        maxUnwrittenBytes: 90_000,
+      },
     });
     const clients: { socket: FakeSocket; stored: string; expected: string }[] = [];
     for (let i = 0; i < 5; i++) clients.push({ socket: await setup.connect(), stored: "$-1\r\n", expected: "" });
