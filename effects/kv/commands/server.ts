@@ -19,10 +19,10 @@ import { asResult, asStatus } from "./replies.ts";
 const MAX_WATCH_BYTES = 16 << 20;
 
 /** The settings that `CONFIG SET` can change, with their minimum values. */
-export const MIN_SETTINGS: ReadonlyMap<string, number> = new Map([["request-max-memory", 1 << 20], [
-  "script-max-instructions",
-  1_000,
-]]);
+export const MIN_SETTINGS: ReadonlyMap<string, number> = new Map([
+  ["request-max-memory", 1 << 20],
+  ["script-max-instructions", 1_000],
+]);
 
 export const SERVER_COMMANDS: readonly DataCommand[] = [
   ...inGroup("server", [
