@@ -7,6 +7,7 @@
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { isGranted } from "../../runtime/node/memory_budget.ts";
 
 const CHECK_MS = 20;
 const GLIBC_SYMBOLS = { malloc_trim: { parameters: ["usize"], result: "i32" } } as const;
@@ -47,7 +48,7 @@ export function limitGarbage(budget: number): { close(): void } {
 
 /** glibc keeps freed buffers resident, tens of MiB under large writes, until `malloc_trim` returns them to the kernel. */
 function openGlibc(): Deno.DynamicLibrary<typeof GLIBC_SYMBOLS> | undefined {
-  if (Deno.build.os !== "linux" || Deno.permissions.querySync({ name: "ffi" }).state !== "granted") return undefined;
+  if (Deno.build.os !== "linux" || !isGranted("ffi")) return undefined;
   try {
     return Deno.dlopen("libc.so.6", GLIBC_SYMBOLS);
   } catch {

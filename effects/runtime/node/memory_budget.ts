@@ -69,6 +69,7 @@ function runtimeLimit(): number {
   }
 }
 
-function isGranted(name: "read" | "sys" | "run" | "ffi"): boolean {
+/** Whether a permission is granted, without prompting for it. */
+export function isGranted(name: "read" | "sys" | "run" | "ffi"): boolean {
   return !("Deno" in globalThis) || Deno.permissions.querySync({ name }).state === "granted";
 }
