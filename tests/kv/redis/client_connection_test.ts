@@ -69,17 +69,23 @@ Deno.test("reading pauses while a client does not consume its replies", async ()
   await setup.server.close();
 });
 
-Deno.test("a client that sends its whole pipeline before it reads is served while memory lasts", async () => {
-  const setup = new Setup({
-    limits: { maxUnansweredBytes: 20_000, maxUnwrittenBytes: 10_000, maxUnreadBytes: 1_000_000 },
-  });
+/** Sends `count` requests with replies of 908 bytes, and lets the server's timers fire while the client reads nothing. */
+async function pingWithoutReading(setup: Setup, count: number): Promise<FakeSocket> {
   const socket = await setup.connect();
   socket.stuck = true;
-  for (let i = 0; i < 1_000; i++) socket.give(`PING ${"x".repeat(900)}\r\n`);
+  for (let i = 0; i < count; i++) socket.give(`PING ${"x".repeat(900)}\r\n`);
   for (let i = 0; i < 20; i++) {
     await settle();
     setup.clock.fire();
   }
+  return socket;
+}
+
+Deno.test("a client that sends its whole pipeline before it reads is served while memory lasts", async () => {
+  const setup = new Setup({
+    limits: { maxUnansweredBytes: 20_000, maxUnwrittenBytes: 10_000, maxUnreadBytes: 1_000_000 },
+  });
+  const socket = await pingWithoutReading(setup, 1_000);
   const { requests } = setup.server.counters();
   assert(requests > 500 && requests < 600, `${requests} requests`);
   socket.unstick();
@@ -89,13 +95,7 @@ Deno.test("a client that sends its whole pipeline before it reads is served whil
 
 Deno.test("a client that has sent all its requests and does not read stays paused", async () => {
   const setup = new Setup({ limits: { maxUnwrittenBytes: 10_000 } });
-  const socket = await setup.connect();
-  socket.stuck = true;
-  for (let i = 0; i < 200; i++) socket.give(`PING ${"x".repeat(900)}\r\n`);
-  for (let i = 0; i < 20; i++) {
-    await settle();
-    setup.clock.fire();
-  }
+  const socket = await pingWithoutReading(setup, 200);
   assertLessOrEqual(setup.server.counters().requests, 20);
   socket.unstick();
   while (socket.written.length < 200 * 908) await settle();
