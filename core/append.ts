@@ -1,8 +1,4 @@
-/**
- * The follower's side of AppendEntries (§5.3).
- *
- * @module
- */
+// The follower's side of AppendEntries (§5.3).
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Draft, draftAs } from "./draft.ts";

@@ -1,8 +1,4 @@
-/**
- * The leader's handling of responses to `Append` and `InstallSnapshot` (§5.3).
- *
- * @module
- */
+// The leader's handling of responses to `Append` and `InstallSnapshot` (§5.3).
 import * as O from "fp-ts/lib/Option.js";
 import { committedIndex } from "./commit.ts";
 import { positionOf } from "./configuration.ts";

@@ -1,8 +1,4 @@
-/**
- * Campaigns (§5.2): how a node tries to become leader.
- *
- * @module
- */
+// Campaigns (§5.2): how a node tries to become leader.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * Candidates (§5.2) and pre-candidates (thesis §9.6): they count votes, and step down when their term has a leader.
- *
- * @module
- */
+// Candidates (§5.2) and pre-candidates (thesis §9.6): they count votes, and step down when their term has a leader.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";

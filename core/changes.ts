@@ -1,9 +1,5 @@
-/**
- * Derives `Persist`, `Apply` and `RoleChanged` effects by comparing the node before and after a step, so that no
- * handler can forget them.
- *
- * @module
- */
+// Derives `Persist`, `Apply` and `RoleChanged` effects by comparing the node before and after a step, so that no
+// handler can forget them.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_ENTRIES, sameId } from "./entry.ts";
 import { type Handled, persistThen } from "./handled.ts";

@@ -1,8 +1,4 @@
-/**
- * The leader's commit rule (§5.3, §5.4.2).
- *
- * @module
- */
+// The leader's commit rule (§5.3, §5.4.2).
 import type { Leader } from "./node.ts";
 import type { Progress } from "./progress.ts";
 import { quorumMatch } from "./quorum.ts";

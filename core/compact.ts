@@ -1,8 +1,4 @@
-/**
- * Log compaction (§7). The host creates snapshots and decides when to compact.
- *
- * @module
- */
+// Log compaction (§7). The host creates snapshots and decides when to compact.
 import * as O from "fp-ts/lib/Option.js";
 import { draft } from "./draft.ts";
 import { isWhole } from "./entry.ts";

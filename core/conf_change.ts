@@ -1,8 +1,4 @@
-/**
- * Configuration changes (§6): one voter at a time, or several through joint consensus.
- *
- * @module
- */
+// Configuration changes (§6): one voter at a time, or several through joint consensus.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, isWhole, NO_BYTES, type NodeId } from "./entry.ts";

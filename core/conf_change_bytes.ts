@@ -1,15 +1,11 @@
-/**
- * Encodes configuration changes as protocol buffers, compatible with etcd.
- *
- * ```text
- * ConfChange   { 1: id, 2: type, 3: node id, 4: context }          always one change, transition "auto"
- * ConfChangeV2 { 1: transition, 2: repeated { 1: type, 2: node id }, 3: context }
- * ```
- *
- * An empty ConfChangeV2 encodes to zero bytes, so a size limit never rejects it.
- *
- * @module
- */
+// Encodes configuration changes as protocol buffers, compatible with etcd.
+//
+// ```text
+// ConfChange   { 1: id, 2: type, 3: node id, 4: context }          always one change, transition "auto"
+// ConfChangeV2 { 1: transition, 2: repeated { 1: type, 2: node id }, 3: context }
+// ```
+//
+// An empty ConfChangeV2 encodes to zero bytes, so a size limit never rejects it.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Change, ChangeType, ConfChange, Transition } from "./conf_change.ts";

@@ -1,8 +1,4 @@
-/**
- * Cluster membership: voters and learners (§6).
- *
- * @module
- */
+// Cluster membership: voters and learners (§6).
 import type { NodeId } from "./entry.ts";
 
 /** The voters and learners of a cluster. A configuration is joint while `votersOutgoing` is not empty. */

@@ -1,11 +1,7 @@
-/**
- * Mutable copies of a node for the replication hot path. A handler copies once, updates the copy and returns it.
- *
- * One object literal lists every field for all roles: it costs half as much as a spread, and all nodes share a hidden
- * class. Reading all fields first lets the engine initialize the copy in one pass.
- *
- * @module
- */
+// Mutable copies of a node for the replication hot path. A handler copies once, updates the copy and returns it.
+//
+// One object literal lists every field for all roles: it costs half as much as a spread, and all nodes share a hidden
+// class. Reading all fields first lets the engine initialize the copy in one pass.
 import type { Common, Leader, Leadership, Node } from "./node.ts";
 import type { RoleName } from "./outbox.ts";
 import type { Progress } from "./progress.ts";

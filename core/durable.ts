@@ -1,8 +1,4 @@
-/**
- * Handles the host's reports that writes are durable and that entries are applied.
- *
- * @module
- */
+// Handles the host's reports that writes are durable and that entries are applied.
 import * as O from "fp-ts/lib/Option.js";
 import { type Draft, draft, draftLeader } from "./draft.ts";
 import { isWhole } from "./entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Log entries and their positions (§5.3).
- *
- * @module
- */
+// Log entries and their positions (§5.3).
 
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

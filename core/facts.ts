@@ -1,9 +1,5 @@
-/**
- * Records the facts that the host reports. The rules that use them are in `vote.ts`, `campaign.ts`, `lease.ts` and
- * `succession.ts`.
- *
- * @module
- */
+// Records the facts that the host reports. The rules that use them are in `vote.ts`, `campaign.ts`, `lease.ts` and
+// `succession.ts`.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import { withdrawIfBarred } from "./campaign.ts";

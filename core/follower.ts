@@ -1,8 +1,4 @@
-/**
- * Followers (§5.2): they respond to leaders and candidates, and campaign when the election timer expires.
- *
- * @module
- */
+// Followers (§5.2): they respond to leaders and candidates, and campaign when the election timer expires.
 import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
 import { defaultCampaign, stepCampaign } from "./campaign.ts";

@@ -1,8 +1,4 @@
-/**
- * What a message handler takes and returns, and helpers that build its result.
- *
- * @module
- */
+// What a message handler takes and returns, and helpers that build its result.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_ENTRIES } from "./entry.ts";
 import type { Acknowledgement, Fact, Message, Persisted } from "./message.ts";

@@ -1,8 +1,4 @@
-/**
- * Heartbeats and their responses (§5.2).
- *
- * @module
- */
+// Heartbeats and their responses (§5.2).
 import * as O from "fp-ts/lib/Option.js";
 import { heardFromLeader } from "./append.ts";
 import { positionOf } from "./configuration.ts";

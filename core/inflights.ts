@@ -1,11 +1,7 @@
-/**
- * The window of unacknowledged `Append`s to a peer (thesis §10.2.2).
- *
- * It is a persistent FIFO queue of two linked lists. Messages are added to `back` and removed from `front`; `back` is
- * reversed when `front` is empty.
- *
- * @module
- */
+// The window of unacknowledged `Append`s to a peer (thesis §10.2.2).
+//
+// It is a persistent FIFO queue of two linked lists. Messages are added to `back` and removed from `front`; `back` is
+// reversed when `front` is empty.
 
 /** One unacknowledged message. */
 export interface Inflight {

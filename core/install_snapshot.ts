@@ -1,8 +1,4 @@
-/**
- * The follower's side of InstallSnapshot (§7), used when the leader has compacted entries that the follower needs.
- *
- * @module
- */
+// The follower's side of InstallSnapshot (§7), used when the leader has compacted entries that the follower needs.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { accepted, heardFromLeader } from "./append.ts";

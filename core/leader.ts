@@ -1,8 +1,4 @@
-/**
- * Leaders (§5.3): they replicate their log and check that they still have a quorum.
- *
- * @module
- */
+// Leaders (§5.3): they replicate their log and check that they still have a quorum.
 import * as O from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { stepAppendResponse } from "./append_response.ts";

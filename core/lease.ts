@@ -1,18 +1,14 @@
-/**
- * Promises and leases (thesis §6.4.1), with the option `promiseMs`.
- *
- * A node that receives a heartbeat promises not to help elect another leader for a fixed time. The leader holds a lease
- * while a quorum's promises are running. Each promise has the length that its own node reports, so nodes may use
- * different timeouts.
- *
- * `checkQuorum` has a similar rule, which is too weak for a lease: it counts ticks, which arrive in bursts after a
- * pause, and it forgets the leader on a restart or in a new term.
- *
- * The reducer knows the time only as of the last `TimeElapsed`. Both sides therefore round in the safe direction: a
- * promise counts from the report after the heartbeat arrived, and a lease from the report before it was sent.
- *
- * @module
- */
+// Promises and leases (thesis §6.4.1), with the option `promiseMs`.
+//
+// A node that receives a heartbeat promises not to help elect another leader for a fixed time. The leader holds a lease
+// while a quorum's promises are running. Each promise has the length that its own node reports, so nodes may use
+// different timeouts.
+//
+// `checkQuorum` has a similar rule, which is too weak for a lease: it counts ticks, which arrive in bursts after a
+// pause, and it forgets the leader on a restart or in a new term.
+//
+// The reducer knows the time only as of the last `TimeElapsed`. Both sides therefore round in the safe direction: a
+// promise counts from the report after the heartbeat arrived, and a lease from the report before it was sent.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

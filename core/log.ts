@@ -1,13 +1,9 @@
-/**
- * The replicated log (§5.3), as a persistent data structure.
- *
- * Entries are stored in fixed-size chunks. The spine holds the full chunks. The tail is an append-only array shared
- * between versions of the log, each of which knows its own last index. A version that ends at the end of the tail
- * appends in place; any other version copies the tail first. Appends and lookups take constant time, and old versions
- * stay valid.
- *
- * @module
- */
+// The replicated log (§5.3), as a persistent data structure.
+//
+// Entries are stored in fixed-size chunks. The spine holds the full chunks. The tail is an append-only array shared
+// between versions of the log, each of which knows its own last index. A version that ends at the end of the tail
+// appends in place; any other version copies the tail first. Appends and lookups take constant time, and old versions
+// stay valid.
 import { type Entry, type EntryId, NO_ENTRIES, ORIGIN } from "./entry.ts";
 import type { Snapshot } from "./snapshot.ts";
 

@@ -1,11 +1,7 @@
-/**
- * The reducer's inputs.
- *
- * Peer messages carry `from`, `to` and `term`. They come from other nodes, or from the node itself through {@linkcode
- * Persist.then}. Host messages come from the program that runs the node.
- *
- * @module
- */
+// The reducer's inputs.
+//
+// Peer messages carry `from`, `to` and `term`. They come from other nodes, or from the node itself through {@linkcode
+// Persist.then}. Host messages come from the program that runs the node.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, EntryId, NodeId, Proposal } from "./entry.ts";
 import type { ConfigurationIds } from "./configuration.ts";

@@ -1,8 +1,4 @@
-/**
- * The state of one node (Figure 2), in one of its roles (Figure 4).
- *
- * @module
- */
+// The state of one node (Figure 2), in one of its roles (Figure 4).
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Configuration } from "./configuration.ts";
 import type { EntryId, NodeId } from "./entry.ts";

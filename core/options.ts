@@ -1,8 +1,4 @@
-/**
- * The reducer's options, their defaults and their validation.
- *
- * @module
- */
+// The reducer's options, their defaults and their validation.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 

@@ -1,8 +1,4 @@
-/**
- * The reducer's outputs: effects as data, which the host executes in order.
- *
- * @module
- */
+// The reducer's outputs: effects as data, which the host executes in order.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, NodeId } from "./entry.ts";
 import type { ConfChangeError } from "./conf_change.ts";

@@ -1,16 +1,12 @@
-/**
- * A leader's replication progress and flow control for one peer (§5.3: `nextIndex` and `matchIndex`).
- *
- * ```text
- *               acknowledged            log is compacted
- *   Probe ────────────────────▶ Replicate ────────────▶ SnapshotProgress
- *     ▲   rejected, unreachable     │                        │
- *     └─────────────────────────────┴────────────────────────┘
- *                                  snapshot arrived, failed, or became obsolete
- * ```
- *
- * @module
- */
+// A leader's replication progress and flow control for one peer (§5.3: `nextIndex` and `matchIndex`).
+//
+// ```text
+//               acknowledged            log is compacted
+//   Probe ────────────────────▶ Replicate ────────────▶ SnapshotProgress
+//     ▲   rejected, unreachable     │                        │
+//     └─────────────────────────────┴────────────────────────┘
+//                                  snapshot arrived, failed, or became obsolete
+// ```
 import type { Options } from "./options.ts";
 import { addInflight, freeInflights, type Inflights, NO_INFLIGHTS } from "./inflights.ts";
 

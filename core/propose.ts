@@ -1,8 +1,4 @@
-/**
- * Appending and forwarding client proposals (§5.3).
- *
- * @module
- */
+// Appending and forwarding client proposals (§5.3).
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

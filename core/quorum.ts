@@ -1,8 +1,4 @@
-/**
- * Majorities (§5.2, §5.3), single and joint (§6).
- *
- * @module
- */
+// Majorities (§5.2, §5.3), single and joint (§6).
 import type { Configuration } from "./configuration.ts";
 
 /**

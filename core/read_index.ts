@@ -1,12 +1,8 @@
-/**
- * Linearizable reads without writing to the log (§8, thesis §6.4): the leader notes its commit index, makes sure that it
- * still leads, and the read may be served once that index is applied.
- *
- * A deposed leader may not know that it is deposed, so it needs one of three proofs: a round of heartbeats (`ReadIndex`),
- * a lease (`LeaseRead`), or the request of a follower that completes its quorum (`WitnessedRead`).
- *
- * @module
- */
+// Linearizable reads without writing to the log (§8, thesis §6.4): the leader notes its commit index, makes sure that it
+// still leads, and the read may be served once that index is applied.
+//
+// A deposed leader may not know that it is deposed, so it needs one of three proofs: a round of heartbeats (`ReadIndex`),
+// a lease (`LeaseRead`), or the request of a follower that completes its quorum (`WitnessedRead`).
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { hasCommittedInTerm } from "./commit.ts";

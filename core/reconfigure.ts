@@ -1,8 +1,4 @@
-/**
- * Applying a committed configuration change (§6).
- *
- * @module
- */
+// Applying a committed configuration change (§6).
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { committedIndex } from "./commit.ts";

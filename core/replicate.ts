@@ -1,8 +1,4 @@
-/**
- * The leader's side of replication (§5.3): chooses the next message for each peer.
- *
- * @module
- */
+// The leader's side of replication (§5.3): chooses the next message for each peer.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { DraftLeader } from "./draft.ts";

@@ -1,8 +1,4 @@
-/**
- * Builds the `RoleChanged` effect, including the cause of the change.
- *
- * @module
- */
+// Builds the `RoleChanged` effect, including the cause of the change.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type NodeId, sameId } from "./entry.ts";

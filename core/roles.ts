@@ -1,8 +1,4 @@
-/**
- * The role transitions of Figure 4. Their parameter types make any other transition a compile error.
- *
- * @module
- */
+// The role transitions of Figure 4. Their parameter types make any other transition a compile error.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "./entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Sending a message without waiting for the disk.
- *
- * @module
- */
+// Sending a message without waiting for the disk.
 import type { PeerMessage } from "./message.ts";
 import type { Node } from "./node.ts";
 import type { Refused, Send } from "./outbox.ts";

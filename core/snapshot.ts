@@ -1,8 +1,4 @@
-/**
- * Snapshots (§7), which replace a compacted log prefix.
- *
- * @module
- */
+// Snapshots (§7), which replace a compacted log prefix.
 import type { Bytes, EntryId } from "./entry.ts";
 import type { ConfigurationIds } from "./configuration.ts";
 

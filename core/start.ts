@@ -1,8 +1,4 @@
-/**
- * Starts a node from its persistent state. "When servers start up, they begin as followers" (§5.2).
- *
- * @module
- */
+// Starts a node from its persistent state. "When servers start up, they begin as followers" (§5.2).
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * The reducer: all of Raft as one function.
- *
- * @module
- */
+// The reducer: all of Raft as one function.
 import { stepCandidate } from "./candidate.ts";
 import { deriveEffects } from "./changes.ts";
 import { stepCompact, stepSnapshotAvailable, stepSnapshotUnavailable } from "./compact.ts";

@@ -1,8 +1,4 @@
-/**
- * When a leader gives up leadership on its own, and to whom: the options `autoTransfer` and `nominateSuccessor`.
- *
- * @module
- */
+// When a leader gives up leadership on its own, and to whom: the options `autoTransfer` and `nominateSuccessor`.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * The term rules (§5.1), which apply before a message is handled.
- *
- * @module
- */
+// The term rules (§5.1), which apply before a message is handled.
 import * as O from "fp-ts/lib/Option.js";
 import { idOrNone } from "./entry.ts";
 import type { PeerMessage } from "./message.ts";

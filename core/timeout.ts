@@ -1,8 +1,4 @@
-/**
- * Election timeouts (§5.2): randomized, so that split votes are rare and resolve quickly.
- *
- * @module
- */
+// Election timeouts (§5.2): randomized, so that split votes are rare and resolve quickly.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Leadership transfer (thesis §3.10): the leader brings the target up to date and then asks it to campaign at once.
- *
- * @module
- */
+// Leadership transfer (thesis §3.10): the leader brings the target up to date and then asks it to campaign at once.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Handles the transport's reports of snapshot outcomes and unreachable peers. These come from etcd, not the paper.
- *
- * @module
- */
+// Handles the transport's reports of snapshot outcomes and unreachable peers. These come from etcd, not the paper.
 import { withProgress } from "./append_response.ts";
 import { positionOf } from "./configuration.ts";
 import { type Handled, noEffects } from "./handled.ts";

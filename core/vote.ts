@@ -1,11 +1,7 @@
-/**
- * Voting (§5.2, §5.4.1), which is the same in every role. Every reason for withholding a vote is in this file.
- *
- * A node first decides whether to consider a request at all. An ignored request changes nothing, not even the term, so
- * it cannot disturb a working leader. The node then adopts the request's term, and grants or refuses its vote.
- *
- * @module
- */
+// Voting (§5.2, §5.4.1), which is the same in every role. Every reason for withholding a vote is in this file.
+//
+// A node first decides whether to consider a request at all. An ignored request changes nothing, not even the term, so
+// it cannot disturb a working leader. The node then adopts the request's term, and grants or refuses its vote.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,10 +1,6 @@
-/**
- * Builds the npm package in `dist/`: the library as JavaScript with types, and the CLI as a bundle, so that users do
- * not install the CLI's dependencies. Skips the build if it is current, because npm runs it twice when installing from
- * git.
- *
- * @module
- */
+// Builds the npm package in `dist/`: the library as JavaScript with types, and the CLI as a bundle, so that users do
+// not install the CLI's dependencies. Skips the build if it is current, because npm runs it twice when installing from
+// git.
 import { withPlainImports } from "../effects/replay/viewer/bundle.ts";
 
 const ROOT = new URL("../", import.meta.url);

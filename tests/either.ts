@@ -1,8 +1,4 @@
-/**
- * Unwraps an `Either` or `Option`, or fails the test and shows the actual value.
- *
- * @module
- */
+// Unwraps an `Either` or `Option`, or fails the test and shows the actual value.
 import { fail } from "@std/assert";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,10 +1,6 @@
-/**
- * Isolates tests from the user's environment variables, gives every test a timeout, and kills the processes that a test
- * file leaves behind. deno.json has no settings for this, so the stand-ins in `std/` import this module, which makes it
- * apply to a plain `deno test` too.
- *
- * @module
- */
+// Isolates tests from the user's environment variables, gives every test a timeout, and kills the processes that a test
+// file leaves behind. deno.json has no settings for this, so the stand-ins in `std/` import this module, which makes it
+// apply to a plain `deno test` too.
 
 /** Generous enough for the slowest long test on a busy machine. */
 const LONG_TIMEOUT_MS = 600_000;

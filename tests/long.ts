@@ -1,8 +1,4 @@
-/**
- * Long tests run only with `RAFTFOLD_LONG=1`, which `deno task test:long` sets.
- *
- * @module
- */
+// Long tests run only with `RAFTFOLD_LONG=1`, which `deno task test:long` sets.
 import { isLongRun } from "./guard.ts";
 import { isGranted } from "./permissions.ts";
 

@@ -1,9 +1,5 @@
-/**
- * Tests that need a permission. `deno task test` grants them all; a bare `deno test` grants none, and lists such tests as
- * ignored.
- *
- * @module
- */
+// Tests that need a permission. `deno task test` grants them all; a bare `deno test` grants none, and lists such tests as
+// ignored.
 import "./guard.ts";
 
 /** A permission that a test needs. "net" means loopback. */

@@ -1,8 +1,4 @@
-/**
- * Loopback addresses for servers that cannot listen on port 0.
- *
- * @module
- */
+// Loopback addresses for servers that cannot listen on port 0.
 import type { Address } from "../effects/runtime/storage/storage.ts";
 import { reserveAddresses } from "../effects/testing/processes/ports.ts";
 import { afterTest } from "./guard.ts";

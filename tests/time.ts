@@ -1,8 +1,4 @@
-/**
- * Simulated time for tests that also use real files, sockets or workers.
- *
- * @module
- */
+// Simulated time for tests that also use real files, sockets or workers.
 import { systemClock } from "../effects/runtime/clock/clock.ts";
 import type { SimulatedClock } from "../effects/runtime/clock/simulated_clock.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Parsers for option values. The command prefixes their errors with the option's name.
- *
- * @module
- */
+// Parsers for option values. The command prefixes their errors with the option's name.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

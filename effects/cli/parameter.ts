@@ -1,8 +1,4 @@
-/**
- * Declares options and positional arguments, each with its help text and parser.
- *
- * @module
- */
+// Declares options and positional arguments, each with its help text and parser.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

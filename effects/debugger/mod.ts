@@ -1,6 +1,2 @@
-/**
- * Where tests that `shrink` wrote before the debugger moved look for it.
- *
- * @module
- */
+// Where tests that `shrink` wrote before the debugger moved look for it.
 export * from "../replay/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * The error for a client server that cannot bind its address.
- *
- * @module
- */
+// The error for a client server that cannot bind its address.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { BadInput } from "../runtime/input/bad_input.ts";

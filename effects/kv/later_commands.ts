@@ -1,8 +1,4 @@
-/**
- * The version gate for the typed commands that need log time.
- *
- * @module
- */
+// The version gate for the typed commands that need log time.
 import type { RaftNode } from "../runtime/node/raft_node.ts";
 import type { KvCommand, KvReply } from "./machine/command.ts";
 

@@ -1,8 +1,4 @@
-/**
- * TLS for the Redis and HTTP servers, and for requests to them.
- *
- * @module
- */
+// TLS for the Redis and HTTP servers, and for requests to them.
 
 /** A server's certificate. Clients authenticate with a token, not with certificates. */
 export interface ServerCertificate {

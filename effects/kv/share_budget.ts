@@ -1,8 +1,4 @@
-/**
- * Records a node's memory budget in the replicated state, from which every replica derives the same request limits.
- *
- * @module
- */
+// Records a node's memory budget in the replicated state, from which every replica derives the same request limits.
 import * as E from "fp-ts/lib/Either.js";
 import type { Cancel, Clock } from "../runtime/clock/clock.ts";
 import { CHANGES_VERSION } from "../runtime/node/cluster_record.ts";

@@ -1,9 +1,5 @@
-/**
- * The interface of invariant checks, shared by simulations, reducer tests and replay. A check observes a cluster and
- * throws a {@linkcode Violation} when its invariant is broken.
- *
- * @module
- */
+// The interface of invariant checks, shared by simulations, reducer tests and replay. A check observes a cluster and
+// throws a {@linkcode Violation} when its invariant is broken.
 import type { NodeId } from "../../core/entry.ts";
 import type { Log } from "../../core/log.ts";
 import type { Message, PeerMessage } from "../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * Abortable async iteration, for the watches of nodes and of clients. It imports nothing, so it loads in browsers.
- *
- * @module
- */
+// Abortable async iteration, for the watches of nodes and of clients. It imports nothing, so it loads in browsers.
 
 /**
  * Wraps a generator so that it ends when one of `signals` aborts or the consumer calls `return`. A plain generator

@@ -1,8 +1,4 @@
-/**
- * Keys and values as bytes. Their order is that of `memcmp` and of SQLite.
- *
- * @module
- */
+// Keys and values as bytes. Their order is that of `memcmp` and of SQLite.
 import type { Bytes } from "../../core/entry.ts";
 
 /** Compares lexicographically: negative if `a` sorts first, 0 if equal, otherwise positive. A prefix sorts first. */

@@ -1,8 +1,4 @@
-/**
- * `Map.groupBy`, which Node 20 does not have.
- *
- * @module
- */
+// `Map.groupBy`, which Node 20 does not have.
 
 /** Groups `items` by key, preserving their order. */
 export function groupBy<K, A>(items: Iterable<A>, keyOf: (item: A) => K): Map<K, A[]> {

@@ -1,8 +1,4 @@
-/**
- * Formatting helpers for messages.
- *
- * @module
- */
+// Formatting helpers for messages.
 import type { NodeId } from "../../core/entry.ts";
 
 /** `1, 2 and 3`. */

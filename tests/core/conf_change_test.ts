@@ -1,8 +1,4 @@
-/**
- * Valid and invalid configuration changes (§6).
- *
- * @module
- */
+// Valid and invalid configuration changes (§6).
 import { assertEquals, assertGreater, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";

@@ -1,8 +1,4 @@
-/**
- * The optional election rules, on a cluster with the options of a running node. A tick is 100 ms.
- *
- * @module
- */
+// The optional election rules, on a cluster with the options of a running node. A tick is 100 ms.
 import { assert, assertEquals, assertStrictEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Tests the in-flight window against an array model.
- *
- * @module
- */
+// Tests the in-flight window against an array model.
 import { assertEquals, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";

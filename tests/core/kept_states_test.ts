@@ -1,8 +1,4 @@
-/**
- * Checks that successive states share structure, so that keeping all of them is cheap.
- *
- * @module
- */
+// Checks that successive states share structure, so that keeping all of them is cheap.
 import { assert } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { type Message, type Node, type NodeId, step } from "../../core/mod.ts";

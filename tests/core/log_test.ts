@@ -1,8 +1,4 @@
-/**
- * Tests the log against an array model, under appends, truncations, compactions and forks.
- *
- * @module
- */
+// Tests the log against an array model, under appends, truncations, compactions and forks.
 import { assertEquals, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";

@@ -1,8 +1,4 @@
-/**
- * Tests quorum calculations against naive models: sorting match indexes, and enumerating the missing votes.
- *
- * @module
- */
+// Tests quorum calculations against naive models: sorting match indexes, and enumerating the missing votes.
 import { assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";

@@ -1,9 +1,5 @@
-/**
- * Runs every transcript in `scripts/` and compares its recorded output with the actual output. After an intended change,
- * `UPDATE=1 deno test -A tests/core/scripts_test.ts` rewrites the transcripts; review that diff like code.
- *
- * @module
- */
+// Runs every transcript in `scripts/` and compares its recorded output with the actual output. After an intended change,
+// `UPDATE=1 deno test -A tests/core/scripts_test.ts` rewrites the transcripts; review that diff like code.
 import { assertEquals, assertMatch, assertNotEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { isGranted } from "../permissions.ts";

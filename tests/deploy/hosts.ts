@@ -1,9 +1,5 @@
-/**
- * Hosts in network namespaces, joined by a bridge in a namespace of its own, so that no traffic can leave them.
- * Needs root and iproute2.
- *
- * @module
- */
+// Hosts in network namespaces, joined by a bridge in a namespace of its own, so that no traffic can leave them.
+// Needs root and iproute2.
 import { run } from "../examples/programs.ts";
 
 export class Hosts {

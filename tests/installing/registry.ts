@@ -1,8 +1,4 @@
-/**
- * A loopback stand-in for JSR. It accepts `deno publish` and serves the uploaded packages to `jsr:` imports.
- *
- * @module
- */
+// A loopback stand-in for JSR. It accepts `deno publish` and serves the uploaded packages to `jsr:` imports.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync } from "node:fs";

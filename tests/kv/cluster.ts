@@ -1,8 +1,4 @@
-/**
- * Three nodes of RaftKV in one process.
- *
- * @module
- */
+// Three nodes of RaftKV in one process.
 import type { KvCommand, KvReply } from "../../effects/kv/machine/command.ts";
 import type { KvAnswer, KvQuery } from "../../effects/kv/machine/query.ts";
 import { kvStateMachine, memoryStore } from "../../effects/kv/mod.ts";

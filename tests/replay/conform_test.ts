@@ -1,8 +1,4 @@
-/**
- * Tests `conform`: the shipped recordings agree, a change to any field is detected, and invalid input fails.
- *
- * @module
- */
+// Tests `conform`: the shipped recordings agree, a change to any field is detected, and invalid input fails.
 import { assert, assertEquals, assertGreater, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";

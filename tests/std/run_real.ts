@@ -1,9 +1,5 @@
-/**
- * Runs `deno test` with the given arguments on the real `@std` packages from JSR, in place of the offline
- * stand-ins that the import map selects.
- *
- * @module
- */
+// Runs `deno test` with the given arguments on the real `@std` packages from JSR, in place of the offline
+// stand-ins that the import map selects.
 import map from "../../import_map.json" with { type: "json" };
 
 const REAL = { "@std/assert": "jsr:@std/assert@^1", "@std/testing/": "jsr:/@std/testing@^1/" };

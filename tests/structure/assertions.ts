@@ -1,8 +1,4 @@
-/**
- * Lint rules for tests: a failure must show the actual values and be reproducible.
- *
- * @module
- */
+// Lint rules for tests: a failure must show the actual values and be reproducible.
 import { pathToFileURL } from "node:url";
 
 const TESTS = new URL("../", import.meta.url).href;

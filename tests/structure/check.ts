@@ -1,16 +1,12 @@
-/**
- * Verifies that `core/` is pure and that imports point one way. Prints one line per check and exits with 1 if any
- * fails.
- *
- * - compiler: `core/` compiles with only the esnext lib, so without Deno, console, timers or network.
- * - linter: the rules in `plugin.ts`.
- * - cycles: no import cycles in `core/` or `effects/`.
- * - layers: no layer imports a later one.
- * - loopholes: no comment in `core/` disables the compiler or linter.
- * - format: only with `--fmt`.
- *
- * @module
- */
+// Verifies that `core/` is pure and that imports point one way. Prints one line per check and exits with 1 if any
+// fails.
+//
+// - compiler: `core/` compiles with only the esnext lib, so without Deno, console, timers or network.
+// - linter: the rules in `plugin.ts`.
+// - cycles: no import cycles in `core/` or `effects/`.
+// - layers: no layer imports a later one.
+// - loopholes: no comment in `core/` disables the compiler or linter.
+// - format: only with `--fmt`.
 import { fileURLToPath } from "node:url";
 import { findCycles, listFiles } from "./cycles.ts";
 import { findWrongImports } from "./layers.ts";

@@ -1,8 +1,4 @@
-/**
- * Finds import cycles. Type imports count too, because mutually dependent files cannot be read separately.
- *
- * @module
- */
+// Finds import cycles. Type imports count too, because mutually dependent files cannot be read separately.
 
 /** A folder's files and what each of them imports, by URL. */
 type Graph = ReadonlyMap<string, readonly string[]>;

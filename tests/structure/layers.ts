@@ -1,8 +1,4 @@
-/**
- * Finds imports that go the wrong way between the layers of the code.
- *
- * @module
- */
+// Finds imports that go the wrong way between the layers of the code.
 import { importsOf, listFiles } from "./cycles.ts";
 
 /** A layer may import only itself and the layers before it. See docs/guides/architecture.md. */

@@ -1,8 +1,4 @@
-/**
- * Lint rules for `core/` that ban impure or unsound code which the compiler accepts.
- *
- * @module
- */
+// Lint rules for `core/` that ban impure or unsound code which the compiler accepts.
 import { pathToFileURL } from "node:url";
 
 type Node = Deno.lint.Node;

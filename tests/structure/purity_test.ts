@@ -1,9 +1,5 @@
-/**
- * `deno task check` can fail: every kind of impurity, put into a tiny core, is reported by the right check for the
- * right reason, and by no other check.
- *
- * @module
- */
+// `deno task check` can fail: every kind of impurity, put into a tiny core, is reported by the right check for the
+// right reason, and by no other check.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { longTest } from "../long.ts";
 

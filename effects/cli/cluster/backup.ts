@@ -1,8 +1,4 @@
-/**
- * `backup`: downloads a backup from a running node over HTTP.
- *
- * @module
- */
+// `backup`: downloads a backup from a running node over HTTP.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * The options of `backup`.
- *
- * @module
- */
+// The options of `backup`.
 import { argument, json, optional, required, type ValuesOf, withDefault } from "../parameter.ts";
 import { address, positive, text } from "../option_parsers.ts";
 import { tlsOptions } from "./tls_options.ts";

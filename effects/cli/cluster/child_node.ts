@@ -1,8 +1,4 @@
-/**
- * Runs one node of `start` as a child process.
- *
- * @module
- */
+// Runs one node of `start` as a child process.
 import { stripVTControlCharacters } from "node:util";
 import { TextLineStream } from "../../testing/processes/lines.ts";
 import { selfCommand } from "../../testing/processes/self_command.ts";

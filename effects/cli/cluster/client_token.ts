@@ -1,8 +1,4 @@
-/**
- * How CLI commands reach a node: with a token from a file or the environment, and with or without TLS.
- *
- * @module
- */
+// How CLI commands reach a node: with a token from a file or the environment, and with or without TLS.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,5 @@
-/**
- * The commands that run, back up and repair clusters.
- *
- * @module
- */
+// The commands that run, back up and repair clusters.
+
 // These imports make `serve --help` cache every package that a node needs, so that nodes can later start offline and
 // with `--node-modules-dir=manual`.
 import "io-ts";

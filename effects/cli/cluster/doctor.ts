@@ -1,8 +1,4 @@
-/**
- * `doctor`: diagnoses a running cluster from its nodes' recent observations.
- *
- * @module
- */
+// `doctor`: diagnoses a running cluster from its nodes' recent observations.
 import { pipe } from "fp-ts/lib/function.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";

@@ -1,8 +1,4 @@
-/**
- * The options of `doctor`.
- *
- * @module
- */
+// The options of `doctor`.
 import { argumentList, json, optional, type ValuesOf } from "../parameter.ts";
 import { text } from "../option_parsers.ts";
 import { tlsOptions } from "./tls_options.ts";

@@ -1,8 +1,4 @@
-/**
- * Parses and formats member lists.
- *
- * @module
- */
+// Parses and formats member lists.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";

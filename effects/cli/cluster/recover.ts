@@ -1,8 +1,4 @@
-/**
- * `recover`: forces a single-node cluster after a lost majority, or skips a log entry.
- *
- * @module
- */
+// `recover`: forces a single-node cluster after a lost majority, or skips a log entry.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

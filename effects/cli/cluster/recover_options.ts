@@ -1,8 +1,4 @@
-/**
- * The options of `recover`.
- *
- * @module
- */
+// The options of `recover`.
 import { STORES } from "../../kv/serve/settings.ts";
 import { flag, json, optional, required, type ValuesOf, withDefault } from "../parameter.ts";
 import { oneOf, positive, text } from "../option_parsers.ts";

@@ -1,8 +1,4 @@
-/**
- * `restore`: prepares one member of a new cluster from a backup.
- *
- * @module
- */
+// `restore`: prepares one member of a new cluster from a backup.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * The options of `restore`.
- *
- * @module
- */
+// The options of `restore`.
 import { argument, flag, json, required, type ValuesOf } from "../parameter.ts";
 import { positive, text } from "../option_parsers.ts";
 import { members } from "./members.ts";

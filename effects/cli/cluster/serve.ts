@@ -1,8 +1,4 @@
-/**
- * `serve`: runs one RaftKV node until it receives a signal.
- *
- * @module
- */
+// `serve`: runs one RaftKV node until it receives a signal.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

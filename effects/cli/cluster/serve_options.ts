@@ -1,8 +1,4 @@
-/**
- * The options of `serve`.
- *
- * @module
- */
+// The options of `serve`.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { STORES } from "../../kv/serve/settings.ts";

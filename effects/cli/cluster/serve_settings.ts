@@ -1,8 +1,4 @@
-/**
- * Validates combinations of `serve` options.
- *
- * @module
- */
+// Validates combinations of `serve` options.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

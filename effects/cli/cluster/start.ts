@@ -1,8 +1,4 @@
-/**
- * `start`: a cluster of RaftKV nodes on this machine, one process each.
- *
- * @module
- */
+// `start`: a cluster of RaftKV nodes on this machine, one process each.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

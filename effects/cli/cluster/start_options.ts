@@ -1,8 +1,4 @@
-/**
- * The options of `start`.
- *
- * @module
- */
+// The options of `start`.
 import { STORES } from "../../kv/serve/settings.ts";
 import { flag, negatedFlag, optional, type ValuesOf, withDefault } from "../parameter.ts";
 import { integer, listOf, oneOf, origin, text } from "../option_parsers.ts";

@@ -1,8 +1,4 @@
-/**
- * `status`: prints a node's overview of its cluster.
- *
- * @module
- */
+// `status`: prints a node's overview of its cluster.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * The options and help of `status`.
- *
- * @module
- */
+// The options and help of `status`.
 import { type CliCommand, command } from "../command.ts";
 import { text } from "../option_parsers.ts";
 import { argumentList, json, optional } from "../parameter.ts";

@@ -1,8 +1,4 @@
-/**
- * Restarts the nodes of `start` when they exit.
- *
- * @module
- */
+// Restarts the nodes of `start` when they exit.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Clock, wait } from "../../runtime/clock/clock.ts";

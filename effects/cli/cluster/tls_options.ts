@@ -1,8 +1,4 @@
-/**
- * The options with which commands connect to a node over TLS.
- *
- * @module
- */
+// The options with which commands connect to a node over TLS.
 import { text } from "../option_parsers.ts";
 import { flag, optional } from "../parameter.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Checks etcd conformance recordings and prints the results, for both `conform` and `replay`.
- *
- * @module
- */
+// Checks etcd conformance recordings and prints the results, for both `conform` and `replay`.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

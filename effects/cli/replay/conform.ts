@@ -1,8 +1,4 @@
-/**
- * `conform`: compares recorded etcd-io/raft transitions with the reducer's results.
- *
- * @module
- */
+// `conform`: compares recorded etcd-io/raft transitions with the reducer's results.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

@@ -1,8 +1,4 @@
-/**
- * `demo`: simulates an election, replication and a leader crash, explains the run and opens the playground.
- *
- * @module
- */
+// `demo`: simulates an election, replication and a leader crash, explains the run and opens the playground.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

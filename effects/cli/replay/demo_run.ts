@@ -1,8 +1,4 @@
-/**
- * The demo run: three nodes elect a leader, replicate, lose their leader, and recover.
- *
- * @module
- */
+// The demo run: three nodes elect a leader, replicate, lose their leader, and recover.
 import { CALM } from "../../testing/trials/faults.ts";
 import { subject } from "../../testing/sim/batch/kv_subject.ts";
 import { RunRecording } from "../../testing/sim/batch/recording.ts";

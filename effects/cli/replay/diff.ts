@@ -1,8 +1,4 @@
-/**
- * The `diff` command: finds the first step at which two recordings, or two reducer versions, diverge.
- *
- * @module
- */
+// The `diff` command: finds the first step at which two recordings, or two reducer versions, diverge.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

@@ -1,8 +1,4 @@
-/**
- * Compares a cluster node by node, against other recordings or against another reducer.
- *
- * @module
- */
+// Compares a cluster node by node, against other recordings or against another reducer.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

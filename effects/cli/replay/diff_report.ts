@@ -1,8 +1,4 @@
-/**
- * The text and JSON output of `diff`.
- *
- * @module
- */
+// The text and JSON output of `diff`.
 import { describePlace } from "../../replay/recording/record.ts";
 import { differenceToJson, MISSING, show } from "../../replay/diff/difference.ts";
 import { describeMessage } from "../../replay/timeline/describe.ts";

@@ -1,8 +1,4 @@
-/**
- * The `explain` command: describes what happened in a run, and why.
- *
- * @module
- */
+// The `explain` command: describes what happened in a run, and why.
 import { stat } from "node:fs/promises";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";

@@ -1,8 +1,4 @@
-/**
- * Builds the output of `explain` for each kind of query.
- *
- * @module
- */
+// Builds the output of `explain` for each kind of query.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * `explain` for another implementation's log: the report, then what its lines show.
- *
- * @module
- */
+// `explain` for another implementation's log: the report, then what its lines show.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * `export`: writes recordings as text: JSON Lines, a message log, or a sequence diagram.
- *
- * @module
- */
+// `export`: writes recordings as text: JSON Lines, a message log, or a sequence diagram.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * `export --to jsonl` and `--to log`: writes recordings as JSON Lines, or as one message log.
- *
- * @module
- */
+// `export --to jsonl` and `--to log`: writes recordings as JSON Lines, or as one message log.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

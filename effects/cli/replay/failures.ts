@@ -1,8 +1,4 @@
-/**
- * Errors for readable recordings, which exit with code 1.
- *
- * @module
- */
+// Errors for readable recordings, which exit with code 1.
 import { Disagreement } from "../../replay/recording/record.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import { Failure } from "../exit_code.ts";

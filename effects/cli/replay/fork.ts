@@ -1,8 +1,4 @@
-/**
- * The `fork` command: reruns a recording with changed inputs and writes the result.
- *
- * @module
- */
+// The `fork` command: reruns a recording with changed inputs and writes the result.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

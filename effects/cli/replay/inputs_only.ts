@@ -1,8 +1,4 @@
-/**
- * Checks that a recording consists of messages alone.
- *
- * @module
- */
+// Checks that a recording consists of messages alone.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

@@ -1,8 +1,4 @@
-/**
- * Loads the modules given on the command line.
- *
- * @module
- */
+// Loads the modules given on the command line.
 import { pathToFileURL } from "node:url";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

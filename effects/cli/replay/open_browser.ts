@@ -1,8 +1,4 @@
-/**
- * Opens a URL in the default browser.
- *
- * @module
- */
+// Opens a URL in the default browser.
 
 /** Whether a graphical display is available. */
 export function hasDisplay(): boolean {

@@ -1,8 +1,4 @@
-/**
- * Opens recordings and timelines with a progress bar.
- *
- * @module
- */
+// Opens recordings and timelines with a progress bar.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as A from "fp-ts/lib/ReadonlyArray.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * The options of the replay commands.
- *
- * @module
- */
+// The options of the replay commands.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import {

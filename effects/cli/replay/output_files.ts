@@ -1,8 +1,4 @@
-/**
- * Creates the output files and directories of commands.
- *
- * @module
- */
+// Creates the output files and directories of commands.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

@@ -1,8 +1,4 @@
-/**
- * Reads the logs of nodes along with their recordings.
- *
- * @module
- */
+// Reads the logs of nodes along with their recordings.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

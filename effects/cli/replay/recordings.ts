@@ -1,8 +1,4 @@
-/**
- * Finds the conformance recordings that are used when no file is named.
- *
- * @module
- */
+// Finds the conformance recordings that are used when no file is named.
 import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { BadInput } from "../../runtime/input/bad_input.ts";

@@ -1,8 +1,4 @@
-/**
- * The `replay` command: replays and checks recordings or message logs.
- *
- * @module
- */
+// The `replay` command: replays and checks recordings or message logs.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

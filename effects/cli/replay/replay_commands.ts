@@ -1,8 +1,4 @@
-/**
- * The definitions and help texts of the replay commands.
- *
- * @module
- */
+// The definitions and help texts of the replay commands.
 import { type AnyCommand, command } from "../command.ts";
 import {
   conformOptions,

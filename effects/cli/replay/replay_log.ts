@@ -1,8 +1,4 @@
-/**
- * `replay` for message logs: runs the safety checker and the reducer, and prints the results.
- *
- * @module
- */
+// `replay` for message logs: runs the safety checker and the reducer, and prints the results.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

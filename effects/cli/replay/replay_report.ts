@@ -1,8 +1,4 @@
-/**
- * The text and JSON output of `replay` for recordings.
- *
- * @module
- */
+// The text and JSON output of `replay` for recordings.
 import type { CutEnd, Difference } from "../../replay/recording/replayed.ts";
 import { describePlace } from "../../replay/recording/record.ts";
 import { type RunSummary, summaryToJson } from "../../replay/recording/summary.ts";

@@ -1,8 +1,4 @@
-/**
- * Reads and selects one node's runs for `diff`, `fork` and `shrink`.
- *
- * @module
- */
+// Reads and selects one node's runs for `diff`, `fork` and `shrink`.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

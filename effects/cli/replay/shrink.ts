@@ -1,8 +1,4 @@
-/**
- * The `shrink` command: finds minimal inputs that violate a property, and writes them as a recording and a test.
- *
- * @module
- */
+// The `shrink` command: finds minimal inputs that violate a property, and writes them as a recording and a test.
 import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as E from "fp-ts/lib/Either.js";

@@ -1,8 +1,4 @@
-/**
- * Formats the statistics table.
- *
- * @module
- */
+// Formats the statistics table.
 import { inWords } from "../../replay/timeline/describe.ts";
 
 /** A label and its value. An empty label continues the previous row. */

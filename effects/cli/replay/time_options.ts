@@ -1,8 +1,4 @@
-/**
- * Resolves `--at`, `--from` and `--to` to a time range in a recording.
- *
- * @module
- */
+// Resolves `--at`, `--from` and `--to` to a time range in a recording.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

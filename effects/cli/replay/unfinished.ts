@@ -1,8 +1,4 @@
-/**
- * Warns about runs without an end record, whose files may be truncated.
- *
- * @module
- */
+// Warns about runs without an end record, whose files may be truncated.
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { describePlace, type PlacedRecord, type Records } from "../../replay/recording/record.ts";
 import type { Output } from "../terminal/output.ts";

@@ -1,8 +1,4 @@
-/**
- * `view`: shows recordings in a browser.
- *
- * @module
- */
+// `view`: shows recordings in a browser.
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * Renders progress bars. Tests substitute their own renderer and clock.
- *
- * @module
- */
+// Renders progress bars. Tests substitute their own renderer and clock.
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 
 /** The labels beside a progress bar. */

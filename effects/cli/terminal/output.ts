@@ -1,8 +1,4 @@
-/**
- * A command's output streams, which tests can capture.
- *
- * @module
- */
+// A command's output streams, which tests can capture.
 import type { Drawing } from "./drawing.ts";
 
 /** Line-based stdout and stderr. */

@@ -1,8 +1,4 @@
-/**
- * A progress bar for long-running work.
- *
- * @module
- */
+// A progress bar for long-running work.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { type Bar, type BarValues, type Drawing, terminalRenderer } from "./drawing.ts";
 import type { Output } from "./output.ts";

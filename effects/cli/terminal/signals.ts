@@ -1,8 +1,4 @@
-/**
- * Shutdown requests: Ctrl-C, SIGTERM, or the exit of the supervising process.
- *
- * @module
- */
+// Shutdown requests: Ctrl-C, SIGTERM, or the exit of the supervising process.
 import { watchSupervisor } from "./watch_supervisor.ts";
 
 export interface Signals {

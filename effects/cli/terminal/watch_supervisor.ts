@@ -1,11 +1,7 @@
-/**
- * Detects the exit of the supervising process, so that nodes are not left running as orphans.
- *
- * npm does not forward signals: killing `npx`, `npm start` or `npm run` leaves the program running. The same applies to
- * the nodes of a `start` command that is killed.
- *
- * @module
- */
+// Detects the exit of the supervising process, so that nodes are not left running as orphans.
+//
+// npm does not forward signals: killing `npx`, `npm start` or `npm run` leaves the program running. The same applies to
+// the nodes of a `start` command that is killed.
 import process from "node:process";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * `bench`: measures the reducer on one workload.
- *
- * @module
- */
+// `bench`: measures the reducer on one workload.
 import process from "node:process";
 import * as E from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

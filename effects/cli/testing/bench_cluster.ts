@@ -1,8 +1,4 @@
-/**
- * `bench-cluster`: measures the throughput and latency of local node processes with durable writes.
- *
- * @module
- */
+// `bench-cluster`: measures the throughput and latency of local node processes with durable writes.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

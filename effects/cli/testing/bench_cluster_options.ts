@@ -1,8 +1,4 @@
-/**
- * The options of `bench-cluster`.
- *
- * @module
- */
+// The options of `bench-cluster`.
 import { STORES } from "../../kv/serve/settings.ts";
 import { LOAD_NAMES } from "../../testing/bench/loads.ts";
 import { decimalNumber, integer, listOf, oneOf, positive, text } from "../option_parsers.ts";

@@ -1,8 +1,4 @@
-/**
- * The arguments and options of `bench`.
- *
- * @module
- */
+// The arguments and options of `bench`.
 import { argument, flag, type ValuesOf } from "../parameter.ts";
 import { integer, text } from "../option_parsers.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Options that mean the same in every command that runs a cluster of processes.
- *
- * @module
- */
+// Options that mean the same in every command that runs a cluster of processes.
 import { type Parameter, withDefault } from "../parameter.ts";
 import { integer } from "../option_parsers.ts";
 

@@ -1,8 +1,4 @@
-/**
- * `explore`: model-checks every reachable state of a small cluster.
- *
- * @module
- */
+// `explore`: model-checks every reachable state of a small cluster.
 import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

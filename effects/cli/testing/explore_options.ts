@@ -1,8 +1,4 @@
-/**
- * The options of `explore`.
- *
- * @module
- */
+// The options of `explore`.
 import { PRESETS } from "../../testing/explore/presets.ts";
 import { flag, json, negatedFlag, optional, type ValuesOf } from "../parameter.ts";
 import { integer, oneOf, positive, text } from "../option_parsers.ts";

@@ -1,8 +1,4 @@
-/**
- * Converts the options of `explore` to bounds.
- *
- * @module
- */
+// Converts the options of `explore` to bounds.
 import { type Bounds, BUDGETS } from "../../testing/explore/bounds.ts";
 import { NODE_RULES, PRESETS } from "../../testing/explore/presets.ts";
 import { kebabCase } from "../parameter.ts";

@@ -1,8 +1,4 @@
-/**
- * `failover`: repeatedly kills the leader and measures the time until the next acknowledged write.
- *
- * @module
- */
+// `failover`: repeatedly kills the leader and measures the time until the next acknowledged write.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

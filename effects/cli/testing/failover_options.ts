@@ -1,8 +1,4 @@
-/**
- * The options of `failover`.
- *
- * @module
- */
+// The options of `failover`.
 import { json, type ValuesOf, withDefault } from "../parameter.ts";
 import { integer } from "../option_parsers.ts";
 import { electionMs, nodes } from "./cluster_options.ts";

@@ -1,8 +1,4 @@
-/**
- * `incidents`: injects known faults into node processes and checks that `explain` diagnoses them.
- *
- * @module
- */
+// `incidents`: injects known faults into node processes and checks that `explain` diagnoses them.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

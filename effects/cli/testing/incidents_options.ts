@@ -1,8 +1,4 @@
-/**
- * The options of `incidents`.
- *
- * @module
- */
+// The options of `incidents`.
 import { INCIDENTS } from "../../testing/incidents/incidents.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import { integer, listOf, oneOf, text } from "../option_parsers.ts";

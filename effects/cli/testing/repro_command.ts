@@ -1,8 +1,4 @@
-/**
- * Builds the command line that reproduces a run.
- *
- * @module
- */
+// Builds the command line that reproduces a run.
 import { kebabCase } from "../parameter.ts";
 
 /** Formats a `deno task` command from camelCase options, omitting those that are undefined or false. */

@@ -1,8 +1,4 @@
-/**
- * Parses the `--seeds` option.
- *
- * @module
- */
+// Parses the `--seeds` option.
 import * as E from "fp-ts/lib/Either.js";
 import { countSeeds, MAX_SEED, type SeedRange } from "../../testing/sim/plan/seeds.ts";
 import type { Parser } from "../option_parsers.ts";

@@ -1,8 +1,4 @@
-/**
- * `simulate`: runs simulations on all cores and reports violated checks.
- *
- * @module
- */
+// `simulate`: runs simulations on all cores and reports violated checks.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

@@ -1,8 +1,4 @@
-/**
- * The options of `simulate`.
- *
- * @module
- */
+// The options of `simulate`.
 import * as E from "fp-ts/lib/Either.js";
 import { PLAN_LIMITS } from "../../testing/sim/plan/plan_options.ts";
 import { PROFILE_NAMES } from "../../testing/sim/plan/profiles.ts";

@@ -1,8 +1,4 @@
-/**
- * Formats the results of a batch of simulations as JSON or as a table.
- *
- * @module
- */
+// Formats the results of a batch of simulations as JSON or as a table.
 import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES, ROLES, whyUnreachable } from "../../testing/sim/observe/coverage.ts";
 import type { Pair, Tally } from "../../testing/sim/observe/outcome.ts";

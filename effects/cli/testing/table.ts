@@ -1,8 +1,4 @@
-/**
- * Table formatting for the testing commands.
- *
- * @module
- */
+// Table formatting for the testing commands.
 import { FAULT_NAMES, type FaultName } from "../../testing/trials/faults.ts";
 
 /** Formats each row as a padded name followed by its text. */

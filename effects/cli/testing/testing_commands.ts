@@ -1,8 +1,4 @@
-/**
- * The commands for simulation, model checking, fault injection and benchmarks.
- *
- * @module
- */
+// The commands for simulation, model checking, fault injection and benchmarks.
 import type { Command } from "commander";
 import { type AnyCommand, command } from "../command.ts";
 import type { Output } from "../terminal/output.ts";

@@ -1,8 +1,4 @@
-/**
- * `torture`: injects faults into node processes and checks linearizability, durability and recovery.
- *
- * @module
- */
+// `torture`: injects faults into node processes and checks linearizability, durability and recovery.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

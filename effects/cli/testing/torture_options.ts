@@ -1,8 +1,4 @@
-/**
- * The options of `torture`.
- *
- * @module
- */
+// The options of `torture`.
 import * as E from "fp-ts/lib/Either.js";
 import { STORES } from "../../kv/serve/settings.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";

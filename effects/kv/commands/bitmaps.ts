@@ -1,8 +1,4 @@
-/**
- * Strings as bitmaps. Bit 0 is the most significant bit of the first byte.
- *
- * @module
- */
+// Strings as bitmaps. Bit 0 is the most significant bit of the first byte.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Args, DataCommand } from "../engine/context.ts";
 import { command, typed } from "../engine/definition.ts";

@@ -1,8 +1,4 @@
-/**
- * TTLs. A key expires when the log time reaches its deadline.
- *
- * @module
- */
+// TTLs. A key expires when the log time reaches its deadline.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Args, DataCommand, Handler, Translation } from "../engine/context.ts";
 import { command, typed } from "../engine/definition.ts";

@@ -1,8 +1,4 @@
-/**
- * Hashes. A stored value starts with a sequence number, so that small hashes keep their insertion order as in Redis.
- *
- * @module
- */
+// Hashes. A stored value starts with a sequence number, so that small hashes keep their insertion order as in Redis.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";

@@ -1,8 +1,4 @@
-/**
- * Commands for keys of any type.
- *
- * @module
- */
+// Commands for keys of any type.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";

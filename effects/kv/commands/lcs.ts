@@ -1,8 +1,4 @@
-/**
- * The longest common subsequence of two strings.
- *
- * @module
- */
+// The longest common subsequence of two strings.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { concatBytes } from "../../runtime/bytes.ts";
 import type { DataCommand } from "../engine/context.ts";

@@ -1,9 +1,5 @@
-/**
- * What hashes, sets and sorted sets share. Their trees are keyed by `hash(member) · member`, so a hash value is a
- * cursor that works on every node without stored state.
- *
- * @module
- */
+// What hashes, sets and sorted sets share. Their trees are keyed by `hash(member) · member`, so a hash value is a
+// cursor that works on every node without stored state.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes } from "../../runtime/bytes.ts";

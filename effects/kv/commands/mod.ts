@@ -1,8 +1,4 @@
-/**
- * Every command that runs in the state machine. To add one, append it to the list in the file of its data type.
- *
- * @module
- */
+// Every command that runs in the state machine. To add one, append it to the list in the file of its data type.
 import { CommandTable } from "../engine/command_table.ts";
 import type { DataCommand } from "../engine/context.ts";
 import { inGroup } from "../engine/definition.ts";

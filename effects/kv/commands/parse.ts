@@ -1,8 +1,4 @@
-/**
- * Argument parsers. Each fails the command with the error that Redis gives.
- *
- * @module
- */
+// Argument parsers. Each fails the command with the error that Redis gives.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Args } from "../engine/context.ts";

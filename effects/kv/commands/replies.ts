@@ -1,8 +1,4 @@
-/**
- * Turns the replies of typed commands into Redis replies.
- *
- * @module
- */
+// Turns the replies of typed commands into Redis replies.
 import * as O from "fp-ts/lib/Option.js";
 import { FAILURES } from "../engine/errors.ts";
 import { bulk, failure, integer, NIL, OK, oneIf, type RespReply } from "../engine/reply.ts";

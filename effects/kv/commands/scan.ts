@@ -1,9 +1,5 @@
-/**
- * Iteration over keys, in byte order. Clients need numeric cursors, so a cursor is the hash of the position at which a
- * scan resumes, and a replicated registry maps it back.
- *
- * @module
- */
+// Iteration over keys, in byte order. Clients need numeric cursors, so a cursor is the hash of the position at which a
+// scan resumes, and a replicated registry maps it back.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { compareBytes } from "../../runtime/bytes.ts";

@@ -1,8 +1,4 @@
-/**
- * Lua scripts. They run on every replica, and their sources are replicated state.
- *
- * @module
- */
+// Lua scripts. They run on every replica, and their sources are replicated state.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { fitsArity } from "../engine/command_table.ts";

@@ -1,8 +1,4 @@
-/**
- * Commands that concern the whole database, and the forms of connection commands that scripts and transactions use.
- *
- * @module
- */
+// Commands that concern the whole database, and the forms of connection commands that scripts and transactions use.
 import type { Bytes } from "../../../core/entry.ts";
 import type { WatchedKey } from "../engine/call.ts";
 import type { Args, Context, DataCommand, Translation } from "../engine/context.ts";

@@ -1,8 +1,4 @@
-/**
- * Sets.
- *
- * @module
- */
+// Sets.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";

@@ -1,8 +1,4 @@
-/**
- * Sorts lists, sets and sorted sets.
- *
- * @module
- */
+// Sorts lists, sets and sorted sets.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { compareBytes, concatBytes } from "../../runtime/bytes.ts";

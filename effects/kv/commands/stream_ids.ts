@@ -1,8 +1,4 @@
-/**
- * Stream entry ids, as 128-bit integers: the time in the high half and the sequence number in the low half.
- *
- * @module
- */
+// Stream entry ids, as 128-bit integers: the time in the high half and the sequence number in the low half.
 import type { Bytes } from "../../../core/entry.ts";
 import { fail } from "../engine/errors.ts";
 import { asLatin1, copyWord, fromLatin1, isWord } from "../engine/words.ts";

@@ -1,8 +1,4 @@
-/**
- * Streams, without consumer groups. The first tree maps ids to fields, and the second holds three counters.
- *
- * @module
- */
+// Streams, without consumer groups. The first tree maps ids to fields, and the second holds three counters.
 import type { Bytes } from "../../../core/entry.ts";
 import { Reader } from "../../runtime/wire/reader.ts";
 import { Writer } from "../../runtime/wire/writer.ts";

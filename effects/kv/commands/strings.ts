@@ -1,8 +1,4 @@
-/**
- * Strings and counters.
- *
- * @module
- */
+// Strings and counters.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Args, Context, DataCommand, Translation } from "../engine/context.ts";

@@ -1,8 +1,4 @@
-/**
- * The data commands that do not need the Lua interpreter, which cannot be loaded in a browser.
- *
- * @module
- */
+// The data commands that do not need the Lua interpreter, which cannot be loaded in a browser.
 import type { DataCommand } from "../engine/context.ts";
 import { inGroup } from "../engine/definition.ts";
 import { BITMAP_COMMANDS } from "./bitmaps.ts";

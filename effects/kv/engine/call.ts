@@ -1,8 +1,4 @@
-/**
- * Redis requests as commands and queries of the state machine.
- *
- * @module
- */
+// Redis requests as commands and queries of the state machine.
 import type { Bytes } from "../../../core/entry.ts";
 
 /** A key that must be unchanged for a transaction to execute. */

@@ -1,15 +1,11 @@
-/**
- * The binary format of calls and Redis replies. Numbers are varints; lists and byte strings are length-prefixed.
- *
- * ```text
- * Run    engine version (1) · calls
- * call   flags (1): 1 multi, 2 retry, 4 watched, 8 limits, 16 ticket · requests · [key, token of each] · [ticket] ·
- *        [four limits]
- * reply  type (1) · the fields of that type
- * ```
- *
- * @module
- */
+// The binary format of calls and Redis replies. Numbers are varints; lists and byte strings are length-prefixed.
+//
+// ```text
+// Run    engine version (1) · calls
+// call   flags (1): 1 multi, 2 retry, 4 watched, 8 limits, 16 ticket · requests · [key, token of each] · [ticket] ·
+//        [four limits]
+// reply  type (1) · the fields of that type
+// ```
 import type { Bytes } from "../../../core/entry.ts";
 import type { Reader } from "../../runtime/wire/reader.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";

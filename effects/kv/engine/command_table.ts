@@ -1,8 +1,4 @@
-/**
- * Command metadata, and lookup by name.
- *
- * @module
- */
+// Command metadata, and lookup by name.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

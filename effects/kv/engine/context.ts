@@ -1,8 +1,4 @@
-/**
- * What a command can see and do. Everything here is the same on every replica.
- *
- * @module
- */
+// What a command can see and do. Everything here is the same on every replica.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Random, seededRandom } from "../../runtime/random/random.ts";

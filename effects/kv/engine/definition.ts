@@ -1,8 +1,4 @@
-/**
- * How commands are defined. The arity, key positions and `COMMAND DOCS` of a command are derived from its syntax line.
- *
- * @module
- */
+// How commands are defined. The arity, key positions and `COMMAND DOCS` of a command are derived from its syntax line.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { AppendValue } from "../machine/command.ts";

@@ -1,8 +1,4 @@
-/**
- * Formats and parses doubles as C's `printf` and `strtod` do. JavaScript rounds ties differently.
- *
- * @module
- */
+// Formats and parses doubles as C's `printf` and `strtod` do. JavaScript rounds ties differently.
 
 const BITS = new DataView(new ArrayBuffer(8));
 const DECIMAL = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;

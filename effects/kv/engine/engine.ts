@@ -1,9 +1,5 @@
-/**
- * Executes Redis requests in the state machine. A plain request, a transaction and a script all run the same command
- * definitions.
- *
- * @module
- */
+// Executes Redis requests in the state machine. A plain request, a transaction and a script all run the same command
+// definitions.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { DATA_COMMANDS } from "../commands/mod.ts";

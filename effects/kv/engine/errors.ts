@@ -1,8 +1,4 @@
-/**
- * How commands fail.
- *
- * @module
- */
+// How commands fail.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Failed } from "../machine/command.ts";
 import { error, type ErrorReply } from "./reply.ts";

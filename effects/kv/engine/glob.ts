@@ -1,8 +1,4 @@
-/**
- * Redis glob patterns.
- *
- * @module
- */
+// Redis glob patterns.
 import type { Bytes } from "../../../core/entry.ts";
 
 const STAR = 0x2a;

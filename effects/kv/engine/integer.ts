@@ -1,8 +1,4 @@
-/**
- * Parses integers as Redis does: no plus sign, leading zeros or spaces.
- *
- * @module
- */
+// Parses integers as Redis does: no plus sign, leading zeros or spaces.
 import type { Bytes } from "../../../core/entry.ts";
 
 const MINUS = 0x2d;

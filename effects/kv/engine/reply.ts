@@ -1,8 +1,4 @@
-/**
- * Redis replies as data, independent of the protocol version.
- *
- * @module
- */
+// Redis replies as data, independent of the protocol version.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
 import { formatDouble } from "./doubles.ts";

@@ -1,8 +1,4 @@
-/**
- * Work that can pause. Commands share their thread with heartbeats, so long ones are generators.
- *
- * @module
- */
+// Work that can pause. Commands share their thread with heartbeats, so long ones are generators.
 import { type Clock, TimeSlice } from "../../runtime/clock/clock.ts";
 
 /** A point at which work may pause, or a promise that must settle before it continues. */

@@ -1,8 +1,4 @@
-/**
- * The Redis version that RaftKV reports.
- *
- * @module
- */
+// The Redis version that RaftKV reports.
 
 /** Commands and error messages follow this version. Some clients check it. */
 export const REDIS_VERSION = "7.0.15";

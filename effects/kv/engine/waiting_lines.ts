@@ -1,11 +1,7 @@
-/**
- * The order in which clients on all nodes began to wait for each key. Every node derives it from the blocking pops in
- * its log, and uses it to decide whether its own clients are next.
- *
- * It is a hint and not part of the replicated state: no command's result depends on it, and a node may forget any of it.
- *
- * @module
- */
+// The order in which clients on all nodes began to wait for each key. Every node derives it from the blocking pops in
+// its log, and uses it to decide whether its own clients are next.
+//
+// It is a hint and not part of the replicated state: no command's result depends on it, and a node may forget any of it.
 import type { Bytes } from "../../../core/entry.ts";
 import type { KeySpace } from "../machine/key_space.ts";
 import type { LineAnswer, LineQuery } from "../machine/query.ts";

@@ -1,8 +1,4 @@
-/**
- * Conversions between the words of a request and strings.
- *
- * @module
- */
+// Conversions between the words of a request and strings.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { Slab } from "../../runtime/wire/slab.ts";
 

@@ -1,8 +1,4 @@
-/**
- * The context that RaftKV's HTTP handlers receive.
- *
- * @module
- */
+// The context that RaftKV's HTTP handlers receive.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { HttpCall, HttpService } from "../../runtime/http/front_end.ts";
 import type { HttpProblem } from "../../runtime/http/http_problem.ts";

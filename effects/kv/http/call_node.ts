@@ -1,8 +1,4 @@
-/**
- * Calls the node on behalf of an HTTP request and maps its errors to HTTP errors.
- *
- * @module
- */
+// Calls the node on behalf of an HTTP request and maps its errors to HTTP errors.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * The column family of a request.
- *
- * @module
- */
+// The column family of a request.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type HttpProblem, problem } from "../../runtime/http/http_problem.ts";

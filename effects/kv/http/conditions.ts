@@ -1,10 +1,6 @@
-/**
- * `If-Match` and `If-None-Match` (RFC 9110 §13.1).
- *
- * Values have no entity tags. `*` tests whether the key exists, and a specific tag never matches.
- *
- * @module
- */
+// `If-Match` and `If-None-Match` (RFC 9110 §13.1).
+//
+// Values have no entity tags. `*` tests whether the key exists, and a specific tag never matches.
 import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { problem } from "../../runtime/http/http_problem.ts";

@@ -1,8 +1,4 @@
-/**
- * Converts binary keys and values to and from their form in URLs and JSON.
- *
- * @module
- */
+// Converts binary keys and values to and from their form in URLs and JSON.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

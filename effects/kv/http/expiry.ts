@@ -1,8 +1,4 @@
-/**
- * Key expiry in requests: `ttl` in seconds, or `expires` in Unix milliseconds. Without either, the key does not expire.
- *
- * @module
- */
+// Key expiry in requests: `ttl` in seconds, or `expires` in Unix milliseconds. Without either, the key does not expire.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { badRequest, type HttpProblem } from "../../runtime/http/http_problem.ts";

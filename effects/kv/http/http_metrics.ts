@@ -1,8 +1,4 @@
-/**
- * Metrics of the HTTP server.
- *
- * @module
- */
+// Metrics of the HTTP server.
 import { Histogram, type Metric } from "../../runtime/telemetry/metric.ts";
 import type { Admission } from "../../runtime/http/admission.ts";
 import type { EventStreams } from "../../runtime/http/event_stream.ts";

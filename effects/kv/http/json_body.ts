@@ -1,8 +1,4 @@
-/**
- * Parses and validates JSON request bodies.
- *
- * @module
- */
+// Parses and validates JSON request bodies.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

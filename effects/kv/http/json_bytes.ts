@@ -1,8 +1,4 @@
-/**
- * Keys and values in JSON: a string, or `{"base64": "…"}` for bytes that are not valid UTF-8.
- *
- * @module
- */
+// Keys and values in JSON: a string, or `{"base64": "…"}` for bytes that are not valid UTF-8.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";

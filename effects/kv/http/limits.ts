@@ -1,8 +1,4 @@
-/**
- * Limits of RaftKV's HTTP API.
- *
- * @module
- */
+// Limits of RaftKV's HTTP API.
 import { REQUEST_LIMITS, type RequestLimits } from "../../runtime/http/limits.ts";
 
 /** Limits of RaftKV's HTTP server. Bodies for `/members` and `/transfer` are always limited to 64 KiB. */

@@ -1,9 +1,5 @@
-/**
- * RaftKV's HTTP API: values, scans, transactions, watches, membership, health and metrics. `routes.ts` lists the
- * handlers, and docs/reference/http.md describes them.
- *
- * @module
- */
+// RaftKV's HTTP API: values, scans, transactions, watches, membership, health and metrics. `routes.ts` lists the
+// handlers, and docs/reference/http.md describes them.
 export { type KvNode } from "./call.ts";
 export { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 export { type RequestLimits } from "../../runtime/http/limits.ts";

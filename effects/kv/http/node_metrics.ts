@@ -1,8 +1,4 @@
-/**
- * Converts a node's status to metrics. docs/reference/metrics.md lists them.
- *
- * @module
- */
+// Converts a node's status to metrics. docs/reference/metrics.md lists them.
 import * as O from "fp-ts/lib/Option.js";
 import type { RoleName } from "../../../core/outbox.ts";
 import type { IntegrityStatus, MemberStatus, Status } from "../../runtime/node/raft_node.ts";

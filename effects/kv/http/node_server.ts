@@ -1,8 +1,4 @@
-/**
- * An equivalent of `Deno.serve` for Node and Bun.
- *
- * @module
- */
+// An equivalent of `Deno.serve` for Node and Bun.
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";

@@ -1,8 +1,4 @@
-/**
- * Translates the JSON conditions and operations of a transaction to state machine commands.
- *
- * @module
- */
+// Translates the JSON conditions and operations of a transaction to state machine commands.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * The routing table of RaftKV's HTTP API.
- *
- * @module
- */
+// The routing table of RaftKV's HTTP API.
 import { type Endpoint, isReading, type RouteMatch } from "../../runtime/http/front_end.ts";
 import { signInPage } from "../../runtime/status/page.ts";
 import type { Handler, Service } from "./call.ts";

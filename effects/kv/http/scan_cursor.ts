@@ -1,14 +1,10 @@
-/**
- * The scan cursor for a key that is too long for a URL: a prefix of the key and a digest of the whole key.
- *
- * ```text
- * position   "~" · prefix of the key in base64 · "." · digest of the key in base64
- * ```
- *
- * With `encoding=utf8`, a key could also start with `~`, so the cursor is preceded by a NUL byte.
- *
- * @module
- */
+// The scan cursor for a key that is too long for a URL: a prefix of the key and a digest of the whole key.
+//
+// ```text
+// position   "~" · prefix of the key in base64 · "." · digest of the key in base64
+// ```
+//
+// With `encoding=utf8`, a key could also start with `~`, so the cursor is preceded by a NUL byte.
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { Bytes } from "../../../core/entry.ts";

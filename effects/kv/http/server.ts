@@ -1,8 +1,4 @@
-/**
- * The HTTP server of a node.
- *
- * @module
- */
+// The HTTP server of a node.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * The interface between the interpreter and library functions, with Lua's conversions of arguments.
- *
- * @module
- */
+// The interface between the interpreter and library functions, with Lua's conversions of arguments.
 import { formatDouble, parseDouble } from "../engine/doubles.ts";
 import type { Step } from "../engine/steps.ts";
 import { meter, STRING_BYTES } from "./meter.ts";

@@ -1,9 +1,5 @@
-/**
- * Adapts fengari's compiler and runtime (Lua 5.3) to deterministic, metered Lua 5.1. Its modules copy each
- * other's exports as they load, so they are loaded and patched one at a time. Its standard library is not used.
- *
- * @module
- */
+// Adapts fengari's compiler and runtime (Lua 5.3) to deterministic, metered Lua 5.1. Its modules copy each
+// other's exports as they load, so they are loaded and patched one at a time. Its standard library is not used.
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
 import { keyError, READONLY, toNumber, toText } from "./arguments.ts";
 import { load, OPCODES, type Untyped } from "./fengari_modules.ts";

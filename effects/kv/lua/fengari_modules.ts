@@ -1,8 +1,5 @@
-/**
- * The only file that imports fengari. The npm package bundles it, so it must import nothing else.
- *
- * @module
- */
+// The only file that imports fengari. The npm package bundles it, so it must import nothing else.
+
 // This static import also makes Deno fetch the package at startup instead of at the first script.
 import lopcodes from "fengari/src/lopcodes.js";
 

@@ -1,9 +1,5 @@
-/**
- * Compiles and executes Lua. A script can pause anywhere, also inside callbacks and coroutines. All globals are read-only,
- * so no state carries over from one script to the next.
- *
- * @module
- */
+// Compiles and executes Lua. A script can pause anywhere, also inside callbacks and coroutines. All globals are read-only,
+// so no state carries over from one script to the next.
 import { isSteps, type Step, type Steps } from "../engine/steps.ts";
 import { fromLatin1 } from "../engine/words.ts";
 import {

@@ -1,9 +1,5 @@
-/**
- * Script limits. They count instructions and bytes, never time, so every replica aborts a script at the same point.
- * Changing a limit or a cost changes the meaning of log entries and needs a new cluster version.
- *
- * @module
- */
+// Script limits. They count instructions and bytes, never time, so every replica aborts a script at the same point.
+// Changing a limit or a cost changes the meaning of log entries and needs a new cluster version.
 import { LimitExceeded } from "../engine/errors.ts";
 import { Journal } from "../machine/journal.ts";
 import { DEFAULT_INSTRUCTIONS } from "../machine/cluster_limits.ts";

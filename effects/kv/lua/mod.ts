@@ -1,8 +1,4 @@
-/**
- * Redis scripts: the sandbox with its libraries, and a cache of compiled scripts.
- *
- * @module
- */
+// Redis scripts: the sandbox with its libraries, and a cache of compiled scripts.
 import type { Bytes } from "../../../core/entry.ts";
 import { fail, LimitExceeded } from "../engine/errors.ts";
 import { error, type RespReply } from "../engine/reply.ts";

@@ -1,9 +1,5 @@
-/**
- * Transcendental functions in fixed-point arithmetic. ECMAScript leaves the last bits of `Math.pow`, `Math.log` and the
- * like to the runtime, so replicas on Deno, Node and Bun could diverge. `Math` is used only where its result is specified.
- *
- * @module
- */
+// Transcendental functions in fixed-point arithmetic. ECMAScript leaves the last bits of `Math.pow`, `Math.log` and the
+// like to the runtime, so replicas on Deno, Node and Bun could diverge. `Math` is used only where its result is specified.
 import { decompose, ldexp } from "../engine/doubles.ts";
 import { meter } from "./meter.ts";
 

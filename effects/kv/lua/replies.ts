@@ -1,8 +1,4 @@
-/**
- * Converts between replies and Lua values, as Redis does.
- *
- * @module
- */
+// Converts between replies and Lua values, as Redis does.
 import {
   bulk,
   double,

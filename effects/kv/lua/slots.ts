@@ -1,8 +1,4 @@
-/**
- * Converts between values and the tagged slots that fengari's stack, constants and upvalues consist of.
- *
- * @module
- */
+// Converts between values and the tagged slots that fengari's stack, constants and upvalues consist of.
 import { fromLatin1 } from "../engine/words.ts";
 import type { Untyped } from "./fengari_modules.ts";
 import { type Reference, Table, type Value } from "./table.ts";

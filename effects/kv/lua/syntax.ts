@@ -1,8 +1,4 @@
-/**
- * Translates between Lua 5.1, which scripts are written in, and the Lua 5.3 that fengari compiles.
- *
- * @module
- */
+// Translates between Lua 5.1, which scripts are written in, and the Lua 5.3 that fengari compiles.
 
 /** Rewrites escapes that 5.3 reads differently, and turns syntax that only 5.3 has into a syntax error. */
 export function toLua53Source(source: string): string {

@@ -1,9 +1,5 @@
-/**
- * Tables with the layout of Lua 5.1: an array part and a chained scatter table. The layout decides the order of `pairs`
- * and `cjson.encode`, and the length of a table with holes, so scripts see the same results as in Redis.
- *
- * @module
- */
+// Tables with the layout of Lua 5.1: an array part and a chained scatter table. The layout decides the order of `pairs`
+// and `cjson.encode`, and the length of a table with holes, so scripts see the same results as in Redis.
 import { meter } from "./meter.ts";
 
 /** A function, a coroutine or `cjson.null`. Libraries only pass it around. */

@@ -1,12 +1,8 @@
-/**
- * The instruction loop, which replaces fengari's. It meters every instruction and handles plain numbers, strings, tables
- * and calls itself. Metamethods, errors and coroutines are left to fengari, whose stack and call frames it shares.
- *
- * fengari allocates a stack slot whenever the top rises and deletes it when the top falls. This loop leaves the slots
- * in place, which is safe because a closure's variables are detached from the stack when their scope ends.
- *
- * @module
- */
+// The instruction loop, which replaces fengari's. It meters every instruction and handles plain numbers, strings, tables
+// and calls itself. Metamethods, errors and coroutines are left to fengari, whose stack and call frames it shares.
+//
+// fengari allocates a stack slot whenever the top rises and deletes it when the top falls. This loop leaves the slots
+// in place, which is safe because a closure's variables are detached from the stack when their scope ends.
 import { fromLatin1 } from "../engine/words.ts";
 import { toText } from "./arguments.ts";
 import type { Untyped } from "./fengari_modules.ts";

@@ -1,8 +1,4 @@
-/**
- * Answers typed queries.
- *
- * @module
- */
+// Answers typed queries.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,14 +1,10 @@
-/**
- * The stored type and deadline of a key. A string without a deadline has no attributes row. A collection also has an
- * empty value in the `default` family, so that scans and counts include it.
- *
- * ```text
- * attributes  type (1) · deadline in Unix milliseconds, or 0 (8) · collections only: root page id (6)
- * due         deadline (8, big-endian, so that rows sort by deadline) · key
- * ```
- *
- * @module
- */
+// The stored type and deadline of a key. A string without a deadline has no attributes row. A collection also has an
+// empty value in the `default` family, so that scans and counts include it.
+//
+// ```text
+// attributes  type (1) · deadline in Unix milliseconds, or 0 (8) · collections only: root page id (6)
+// due         deadline (8, big-endian, so that rows sort by deadline) · key
+// ```
 import type { Bytes } from "../../../core/entry.ts";
 import { newWord, UINT48 } from "../engine/words.ts";
 import { StoreFailure } from "../store/store.ts";

@@ -1,12 +1,8 @@
-/**
- * The replicated settings that limit a request. Every request runs on every replica, so the limits follow the smallest
- * memory budget among the members.
- *
- * The settings are part of the state, and the entry that first stores them switches a cluster to counting memory.
- * Earlier entries therefore replay with the fixed limits under which they first ran.
- *
- * @module
- */
+// The replicated settings that limit a request. Every request runs on every replica, so the limits follow the smallest
+// memory budget among the members.
+//
+// The settings are part of the state, and the entry that first stores them switches a cluster to counting memory.
+// Earlier entries therefore replay with the fixed limits under which they first ran.
 import { NO_BYTES } from "../../../core/entry.ts";
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
 import { leaf, type Page, type Pages } from "./pages.ts";

@@ -1,8 +1,4 @@
-/**
- * RaftKV's replicated commands and their replies.
- *
- * @module
- */
+// RaftKV's replicated commands and their replies.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";

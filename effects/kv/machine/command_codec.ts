@@ -1,35 +1,31 @@
-/**
- * The binary format of commands in the log.
- *
- * ```text
- * command        first byte · the rest by kind
- * first byte     the low 4 bits of the kind · family (2 bits) · the high 2 bits of the kind
- *   Set            condition and whether the old value is wanted (1) · key · value to the end
- *   SetMany        number of pairs · key, value of each
- *   Delete         number of keys · each key
- *   AppendValue    key · value to the end
- *   Increment      key · number (8)
- *   CompareAndSet  key · 0, or 1 and the expected value · value to the end
- *   Take           key
- *   SetNew         as SetMany
- *   SetRange       key · offset · value to the end
- *   AddDecimal     key · number to the end
- *   Copy           1 if the other key may exist, and 2 if the first one is removed (1) · key · other key
- *   SetLiving      condition and whether the old value is wanted (1) · lifetime · key · value to the end
- *   Expire         condition (1) · lifetime · key
- *   Transaction    see `transaction_codec.ts`
- *   Publish        channel · message to the end
- *   SetBit         1 if it is set, 0 if it is cleared (1) · offset · key
- *   Clear          nothing
- *   Run            see `engine/call_codec.ts`
- * lifetime       kind (1) · duration or Unix time in milliseconds, if any
- * ```
- *
- * Keys and values are length-prefixed, except for a value that extends to the end. The encoding is canonical, and the decoder
- * accepts nothing else.
- *
- * @module
- */
+// The binary format of commands in the log.
+//
+// ```text
+// command        first byte · the rest by kind
+// first byte     the low 4 bits of the kind · family (2 bits) · the high 2 bits of the kind
+//   Set            condition and whether the old value is wanted (1) · key · value to the end
+//   SetMany        number of pairs · key, value of each
+//   Delete         number of keys · each key
+//   AppendValue    key · value to the end
+//   Increment      key · number (8)
+//   CompareAndSet  key · 0, or 1 and the expected value · value to the end
+//   Take           key
+//   SetNew         as SetMany
+//   SetRange       key · offset · value to the end
+//   AddDecimal     key · number to the end
+//   Copy           1 if the other key may exist, and 2 if the first one is removed (1) · key · other key
+//   SetLiving      condition and whether the old value is wanted (1) · lifetime · key · value to the end
+//   Expire         condition (1) · lifetime · key
+//   Transaction    see `transaction_codec.ts`
+//   Publish        channel · message to the end
+//   SetBit         1 if it is set, 0 if it is cleared (1) · offset · key
+//   Clear          nothing
+//   Run            see `engine/call_codec.ts`
+// lifetime       kind (1) · duration or Unix time in milliseconds, if any
+// ```
+//
+// Keys and values are length-prefixed, except for a value that extends to the end. The encoding is canonical, and the decoder
+// accepts nothing else.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";

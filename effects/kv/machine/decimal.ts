@@ -1,8 +1,4 @@
-/**
- * Exact decimal arithmetic for `INCRBYFLOAT`, so that every replica computes the same digits.
- *
- * @module
- */
+// Exact decimal arithmetic for `INCRBYFLOAT`, so that every replica computes the same digits.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

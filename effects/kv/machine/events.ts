@@ -1,8 +1,4 @@
-/**
- * What a command did, for watchers, key events, subscribers and blocked clients.
- *
- * @module
- */
+// What a command did, for watchers, key events, subscribers and blocked clients.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
 import type { ColumnFamily } from "../store/pair.ts";

@@ -1,9 +1,5 @@
-/**
- * Executes typed commands. They are the only definition of writes to strings and keys: HTTP and programs propose them
- * directly, and Redis commands translate to them.
- *
- * @module
- */
+// Executes typed commands. They are the only definition of writes to strings and keys: HTTP and programs propose them
+// directly, and Redis commands translate to them.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";

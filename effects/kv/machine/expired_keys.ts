@@ -1,8 +1,4 @@
-/**
- * The most recently expired keys, for the `GetExpired` query.
- *
- * @module
- */
+// The most recently expired keys, for the `GetExpired` query.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Expired } from "./query.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Decides which commands a cluster rejects while a disk is nearly full.
- *
- * @module
- */
+// Decides which commands a cluster rejects while a disk is nearly full.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { DATA_COMMANDS } from "../commands/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Signed 64-bit integers, in the canonical decimal form that Redis accepts.
- *
- * @module
- */
+// Signed 64-bit integers, in the canonical decimal form that Redis accepts.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

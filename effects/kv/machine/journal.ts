@@ -1,11 +1,7 @@
-/**
- * Rollback and resource limits for one request.
- *
- * Memory is estimated from sizes and counts, never measured, so every replica aborts a request at the same point.
- * Changing a cost changes the meaning of log entries and needs a new cluster version.
- *
- * @module
- */
+// Rollback and resource limits for one request.
+//
+// Memory is estimated from sizes and counts, never measured, so every replica aborts a request at the same point.
+// Changing a cost changes the meaning of log entries and needs a new cluster version.
 import { LimitExceeded } from "../engine/errors.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
 import type { ClusterLimits } from "./query.ts";

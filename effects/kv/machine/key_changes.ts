@@ -1,9 +1,5 @@
-/**
- * Derives the effects of a command. A `Run` reports its own. For typed commands they follow from the log entry and a
- * small part of the reply, which keeps plain writes free of bookkeeping.
- *
- * @module
- */
+// Derives the effects of a command. A `Run` reports its own. For typed commands they follow from the log entry and a
+// small part of the reply, which keeps plain writes free of bookkeeping.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";

@@ -1,9 +1,5 @@
-/**
- * The keys as commands and queries see them. A key is invisible from the first entry whose log time reaches its
- * deadline, even if its rows are deleted later.
- *
- * @module
- */
+// The keys as commands and queries see them. A key is invisible from the first entry whose log time reaches its
+// deadline, even if its rows are deleted later.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";

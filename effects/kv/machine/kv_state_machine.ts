@@ -1,8 +1,4 @@
-/**
- * RaftKV as a replicated state machine.
- *
- * @module
- */
+// RaftKV as a replicated state machine.
 import type { Bytes } from "../../../core/entry.ts";
 import { systemClock } from "../../runtime/clock/clock.ts";
 import { digestOf } from "../../runtime/node/digest.ts";

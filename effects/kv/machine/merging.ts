@@ -1,8 +1,4 @@
-/**
- * Merges concurrent commands into one log entry.
- *
- * @module
- */
+// Merges concurrent commands into one log entry.
 import * as O from "fp-ts/lib/Option.js";
 import type { CommandMerging } from "../../runtime/node/state_machine.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";

@@ -1,16 +1,12 @@
-/**
- * The pages of B+trees, stored as the rows of one family. Changed pages are written once per batch.
- *
- * ```text
- * row key  page id (6 bytes, big-endian)
- * leaf     0 · count · key, value of each item
- * branch   1 · count · lower bound, page id, number of items of each child
- * ```
- *
- * Page 0 is a branch with one child: its id is the top of the garbage stack, and its count the last id allocated.
- *
- * @module
- */
+// The pages of B+trees, stored as the rows of one family. Changed pages are written once per batch.
+//
+// ```text
+// row key  page id (6 bytes, big-endian)
+// leaf     0 · count · key, value of each item
+// branch   1 · count · lower bound, page id, number of items of each child
+// ```
+//
+// Page 0 is a branch with one child: its id is the top of the garbage stack, and its count the last id allocated.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { Reader } from "../../runtime/wire/reader.ts";

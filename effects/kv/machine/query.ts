@@ -1,8 +1,4 @@
-/**
- * RaftKV's queries and their answers.
- *
- * @module
- */
+// RaftKV's queries and their answers.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";

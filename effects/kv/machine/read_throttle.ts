@@ -1,9 +1,5 @@
-/**
- * Spreads bursts of reads over several event-loop turns. Many clients may read large values at once, on the thread that
- * also sends heartbeats.
- *
- * @module
- */
+// Spreads bursts of reads over several event-loop turns. Many clients may read large values at once, on the thread that
+// also sends heartbeats.
 import { type Clock, turnTime } from "../../runtime/clock/clock.ts";
 
 /** The time budget for back-to-back reads. */

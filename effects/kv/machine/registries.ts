@@ -1,9 +1,5 @@
-/**
- * Replicated state besides the keys: scripts, SCAN cursors and watched keys. Replicating it lets a client continue on
- * any node.
- *
- * @module
- */
+// Replicated state besides the keys: scripts, SCAN cursors and watched keys. Replicating it lets a client continue on
+// any node.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { readUint48, UINT48, withUint48 } from "../engine/words.ts";
 import type { Pages } from "./pages.ts";

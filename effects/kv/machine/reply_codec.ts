@@ -1,24 +1,20 @@
-/**
- * The binary format of replies, which the session table caches so that a retry gets the original reply.
- *
- * ```text
- * reply     kind (1) · the rest by kind
- *   Written   bit 4 of the kind: written; bit 5: there is an old value, which reaches to the end
- *   Count     number
- *   Integer   number (8)
- *   Failed    reason (1)
- *   Value     value to the end
- *   Executed  bit 4 of the kind: executed; bit 5: the index of the failed expectation follows · number of replies · each with
- *             its length
- *   Ran       number of replies · each as in `engine/call_codec.ts`
- * only inside a transaction
- *   Values    number · for each 1 and the value, or 0
- *   Lengths   number · for each 1 and the length, or 0
- *   Deadlines number · for each 0 (no key), 1 (no TTL), or 2 and the deadline
- * ```
- *
- * @module
- */
+// The binary format of replies, which the session table caches so that a retry gets the original reply.
+//
+// ```text
+// reply     kind (1) · the rest by kind
+//   Written   bit 4 of the kind: written; bit 5: there is an old value, which reaches to the end
+//   Count     number
+//   Integer   number (8)
+//   Failed    reason (1)
+//   Value     value to the end
+//   Executed  bit 4 of the kind: executed; bit 5: the index of the failed expectation follows · number of replies · each with
+//             its length
+//   Ran       number of replies · each as in `engine/call_codec.ts`
+// only inside a transaction
+//   Values    number · for each 1 and the value, or 0
+//   Lengths   number · for each 1 and the length, or 0
+//   Deadlines number · for each 0 (no key), 1 (no TTL), or 2 and the deadline
+// ```
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Executes the typed commands that may have to be rolled back.
- *
- * @module
- */
+// Executes the typed commands that may have to be rolled back.
 import * as O from "fp-ts/lib/Option.js";
 import { LimitExceeded } from "../engine/errors.ts";
 import { complete, type Steps } from "../engine/steps.ts";

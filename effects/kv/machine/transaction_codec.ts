@@ -1,15 +1,11 @@
-/**
- * The binary format of typed transactions.
- *
- * ```text
- * transaction  1 if all or nothing (1) · number of expectations · each of them · number of steps · each with its length
- * expectation  key · whether it exists, and which parts are given (1) · value, if there is one · deadline, if there is one
- * step         an encoded command or a query
- * query        128 and kind and family (1) · number of keys · each key
- * ```
- *
- * @module
- */
+// The binary format of typed transactions.
+//
+// ```text
+// transaction  1 if all or nothing (1) · number of expectations · each of them · number of steps · each with its length
+// expectation  key · whether it exists, and which parts are given (1) · value, if there is one · deadline, if there is one
+// step         an encoded command or a query
+// query        128 and kind and family (1) · number of keys · each key
+// ```
 import * as O from "fp-ts/lib/Option.js";
 import { Reader } from "../../runtime/wire/reader.ts";
 import { Writer } from "../../runtime/wire/writer.ts";

@@ -1,10 +1,6 @@
-/**
- * A counted B+tree, which all collection types are built on. Branches store the number of items below each child, so
- * access by key, access by rank and removal of a range all take logarithmic time. Underfull pages are not merged; empty
- * ones are deleted.
- *
- * @module
- */
+// A counted B+tree, which all collection types are built on. Branches store the number of items below each child, so
+// access by key, access by rank and removal of a range all take logarithmic time. Underfull pages are not merged; empty
+// ones are deleted.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { compareBytes, equalBytes } from "../../runtime/bytes.ts";
 import type { Steps } from "../engine/steps.ts";

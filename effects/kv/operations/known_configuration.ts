@@ -1,8 +1,4 @@
-/**
- * Finds the latest configuration that a stopped node has stored outside its log.
- *
- * @module
- */
+// Finds the latest configuration that a stopped node has stored outside its log.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";

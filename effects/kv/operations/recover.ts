@@ -1,11 +1,7 @@
-/**
- * Turns one surviving node into a single-node cluster after a majority is permanently lost.
- *
- * The node's whole log is treated as committed, and configuration changes that remove the other members are appended.
- * Entries that only the lost nodes had are lost.
- *
- * @module
- */
+// Turns one surviving node into a single-node cluster after a majority is permanently lost.
+//
+// The node's whole log is treated as committed, and configuration changes that remove the other members are appended.
+// Entries that only the lost nodes had are lost.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,10 +1,6 @@
-/**
- * Replaces a command that crashes every state machine with an empty entry, in the log of a stopped node.
- *
- * This must be done on every node that has the entry before any of them starts, or the replicas will diverge.
- *
- * @module
- */
+// Replaces a command that crashes every state machine with an empty entry, in the log of a stopped node.
+//
+// This must be done on every node that has the entry before any of them starts, or the replicas will diverge.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Accepts connections and tracks the connected clients.
- *
- * @module
- */
+// Accepts connections and tracks the connected clients.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * What a request needs from the node. Knowing this up front lets a pipeline run requests concurrently.
- *
- * @module
- */
+// What a request needs from the node. Knowing this up front lets a pipeline run requests concurrently.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Tagged } from "../../../core/message.ts";
 import type { Call } from "../engine/call.ts";

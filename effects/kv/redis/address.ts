@@ -1,8 +1,4 @@
-/**
- * The addresses at which Redis clients reach nodes.
- *
- * @module
- */
+// The addresses at which Redis clients reach nodes.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * The commands that clients can send.
- *
- * @module
- */
+// The commands that clients can send.
 import { DATA_COMMANDS } from "../commands/mod.ts";
 import { CommandTable } from "../engine/command_table.ts";
 import { CLIENT } from "./commands/client.ts";

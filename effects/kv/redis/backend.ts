@@ -1,8 +1,4 @@
-/**
- * Submits requests to the node, in a form that every member of the cluster can apply.
- *
- * @module
- */
+// Submits requests to the node, in a form that every member of the cluster can apply.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Clock, turnTime } from "../../runtime/clock/clock.ts";

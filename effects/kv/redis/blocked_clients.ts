@@ -1,12 +1,8 @@
-/**
- * Blocking pops and reads. The state machine never waits: this node follows the log and retries a request when one of
- * its keys changes.
- *
- * Each pop carries a ticket, from which every node learns the order in which clients began to wait. A node retries the
- * pops whose turn it is, and leaves the other elements to the nodes whose clients have waited longer.
- *
- * @module
- */
+// Blocking pops and reads. The state machine never waits: this node follows the log and retries a request when one of
+// its keys changes.
+//
+// Each pop carries a ticket, from which every node learns the order in which clients began to wait. A node retries the
+// pops whose turn it is, and leaves the other elements to the nodes whose clients have waited longer.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Cancel } from "../../runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * Connects a client's socket to its request handler.
- *
- * @module
- */
+// Connects a client's socket to its request handler.
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { CommandTable } from "../engine/command_table.ts";

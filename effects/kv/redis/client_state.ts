@@ -1,8 +1,4 @@
-/**
- * Per-connection state.
- *
- * @module
- */
+// Per-connection state.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

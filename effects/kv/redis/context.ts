@@ -1,8 +1,4 @@
-/**
- * The server and client state that connection-level commands use.
- *
- * @module
- */
+// The server and client state that connection-level commands use.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";

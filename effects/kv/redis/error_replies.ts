@@ -1,9 +1,5 @@
-/**
- * Turns failures of the node into error replies. The error code says whether a write was executed: `NOTLEADER`,
- * `REJECTED`, `OVERLOADED` and `DISKFULL` mean no; `UNKNOWN` and `TIMEOUT` mean perhaps. See docs/reference/redis.md.
- *
- * @module
- */
+// Turns failures of the node into error replies. The error code says whether a write was executed: `NOTLEADER`,
+// `REJECTED`, `OVERLOADED` and `DISKFULL` mean no; `UNKNOWN` and `TIMEOUT` mean perhaps. See docs/reference/redis.md.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

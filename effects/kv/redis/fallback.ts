@@ -1,10 +1,6 @@
-/**
- * Runs scripts and transactions while the log cannot carry them: during a rolling upgrade, or with a custom store that
- * lacks `keepsCollections`. The usual command definitions run here on a copy of the keys, one call at a time. Their
- * writes are then proposed as a transaction that expects every key read to be unchanged. Only strings are available.
- *
- * @module
- */
+// Runs scripts and transactions while the log cannot carry them: during a rolling upgrade, or with a custom store that
+// lacks `keepsCollections`. The usual command definitions run here on a copy of the keys, one call at a time. Their
+// writes are then proposed as a transaction that expects every key read to be unchanged. Only strings are available.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

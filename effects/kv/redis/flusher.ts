@@ -1,8 +1,4 @@
-/**
- * Coalesces the replies of one event-loop turn into one write per connection.
- *
- * @module
- */
+// Coalesces the replies of one event-loop turn into one write per connection.
 import type { Clock } from "../../runtime/clock/clock.ts";
 
 export interface Flushable {

@@ -1,8 +1,4 @@
-/**
- * Parses inline commands: one line of words with shell-like quoting, as typed in a terminal.
- *
- * @module
- */
+// Parses inline commands: one line of words with shell-like quoting, as typed in a terminal.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Keyspace notifications: `__keyspace@0__:KEY` receives the event name, and `__keyevent@0__:EVENT` receives the key.
- *
- * @module
- */
+// Keyspace notifications: `__keyspace@0__:KEY` receives the event name, and `__keyevent@0__:EVENT` receives the key.
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../runtime/bytes.ts";
 import { literalPrefix } from "../engine/glob.ts";

@@ -1,8 +1,4 @@
-/**
- * Limits of the server and of each connection.
- *
- * @module
- */
+// Limits of the server and of each connection.
 import { type CallLimits, DEFAULT_CALL_LIMITS } from "../engine/call.ts";
 
 /** Limits on requests, replies and connections. */

@@ -1,8 +1,4 @@
-/**
- * A Redis protocol (RESP) server for a RaftKV node.
- *
- * @module
- */
+// A Redis protocol (RESP) server for a RaftKV node.
 export { type InfoSections, type RespCounters } from "./context.ts";
 export type { RespNode } from "./node_access.ts";
 export { DEFAULT_RESP_LIMITS, type RespLimits } from "./limits.ts";

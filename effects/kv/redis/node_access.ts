@@ -1,8 +1,4 @@
-/**
- * The parts of a node that the server uses.
- *
- * @module
- */
+// The parts of a node that the server uses.
 import * as O from "fp-ts/lib/Option.js";
 import { type Clock, dateOf } from "../../runtime/clock/clock.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";

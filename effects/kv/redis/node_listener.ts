@@ -1,9 +1,5 @@
-/**
- * The equivalent of `Deno.listen` for Node and Bun. It also serves TLS in Deno, whose own TLS listener can neither rotate
- * its certificate nor disable Nagle's algorithm.
- *
- * @module
- */
+// The equivalent of `Deno.listen` for Node and Bun. It also serves TLS in Deno, whose own TLS listener can neither rotate
+// its certificate nor disable Nagle's algorithm.
 import { on, once } from "node:events";
 import { createServer, type Server, type Socket as NetSocket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";

@@ -1,8 +1,4 @@
-/**
- * The public interface of the Redis server.
- *
- * @module
- */
+// The public interface of the Redis server.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

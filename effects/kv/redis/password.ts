@@ -1,8 +1,4 @@
-/**
- * Password comparison.
- *
- * @module
- */
+// Password comparison.
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { Bytes } from "../../../core/entry.ts";
 

@@ -1,12 +1,8 @@
-/**
- * Runs the requests of one connection concurrently, with the same results as running them in order.
- *
- * Adjacent reads run together, and so do adjacent writes, which the log keeps in order. A read waits for earlier
- * writes. A write waits for earlier reads, because a linearizable read may observe any write that commits before it
- * returns.
- *
- * @module
- */
+// Runs the requests of one connection concurrently, with the same results as running them in order.
+//
+// Adjacent reads run together, and so do adjacent writes, which the log keeps in order. A read waits for earlier
+// writes. A write waits for earlier reads, because a linearizable read may observe any write that commits before it
+// returns.
 import * as O from "fp-ts/lib/Option.js";
 import { OK, type RespReply, sizeOfReply } from "../engine/reply.ts";
 import type { KvCommand } from "../machine/command.ts";

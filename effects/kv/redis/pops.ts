@@ -1,11 +1,7 @@
-/**
- * Proposes the pops of blocked clients so that no element is lost while this node runs.
- *
- * All pops that are due share one log entry. It goes through a session, which learns the reply even across a change of
- * leader or a snapshot. If a client has disconnected by then, its elements are put back.
- *
- * @module
- */
+// Proposes the pops of blocked clients so that no element is lost while this node runs.
+//
+// All pops that are due share one log entry. It goes through a session, which learns the reply even across a change of
+// leader or a snapshot. If a client has disconnected by then, its elements are put back.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

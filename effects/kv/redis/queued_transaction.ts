@@ -1,8 +1,4 @@
-/**
- * The requests queued between `MULTI` and `EXEC`.
- *
- * @module
- */
+// The requests queued between `MULTI` and `EXEC`.
 import { error, line, type RespReply } from "../engine/reply.ts";
 import { WORD_BYTES } from "../machine/cluster_limits.ts";
 import type { RespRequest } from "./request_parser.ts";

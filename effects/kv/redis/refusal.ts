@@ -1,9 +1,5 @@
-/**
- * Rejects requests that the connection's state does not allow. Many clients ignore the reply to `SELECT`, so after a
- * rejected `SELECT`, data commands are rejected too. Otherwise they would write to the wrong database.
- *
- * @module
- */
+// Rejects requests that the connection's state does not allow. Many clients ignore the reply to `SELECT`, so after a
+// rejected `SELECT`, data commands are rejected too. Otherwise they would write to the wrong database.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { error, type ErrorReply } from "../engine/reply.ts";

@@ -1,8 +1,4 @@
-/**
- * Writes replies in request order, whatever order they complete in.
- *
- * @module
- */
+// Writes replies in request order, whatever order they complete in.
 import { NOTHING, type RespReply } from "../engine/reply.ts";
 import type { ServerContext } from "./context.ts";
 import { withDiagnostics } from "./error_replies.ts";

@@ -1,8 +1,4 @@
-/**
- * Encodes replies into one buffer, so that they can be sent with one write.
- *
- * @module
- */
+// Encodes replies into one buffer, so that they can be sent with one write.
 import type { Bytes } from "../../../core/entry.ts";
 import { forProtocol, type Protocol, type RespReply, type SwitchReply } from "../engine/reply.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Turns one client's input bytes into output bytes, without touching a socket.
- *
- * @module
- */
+// Turns one client's input bytes into output bytes, without touching a socket.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Requests in the Redis protocol: arrays of bulk strings, or inline commands.
- *
- * @module
- */
+// Requests in the Redis protocol: arrays of bulk strings, or inline commands.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Starts the Redis server.
- *
- * @module
- */
+// Starts the Redis server.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { containerMemory } from "../../runtime/node/memory_budget.ts";

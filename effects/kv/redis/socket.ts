@@ -1,8 +1,4 @@
-/**
- * Socket helpers.
- *
- * @module
- */
+// Socket helpers.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { concatBytes } from "../../runtime/bytes.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";

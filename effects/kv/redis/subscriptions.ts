@@ -1,9 +1,5 @@
-/**
- * The subscriptions of this node's clients. Messages travel through the log, which a node follows while it has
- * subscribers.
- *
- * @module
- */
+// The subscriptions of this node's clients. Messages travel through the log, which a node follows while it has
+// subscribers.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { AppliedCommand, RaftNode } from "../../runtime/node/raft_node.ts";

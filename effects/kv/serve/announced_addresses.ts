@@ -1,8 +1,4 @@
-/**
- * Chooses the client addresses that a node announces to the other members.
- *
- * @module
- */
+// Chooses the client addresses that a node announces to the other members.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

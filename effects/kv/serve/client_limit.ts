@@ -1,10 +1,6 @@
-/**
- * Limits Redis and HTTP connections together, so that the log, the store and peers never run out of file descriptors.
- *
- * Excess Redis clients are refused. The HTTP server has no accept hook, so idle HTTP connections are closed instead.
- *
- * @module
- */
+// Limits Redis and HTTP connections together, so that the log, the store and peers never run out of file descriptors.
+//
+// Excess Redis clients are refused. The HTTP server has no accept hook, so idle HTTP connections are closed instead.
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
 import { holdSpareFiles } from "../../runtime/disk/spare_files.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";

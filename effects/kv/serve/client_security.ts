@@ -1,8 +1,4 @@
-/**
- * Loads the tokens and the certificate of a node's client ports, and reloads them when their files change.
- *
- * @module
- */
+// Loads the tokens and the certificate of a node's client ports, and reloads them when their files change.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

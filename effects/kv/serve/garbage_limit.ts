@@ -1,9 +1,5 @@
-/**
- * Keeps garbage from pushing `serve` over its memory budget. V8 sizes its collections by the heap and lets dead byte
- * buffers pile up outside it. This changes process-wide state, so the library does not do it.
- *
- * @module
- */
+// Keeps garbage from pushing `serve` over its memory budget. V8 sizes its collections by the heap and lets dead byte
+// buffers pile up outside it. This changes process-wide state, so the library does not do it.
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

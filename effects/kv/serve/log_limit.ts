@@ -1,8 +1,4 @@
-/**
- * The default log size limit, which must leave room for the data on a small volume.
- *
- * @module
- */
+// The default log size limit, which must leave room for the data on a small volume.
 import { volumeSpace } from "../../runtime/platform/volume.ts";
 
 /** The log may take one eighth of a small volume. */

@@ -1,8 +1,4 @@
-/**
- * Latency histograms for log syncs and applies.
- *
- * @module
- */
+// Latency histograms for log syncs and applies.
 import type { Meters } from "../../runtime/node/settings.ts";
 import { Histogram, type Metric } from "../../runtime/telemetry/metric.ts";
 export class NodeHistograms implements Meters {

@@ -1,8 +1,4 @@
-/**
- * Reads the process's file descriptor count and limit.
- *
- * @module
- */
+// Reads the process's file descriptor count and limit.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 

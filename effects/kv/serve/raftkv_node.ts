@@ -1,8 +1,4 @@
-/**
- * Assembles a RaftKV node: storage, transport, store, Raft node and client servers.
- *
- * @module
- */
+// Assembles a RaftKV node: storage, transport, store, Raft node and client servers.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * The settings of a RaftKV node.
- *
- * @module
- */
+// The settings of a RaftKV node.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 

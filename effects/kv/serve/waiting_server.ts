@@ -1,9 +1,5 @@
-/**
- * Answers on the HTTP port while a node waits in discovery, so that `status` and `doctor` can tell an empty node from a
- * dead one, and can show what it waits for.
- *
- * @module
- */
+// Answers on the HTTP port while a node waits in discovery, so that `status` and `doctor` can tell an empty node from a
+// dead one, and can show what it waits for.
 import { createServer, type Server } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import * as E from "fp-ts/lib/Either.js";

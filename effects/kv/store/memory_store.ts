@@ -1,8 +1,4 @@
-/**
- * An in-memory RaftKV store, for tests, simulations and nodes that rebuild their state from a snapshot and the log.
- *
- * @module
- */
+// An in-memory RaftKV store, for tests, simulations and nodes that rebuild their state from a snapshot and the log.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import type { Durability, Restored, SystemRecord } from "../../runtime/node/state_machine.ts";

@@ -1,11 +1,7 @@
-/**
- * A copy-on-write B+tree with constant-time copies.
- *
- * A map mutates the nodes it owns and clones shared nodes before changing them. Full nodes are split and empty nodes
- * are removed. Sparse nodes are not merged, because they cost little and stores rarely shrink permanently.
- *
- * @module
- */
+// A copy-on-write B+tree with constant-time copies.
+//
+// A map mutates the nodes it owns and clones shared nodes before changing them. Full nodes are split and empty nodes
+// are removed. Sparse nodes are not merged, because they cost little and stores rarely shrink permanently.
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes } from "../../runtime/bytes.ts";
 

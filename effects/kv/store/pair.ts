@@ -1,8 +1,4 @@
-/**
- * Key-value pairs and column families.
- *
- * @module
- */
+// Key-value pairs and column families.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * Key-value operations on in-memory maps, without batches or snapshots.
- *
- * @module
- */
+// Key-value operations on in-memory maps, without batches or snapshots.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Decodes the stream described in `snapshot_format.ts`.
- *
- * @module
- */
+// Decodes the stream described in `snapshot_format.ts`.
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes, concatBytes } from "../../runtime/bytes.ts";
 import { STORED_FAMILIES } from "./pair.ts";

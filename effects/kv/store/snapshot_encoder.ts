@@ -1,8 +1,4 @@
-/**
- * Encodes the stream described in `snapshot_format.ts`.
- *
- * @module
- */
+// Encodes the stream described in `snapshot_format.ts`.
 import type { Bytes } from "../../../core/entry.ts";
 import { CHUNK, END, MAGIC, PAIR_HEADER, VERSION } from "./snapshot_format.ts";
 

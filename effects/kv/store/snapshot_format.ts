@@ -1,19 +1,15 @@
-/**
- * The snapshot stream that all stores share. Sizes are in bytes.
- *
- * ```text
- * stream  "RFKV" · major (1) · minor (1) · pairs · end
- * pair    family (1) · length of the key (4) · length of the value (4) · key · value
- * end     255 · number of pairs (8)
- * ```
- *
- * Pairs are unique and sorted by family and key. Chunk boundaries can fall inside a pair. Version 1.1 added the
- * families `attributes` and `due`. System records are stored outside this stream.
- *
- * `elements` and `system` stay empty until all members support them, so they need no new version.
- *
- * @module
- */
+// The snapshot stream that all stores share. Sizes are in bytes.
+//
+// ```text
+// stream  "RFKV" · major (1) · minor (1) · pairs · end
+// pair    family (1) · length of the key (4) · length of the value (4) · key · value
+// end     255 · number of pairs (8)
+// ```
+//
+// Pairs are unique and sorted by family and key. Chunk boundaries can fall inside a pair. Version 1.1 added the
+// families `attributes` and `due`. System records are stored outside this stream.
+//
+// `elements` and `system` stay empty until all members support them, so they need no new version.
 
 /** The maximum chunk size in bytes. */
 export const CHUNK = 1 << 20;

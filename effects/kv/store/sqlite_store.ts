@@ -1,16 +1,12 @@
-/**
- * A RaftKV store on SQLite.
- *
- * Writes go to a memtable, and a worker flushes them to the database in key order. A crash therefore loses recent
- * batches, and the node reapplies them from the Raft log, which is compacted only up to `durable()`.
- *
- * `durable()` advances with checkpoints and not with commits, so a database that loses its WAL is stale but consistent.
- * Only while a snapshot or a full disk blocks checkpoints does `sync()` rely on an fsynced WAL.
- *
- * Flushes and the WAL shrink as the volume fills. If it is full all the same, flushing waits for space.
- *
- * @module
- */
+// A RaftKV store on SQLite.
+//
+// Writes go to a memtable, and a worker flushes them to the database in key order. A crash therefore loses recent
+// batches, and the node reapplies them from the Raft log, which is compacted only up to `durable()`.
+//
+// `durable()` advances with checkpoints and not with commits, so a database that loses its WAL is stale but consistent.
+// Only while a snapshot or a full disk blocks checkpoints does `sync()` rely on an fsynced WAL.
+//
+// Flushes and the WAL shrink as the volume fills. If it is full all the same, flushing waits for space.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

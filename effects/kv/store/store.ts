@@ -1,8 +1,4 @@
-/**
- * The storage interface of RaftKV's state machine.
- *
- * @module
- */
+// The storage interface of RaftKV's state machine.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * The events of a test cluster's run: their invariant checks and their message log.
- *
- * @module
- */
+// The events of a test cluster's run: their invariant checks and their message log.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * The state of a test cluster, and the options that create it.
- *
- * @module
- */
+// The state of a test cluster, and the options that create it.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt, type NodeId, ORIGIN, proposal } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * A whole Raft cluster as an immutable value.
- *
- * @module
- */
+// A whole Raft cluster as an immutable value.
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";

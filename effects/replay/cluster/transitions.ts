@@ -1,9 +1,5 @@
-/**
- * Pure transitions of a test cluster's state. Each node runs on the in-memory host, whose disk and state machine finish
- * their work before the next message.
- *
- * @module
- */
+// Pure transitions of a test cluster's state. Each node runs on the in-memory host, whose disk and state machine finish
+// their work before the next message.
 import * as E from "fp-ts/lib/Either.js";
 import { isFit } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";

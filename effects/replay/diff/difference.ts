@@ -1,11 +1,7 @@
-/**
- * Field-by-field comparison of states and outboxes.
- *
- * Values are normalized for reading first: options are unwrapped, bytes become base64, log entries are keyed by index,
- * and a leader's progress is keyed by node id.
- *
- * @module
- */
+// Field-by-field comparison of states and outboxes.
+//
+// Values are normalized for reading first: options are unwrapped, bytes become base64, log entries are keyed by index,
+// and a leader's progress is keyed by node id.
 import { listInflights } from "../../../core/inflights.ts";
 import { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * Finds the first step at which two runs diverge.
- *
- * @module
- */
+// Finds the first step at which two runs diverge.
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";

@@ -1,10 +1,6 @@
-/**
- * Reconstructs the recorded outcome of a diverging step. A recording keeps only 16 bits each of the state and outbox
- * hashes, so small variations of the current reducer's outcome are tried until one matches. One wrong guess in 65,536
- * also matches.
- *
- * @module
- */
+// Reconstructs the recorded outcome of a diverging step. A recording keeps only 16 bits each of the state and outbox
+// hashes, so small variations of the current reducer's outcome are tried until one matches. One wrong guess in 65,536
+// also matches.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

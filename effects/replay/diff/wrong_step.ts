@@ -1,11 +1,7 @@
-/**
- * Replays a recording and details the first step that diverges from it.
- *
- * A recording holds only hashes of outcomes. The recorded outcome is known if another reducer reproduces it, or if a
- * keyframe holds the state.
- *
- * @module
- */
+// Replays a recording and details the first step that diverges from it.
+//
+// A recording holds only hashes of outcomes. The recorded outcome is known if another reducer reproduces it, or if a
+// keyframe holds the state.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

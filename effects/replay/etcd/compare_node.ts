@@ -1,12 +1,8 @@
-/**
- * Compares a node with the recorded state, field by field. Fields that the node's role lacks are skipped, because a
- * role change resets them.
- *
- * The states were equal before the step, so a field is also skipped if it is the same object as before and the recorded
- * delta does not mention it.
- *
- * @module
- */
+// Compares a node with the recorded state, field by field. Fields that the node's role lacks are skipped, because a
+// role change resets them.
+//
+// The states were equal before the step, so a field is also skipped if it is the same object as before and the recorded
+// delta does not mention it.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Compares a step's effects with the recorded messages, reads, error and configuration.
- *
- * @module
- */
+// Compares a step's effects with the recorded messages, reads, error and configuration.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import {

@@ -1,8 +1,4 @@
-/**
- * Where the reducer and a recording differ.
- *
- * @module
- */
+// Where the reducer and a recording differ.
 
 /**
  * A field in which the reducer's result differs from the recording.

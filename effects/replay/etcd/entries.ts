@@ -1,8 +1,4 @@
-/**
- * Converts and compares recorded entries, snapshots and configurations.
- *
- * @module
- */
+// Converts and compares recorded entries, snapshots and configurations.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import {

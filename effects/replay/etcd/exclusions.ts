@@ -1,8 +1,4 @@
-/**
- * The rules that exclude a transition from the conformance check. They are consulted only after a difference is found.
- *
- * @module
- */
+// The rules that exclude a transition from the conformance check. They are consulted only after a difference is found.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Node } from "../../../core/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Tracks a node's recorded state by applying each line's delta, independently of the reducer.
- *
- * @module
- */
+// Tracks a node's recorded state by applying each line's delta, independently of the reducer.
 import type { Entry } from "../../../core/mod.ts";
 import { toEntry } from "./entries.ts";
 import type { RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks a reducer against an etcd-io/raft recording: every start, transition and `Ready`.
- *
- * @module
- */
+// Checks a reducer against an etcd-io/raft recording: every start, transition and `Ready`.
 import * as E from "fp-ts/lib/Either.js";
 import type { Effect, Outbox } from "../../../core/mod.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";

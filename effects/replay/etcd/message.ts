@@ -1,8 +1,4 @@
-/**
- * Converts recorded etcd messages to reducer inputs.
- *
- * @module
- */
+// Converts recorded etcd messages to reducer inputs.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

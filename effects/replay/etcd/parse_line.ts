@@ -1,8 +1,4 @@
-/**
- * Parses and validates a line of an etcd-io/raft recording.
- *
- * @module
- */
+// Parses and validates a line of an etcd-io/raft recording.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as t from "io-ts";

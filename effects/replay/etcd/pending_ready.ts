@@ -1,8 +1,4 @@
-/**
- * Accumulates a node's `Persist` and `Apply` effects between two recorded `Ready`s.
- *
- * @module
- */
+// Accumulates a node's `Persist` and `Apply` effects between two recorded `Ready`s.
 import * as O from "fp-ts/lib/Option.js";
 import {
   type Apply,

@@ -1,8 +1,4 @@
-/**
- * The JSON lines of an etcd-io/raft recording. A line's fields determine its kind.
- *
- * @module
- */
+// The JSON lines of an etcd-io/raft recording. A line's fields determine its kind.
 import * as t from "io-ts";
 import { Base64, Count, exactly } from "../../runtime/input/json.ts";
 import { RecordedConfChange, RecordedConfig, RecordedMessage, RecordedSnapshot } from "./recorded_message.ts";

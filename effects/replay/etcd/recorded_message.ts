@@ -1,8 +1,4 @@
-/**
- * Recorded messages and entries. Zero and empty message fields are omitted.
- *
- * @module
- */
+// Recorded messages and entries. Zero and empty message fields are omitted.
 import * as t from "io-ts";
 import { Base64, Count, exactly } from "../../runtime/input/json.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Recorded node states and deltas.
- *
- * @module
- */
+// Recorded node states and deltas.
 import * as t from "io-ts";
 import { Count, exactly } from "../../runtime/input/json.ts";
 import { RecordedConfig, RecordedEntry, RecordedMessage, RecordedSnapshot } from "./recorded_message.ts";

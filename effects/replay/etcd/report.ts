@@ -1,8 +1,4 @@
-/**
- * The results of a conformance check.
- *
- * @module
- */
+// The results of a conformance check.
 import type { RoleChanged } from "../../../core/mod.ts";
 import type { Difference } from "./difference.ts";
 import { MAX_EXCLUDED_SHARE, type RuleName } from "./exclusions.ts";

@@ -1,8 +1,4 @@
-/**
- * Per-run tables of decoded bytes and request tickets.
- *
- * @module
- */
+// Per-run tables of decoded bytes and request tickets.
 import { type Bytes, NO_BYTES, type Ticket } from "../../../core/mod.ts";
 import { fromBase64 } from "../../runtime/bytes.ts";
 

@@ -1,11 +1,7 @@
-/**
- * Translates one run of an etcd-io/raft recording into native recordings of its nodes.
- *
- * Each call becomes reducer inputs, checked as in `conform`. A state that was set directly becomes a gap followed by a
- * keyframe. A recorded election timeout becomes the next tick's random number. Line numbers serve as timestamps.
- *
- * @module
- */
+// Translates one run of an etcd-io/raft recording into native recordings of its nodes.
+//
+// Each call becomes reducer inputs, checked as in `conform`. A state that was set directly becomes a gap followed by a
+// keyframe. A recorded election timeout becomes the next tick's random number. Line numbers serve as timestamps.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type EntryId, type Message, NO_BYTES, type Node, type NodeId, step } from "../../../core/mod.ts";

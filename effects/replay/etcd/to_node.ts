@@ -1,8 +1,4 @@
-/**
- * Converts a recorded state to a reducer state.
- *
- * @module
- */
+// Converts a recorded state to a reducer state.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Tracks one recorded node alongside the equivalent reducer state, and compares the two.
- *
- * @module
- */
+// Tracks one recorded node alongside the equivalent reducer state, and compares the two.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,9 +1,5 @@
-/**
- * Translates etcd-io/raft recordings to native ones, so that other tools need only one format. A file can hold many
- * independent runs.
- *
- * @module
- */
+// Translates etcd-io/raft recordings to native ones, so that other tools need only one format. A file can hold many
+// independent runs.
 import * as E from "fp-ts/lib/Either.js";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";

@@ -1,8 +1,4 @@
-/**
- * Lists the anomalies in a timeline, other than elections.
- *
- * @module
- */
+// Lists the anomalies in a timeline, other than elections.
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { listInWords } from "../../runtime/words.ts";

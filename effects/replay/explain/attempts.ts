@@ -1,8 +1,4 @@
-/**
- * Finds the retries of a client request: other proposals that carry the same request.
- *
- * @module
- */
+// Finds the retries of a client request: other proposals that carry the same request.
 import type { Bytes, EntryId, Proposal } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { LeftOut } from "../recording/payload.ts";

@@ -1,8 +1,4 @@
-/**
- * Finds a failed request in the recordings from the client's error message, and explains its outcome.
- *
- * @module
- */
+// Finds a failed request in the recordings from the client's error message, and explains its outcome.
 import type { NodeId } from "../../../core/entry.ts";
 import { clueIn } from "../../runtime/findings/clue.ts";
 import { durationInWords } from "../../runtime/findings/describe_finding.ts";

@@ -1,8 +1,4 @@
-/**
- * Explains why an entry is or is not committed, and which nodes applied it.
- *
- * @module
- */
+// Explains why an entry is or is not committed, and which nodes applied it.
 import { type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Node } from "../../../core/node.ts";

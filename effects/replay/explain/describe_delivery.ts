@@ -1,8 +1,4 @@
-/**
- * Describes why a message was not received.
- *
- * @module
- */
+// Describes why a message was not received.
 import type { NodeId } from "../../../core/entry.ts";
 import { WHY_IGNORED } from "../timeline/describe.ts";
 import type { Delivery, Fate, Timeline } from "../timeline/timeline.ts";

@@ -1,8 +1,4 @@
-/**
- * Short descriptions of log entries.
- *
- * @module
- */
+// Short descriptions of log entries.
 import * as E from "fp-ts/lib/Either.js";
 import { type Change, type ConfChange, leavesJoint } from "../../../core/conf_change.ts";
 import { decodeConfChange } from "../../../core/conf_change_bytes.ts";

@@ -1,8 +1,4 @@
-/**
- * Explains the outcome of a proposal, starting from any step that received it.
- *
- * @module
- */
+// Explains the outcome of a proposal, starting from any step that received it.
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeObjection, describeRejection } from "../timeline/describe.ts";
 import { narrateAttempts, otherAttempts } from "./attempts.ts";

@@ -1,8 +1,4 @@
-/**
- * Explains the outcome of a ReadIndex request, starting from any step that received it.
- *
- * @module
- */
+// Explains the outcome of a ReadIndex request, starting from any step that received it.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeRejection, many } from "../timeline/describe.ts";

@@ -1,8 +1,4 @@
-/**
- * Describes how a request was forwarded between nodes.
- *
- * @module
- */
+// Describes how a request was forwarded between nodes.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { Timeline } from "../timeline/timeline.ts";

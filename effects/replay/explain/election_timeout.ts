@@ -1,8 +1,4 @@
-/**
- * Explains an election timeout: what the leader did in the meantime, and what happened to its messages.
- *
- * @module
- */
+// Explains an election timeout: what the leader did in the meantime, and what happened to its messages.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { campaign } from "../../../core/campaign.ts";

@@ -1,8 +1,4 @@
-/**
- * Extracts campaigns, votes and leaders from the role changes in a timeline.
- *
- * @module
- */
+// Extracts campaigns, votes and leaders from the role changes in a timeline.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, RequestPreVote, RequestVote } from "../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * Explains the life of a log entry: proposal, replication, commit and apply.
- *
- * @module
- */
+// Explains the life of a log entry: proposal, replication, commit and apply.
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { describeRejection, position } from "../timeline/describe.ts";

@@ -1,8 +1,4 @@
-/**
- * Collects the steps that wrote, sent, acknowledged, committed and applied the entries at one index.
- *
- * @module
- */
+// Collects the steps that wrote, sent, acknowledged, committed and applied the entries at one index.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";

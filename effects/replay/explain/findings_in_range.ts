@@ -1,8 +1,4 @@
-/**
- * Selects findings by time.
- *
- * @module
- */
+// Selects findings by time.
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { findingsOf } from "../findings/findings_of.ts";
 import type { Timeline } from "../timeline/timeline.ts";

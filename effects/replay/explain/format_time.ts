@@ -1,9 +1,5 @@
-/**
- * Formats timeline times: as UTC time of day, like node logs, or as seconds since the first step if no date is
- * recorded.
- *
- * @module
- */
+// Formats timeline times: as UTC time of day, like node logs, or as seconds since the first step if no date is
+// recorded.
 import type { Timeline } from "../timeline/timeline.ts";
 
 /** An inclusive range, in the milliseconds of {@linkcode Timeline}. */

@@ -1,8 +1,4 @@
-/**
- * Explains the outcome of the writes to a key.
- *
- * @module
- */
+// Explains the outcome of the writes to a key.
 import type { EntryId } from "../../../core/entry.ts";
 import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
 import { many, position } from "../timeline/describe.ts";

@@ -1,8 +1,4 @@
-/**
- * Finds the proposals that write a key.
- *
- * @module
- */
+// Finds the proposals that write a key.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, Proposal } from "../../../core/entry.ts";
 import { COMMANDS_WITHOUT_SCRIPTS } from "../../kv/commands/without_scripts.ts";

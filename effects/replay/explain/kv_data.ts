@@ -1,8 +1,4 @@
-/**
- * Recognizes and describes RaftKV commands in entry payloads.
- *
- * @module
- */
+// Recognizes and describes RaftKV commands in entry payloads.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

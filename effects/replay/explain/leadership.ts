@@ -1,8 +1,4 @@
-/**
- * Explains leadership changes, term by term.
- *
- * @module
- */
+// Explains leadership changes, term by term.
 import { isFit } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { RoleChangeReason } from "../../../core/outbox.ts";

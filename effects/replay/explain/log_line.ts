@@ -1,8 +1,4 @@
-/**
- * Parses the text and JSON log lines of `serve`, ignoring prefixes added by log collectors.
- *
- * @module
- */
+// Parses the text and JSON log lines of `serve`, ignoring prefixes added by log collectors.
 import type { NodeId } from "../../../core/entry.ts";
 
 /** An event in the log of a node. */

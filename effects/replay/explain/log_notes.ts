@@ -1,9 +1,5 @@
-/**
- * Groups the warnings and errors in node logs by the incident that they coincide with. Memory is bounded: repeated
- * lines are counted, and the number of distinct lines is limited.
- *
- * @module
- */
+// Groups the warnings and errors in node logs by the incident that they coincide with. Memory is bounded: repeated
+// lines are counted, and the number of distinct lines is limited.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { type LogEvent, parseLogLine } from "./log_line.ts";

@@ -1,9 +1,5 @@
-/**
- * Explains another implementation's log. Every sentence states what a line shows. A log has no timers and no lost
- * messages, so nothing is said about them, and no reducer is consulted.
- *
- * @module
- */
+// Explains another implementation's log. Every sentence states what a line shows. A log has no timers and no lost
+// messages, so nothing is said about them, and no reducer is consulted.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";

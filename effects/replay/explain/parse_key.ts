@@ -1,8 +1,4 @@
-/**
- * Interprets a key from the command line: verbatim, quoted, escaped as by `redis-cli` or `explain`, or URL-encoded.
- *
- * @module
- */
+// Interprets a key from the command line: verbatim, quoted, escaped as by `redis-cli` or `explain`, or URL-encoded.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { asLatin1 } from "../../kv/engine/words.ts";

@@ -1,9 +1,5 @@
-/**
- * Parses times that users type or paste from a log: `00:46`, `00:46:18,147`, `2026-12-18T00:46Z`, `18/Dec/2026:01:46:18 +0100`,
- * milliseconds since 1970. Without an offset they are UTC, as in the logs of the nodes.
- *
- * @module
- */
+// Parses times that users type or paste from a log: `00:46`, `00:46:18,147`, `2026-12-18T00:46Z`, `18/Dec/2026:01:46:18 +0100`,
+// milliseconds since 1970. Without an offset they are UTC, as in the logs of the nodes.
 import { formatDate, isDated, type TimeRange } from "./format_time.ts";
 
 /** A time that may lack its date. */

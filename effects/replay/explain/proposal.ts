@@ -1,8 +1,4 @@
-/**
- * Traces a proposal from its submission through forwarding to its log position or rejection.
- *
- * @module
- */
+// Traces a proposal from its submission through forwarding to its log position or rejection.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId, Proposal } from "../../../core/entry.ts";
 import type { ForwardedPropose, Message, Propose, Ticket } from "../../../core/message.ts";

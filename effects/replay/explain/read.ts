@@ -1,9 +1,5 @@
-/**
- * Traces a ReadIndex request: its forwarding, the heartbeat round that confirms leadership, and the resulting read
- * index.
- *
- * @module
- */
+// Traces a ReadIndex request: its forwarding, the heartbeat round that confirms leadership, and the resulting read
+// index.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { ForwardedReadIndex, Message, ReadIndex, Ticket } from "../../../core/message.ts";

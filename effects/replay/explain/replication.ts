@@ -1,8 +1,4 @@
-/**
- * Explains how an entry was replicated: which nodes hold it, and why the others do not.
- *
- * @module
- */
+// Explains how an entry was replicated: which nodes hold it, and why the others do not.
 import type { NodeId } from "../../../core/entry.ts";
 import { listInWords } from "../../runtime/words.ts";
 import { many, position, WHY_IGNORED } from "../timeline/describe.ts";

@@ -1,8 +1,4 @@
-/**
- * Traces a request from the node that received it to the node that handled it.
- *
- * @module
- */
+// Traces a request from the node that received it to the node that handled it.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";

@@ -1,8 +1,4 @@
-/**
- * Describes how a node's run ended.
- *
- * @module
- */
+// Describes how a node's run ended.
 import type { NodeId } from "../../../core/entry.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { hasTicks, lastSignOfLife, LEADER, SHUTDOWN_MS } from "../findings/recorded_cluster.ts";

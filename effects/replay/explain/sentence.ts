@@ -1,8 +1,4 @@
-/**
- * Explanations are lists of indented sentences, each linked to the steps that it mentions.
- *
- * @module
- */
+// Explanations are lists of indented sentences, each linked to the steps that it mentions.
 import type { Timeline } from "../timeline/timeline.ts";
 import { listInWords } from "../../runtime/words.ts";
 

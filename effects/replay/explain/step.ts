@@ -1,8 +1,4 @@
-/**
- * Explains what a step did, and why.
- *
- * @module
- */
+// Explains what a step did, and why.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { campaign } from "../../../core/campaign.ts";

@@ -1,8 +1,4 @@
-/**
- * Finds and explains requests by ticket, the id that the host assigns to each request.
- *
- * @module
- */
+// Finds and explains requests by ticket, the id that the host assigns to each request.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";

@@ -1,8 +1,4 @@
-/**
- * Explains a time range: its leaders, rejected requests and slow writes.
- *
- * @module
- */
+// Explains a time range: its leaders, rejected requests and slow writes.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import { durationInWords } from "../../runtime/findings/describe_finding.ts";

@@ -1,8 +1,4 @@
-/**
- * Finds the cluster members that have no recording. Explanations must not claim that such a node did nothing.
- *
- * @module
- */
+// Finds the cluster members that have no recording. Explanations must not claim that such a node did nothing.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 

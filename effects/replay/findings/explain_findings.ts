@@ -1,8 +1,4 @@
-/**
- * Formats the findings with which `explain` begins.
- *
- * @module
- */
+// Formats the findings with which `explain` begins.
 import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { Narrator, type Sentence } from "../explain/sentence.ts";

@@ -1,8 +1,4 @@
-/**
- * Collects evidence from recordings and passes it to the diagnosis that running clusters use too.
- *
- * @module
- */
+// Collects evidence from recordings and passes it to the diagnosis that running clusters use too.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { diagnose } from "../../runtime/diagnosis/diagnose.ts";

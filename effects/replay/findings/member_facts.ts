@@ -1,8 +1,4 @@
-/**
- * Relates the facts in recordings to membership. A node that is not a member is not expected to keep up or to be heard.
- *
- * @module
- */
+// Relates the facts in recordings to membership. A node that is not a member is not expected to keep up or to be heard.
 import type { NodeId } from "../../../core/entry.ts";
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf, type Span } from "../../runtime/diagnosis/span.ts";

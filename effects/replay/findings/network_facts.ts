@@ -1,8 +1,4 @@
-/**
- * Extracts facts about the network from recordings, by comparing sent and received messages.
- *
- * @module
- */
+// Extracts facts about the network from recordings, by comparing sent and received messages.
 import type { NodeId } from "../../../core/entry.ts";
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import {

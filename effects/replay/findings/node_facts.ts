@@ -1,8 +1,4 @@
-/**
- * Extracts facts about processes and disks from recordings.
- *
- * @module
- */
+// Extracts facts about processes and disks from recordings.
 import * as O from "fp-ts/lib/Option.js";
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, overlaps } from "../../runtime/diagnosis/span.ts";

@@ -1,8 +1,4 @@
-/**
- * Extracts facts about the progress of the log from recordings: slow writes, backlogs and lagging members.
- *
- * @module
- */
+// Extracts facts about the progress of the log from recordings: slow writes, backlogs and lagging members.
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";

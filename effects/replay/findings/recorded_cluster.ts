@@ -1,8 +1,4 @@
-/**
- * Indexes a timeline for diagnosis: when each node ran, stalled and led.
- *
- * @module
- */
+// Indexes a timeline for diagnosis: when each node ran, stalled and led.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Effect } from "../../../core/outbox.ts";

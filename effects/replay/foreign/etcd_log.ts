@@ -1,10 +1,6 @@
-/**
- * Reads what etcd-io/raft and its port raft-rs log by default: starts, campaigns, votes and leaders, but no appends.
- *
- * etcd starts a line with the node's id in hexadecimal. raft-rs uses decimal ids, and appends the node as `raft_id`.
- *
- * @module
- */
+// Reads what etcd-io/raft and its port raft-rs log by default: starts, campaigns, votes and leaders, but no appends.
+//
+// etcd starts a line with the node's id in hexadecimal. raft-rs uses decimal ids, and appends the node as `raft_id`.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { NodeStatus, RefusalReason } from "../message_log/log_event.ts";

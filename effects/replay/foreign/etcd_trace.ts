@@ -1,8 +1,4 @@
-/**
- * Translates the events that etcd-io/raft passes to a `TraceLogger` when it is built with the `with_tla` tag.
- *
- * @module
- */
+// Translates the events that etcd-io/raft passes to a `TraceLogger` when it is built with the `with_tla` tag.
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt, NO_BYTES, type NodeId, proposal } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";

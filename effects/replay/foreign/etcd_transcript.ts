@@ -1,11 +1,7 @@
-/**
- * Reads etcd-io/raft's `DescribeMessage` form, as in the transcripts of its data-driven tests:
- * `1->2 MsgApp Term:1 Log:1/10 Commit:10 Entries:[1/11 EntryNormal ""]`. Positions are term/index.
- *
- * A transcript lists a message when it is sent, and again when it is delivered or dropped.
- *
- * @module
- */
+// Reads etcd-io/raft's `DescribeMessage` form, as in the transcripts of its data-driven tests:
+// `1->2 MsgApp Term:1 Log:1/10 Commit:10 Entries:[1/11 EntryNormal ""]`. Positions are term/index.
+//
+// A transcript lists a message when it is sent, and again when it is delivered or dropped.
 import type { NodeId } from "../../../core/entry.ts";
 import { isFromPeer } from "../run/message_origin.ts";
 import { type Fields, type FieldValue, MALFORMED, type Reading, saysSent } from "./fields.ts";

@@ -1,8 +1,4 @@
-/**
- * The syntax-independent form of a logged struct, and what the readers of all formats make of a line.
- *
- * @module
- */
+// The syntax-independent form of a logged struct, and what the readers of all formats make of a line.
 import type { LogEvent } from "../message_log/log_event.ts";
 
 /** An event before it gets its line and time. */

@@ -1,11 +1,7 @@
-/**
- * Reads the RPCs of any implementation by the fields of the Raft paper's Figure 2.
- *
- * A response in the paper names neither its request nor an index. So it is paired with the request on the same line, or
- * with the request whose id it repeats, and takes its term and acknowledged index from there.
- *
- * @module
- */
+// Reads the RPCs of any implementation by the fields of the Raft paper's Figure 2.
+//
+// A response in the paper names neither its request nor an index. So it is paired with the request on the same line, or
+// with the request whose id it repeats, and takes its term and acknowledged index from there.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { type Bytes, type Entry, entryAt, type EntryId, NO_BYTES, type NodeId, proposal } from "../../../core/entry.ts";

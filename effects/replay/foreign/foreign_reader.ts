@@ -1,9 +1,5 @@
-/**
- * Reads the log of another Raft implementation. Each line goes to the first format that recognizes it, and unrelated
- * lines are skipped.
- *
- * @module
- */
+// Reads the log of another Raft implementation. Each line goes to the first format that recognizes it, and unrelated
+// lines are skipped.
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import {

@@ -1,11 +1,7 @@
-/**
- * Reads what hashicorp/raft logs by default, as in Consul, Nomad and Vault, in text or JSON.
- *
- * Only the lines about a new role name their node, by its address. Any other line belongs to the node that the same
- * source named last. A source is a logger, together with the host or container in front of the line.
- *
- * @module
- */
+// Reads what hashicorp/raft logs by default, as in Consul, Nomad and Vault, in text or JSON.
+//
+// Only the lines about a new role name their node, by its address. Any other line belongs to the node that the same
+// source named last. A source is a logger, together with the host or container in front of the line.
 import type { NodeId } from "../../../core/entry.ts";
 import type { NodeNames, RefusalReason, Remark } from "../message_log/log_event.ts";
 import type { Reading } from "./fields.ts";

@@ -1,12 +1,8 @@
-/**
- * Drives the reducer with another implementation's messages, to show what it would have done in each node's place.
- *
- * Such a log lacks initial states and timeouts, and often proposals, so these are inferred from the messages that they
- * caused. The result is only an illustration: correct implementations differ from the reducer in many details, and the
- * safety checker does not use it.
- *
- * @module
- */
+// Drives the reducer with another implementation's messages, to show what it would have done in each node's place.
+//
+// Such a log lacks initial states and timeouts, and often proposals, so these are inferred from the messages that they
+// caused. The result is only an illustration: correct implementations differ from the reducer in many details, and the
+// safety checker does not use it.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt, NO_BYTES, type NodeId, ORIGIN, proposal } from "../../../core/entry.ts";

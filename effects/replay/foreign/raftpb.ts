@@ -1,8 +1,4 @@
-/**
- * Translates the messages of etcd (raftpb), and of TinyKV and raft-rs (eraftpb), into the reducer's messages.
- *
- * @module
- */
+// Translates the messages of etcd (raftpb), and of TinyKV and raft-rs (eraftpb), into the reducer's messages.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { type Bytes, type Entry, entryAt, NO_BYTES, type NodeId, proposal } from "../../../core/entry.ts";

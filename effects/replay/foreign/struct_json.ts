@@ -1,8 +1,4 @@
-/**
- * Finds the JSON objects in a log line and converts them to {@linkcode Fields}.
- *
- * @module
- */
+// Finds the JSON objects in a log line and converts them to {@linkcode Fields}.
 import { objectEnd } from "../message_log/json_objects.ts";
 import { isObject } from "../recording/json_struct.ts";
 import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct } from "./fields.ts";

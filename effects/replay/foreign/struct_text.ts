@@ -1,9 +1,5 @@
-/**
- * Parses structs as programs print them: protobuf text, Go's `%+v`, Rust's `{:?}` and similar forms, which can be nested
- * in each other.
- *
- * @module
- */
+// Parses structs as programs print them: protobuf text, Go's `%+v`, Rust's `{:?}` and similar forms, which can be nested
+// in each other.
 import { pushTo } from "../timeline/push_to.ts";
 import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct } from "./fields.ts";
 

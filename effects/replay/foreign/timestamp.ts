@@ -1,8 +1,4 @@
-/**
- * Finds the time of a log line.
- *
- * @module
- */
+// Finds the time of a log line.
 
 /** Loggers put the time near the start of the line, after at most a host or container name. */
 const MAX_PREFIX_CHARS = 160;

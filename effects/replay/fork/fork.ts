@@ -1,9 +1,5 @@
-/**
- * Forks one node's run by changing its inputs after a given step. Peers do not react: their messages stay as recorded.
- * `fork_timeline.ts` forks a whole cluster.
- *
- * @module
- */
+// Forks one node's run by changing its inputs after a given step. Peers do not react: their messages stay as recorded.
+// `fork_timeline.ts` forks a whole cluster.
 import type { Message } from "../../../core/message.ts";
 import { Problem } from "../../runtime/problem.ts";
 import type { Input, Run } from "../run/run.ts";

@@ -1,8 +1,4 @@
-/**
- * Converts a fork to per-node runs, so that it can be written as a recording.
- *
- * @module
- */
+// Converts a fork to per-node runs, so that it can be written as a recording.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";

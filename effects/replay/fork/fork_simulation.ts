@@ -1,8 +1,4 @@
-/**
- * Simulates a cluster after a fork, following the rules in `fork_timeline.ts`.
- *
- * @module
- */
+// Simulates a cluster after a fork, following the rules in `fork_timeline.ts`.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import { step as coreStep } from "../../../core/step.ts";

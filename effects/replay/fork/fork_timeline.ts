@@ -1,14 +1,10 @@
-/**
- * Forks a whole cluster at a recorded step, with some messages changed. After the fork:
- *
- * - Host requests (ticks, proposals, reads, campaigns) keep their recorded order.
- * - A node diverges at its first changed input. From then on its writes and applies complete immediately.
- * - A message that was also recorded has the same delay, duplication or loss. One that is no longer sent never arrives.
- * - A new message has the delay or loss of the nearest recorded message on the same link.
- * - A recorded restart recovers from the forked disk.
- *
- * @module
- */
+// Forks a whole cluster at a recorded step, with some messages changed. After the fork:
+//
+// - Host requests (ticks, proposals, reads, campaigns) keep their recorded order.
+// - A node diverges at its first changed input. From then on its writes and applies complete immediately.
+// - A message that was also recorded has the same delay, duplication or loss. One that is no longer sent never arrives.
+// - A new message has the delay or loss of the nearest recorded message on the same link.
+// - A recorded restart recovers from the forked disk.
 import type { Message } from "../../../core/message.ts";
 import { EditError } from "./fork.ts";
 import { ForkSimulation } from "./fork_simulation.ts";

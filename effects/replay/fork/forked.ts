@@ -1,8 +1,4 @@
-/**
- * The types for forking a cluster: edits, options and result.
- *
- * @module
- */
+// The types for forking a cluster: edits, options and result.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -1,9 +1,5 @@
-/**
- * A node with a model of its disk and state machine. The model decides whether a recorded input is still possible after
- * an edit, and which state a restart recovers.
- *
- * @module
- */
+// A node with a model of its disk and state machine. The model decides whether a recorded input is still possible after
+// an edit, and which state a restart recovers.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Finds candidates that keep losing, and what each of their peers does instead of voting for them.
- *
- * @module
- */
+// Finds candidates that keep losing, and what each of their peers does instead of voting for them.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Hint, LogEvent, LogGroup, NodeStatus, RefusalReason, Remark } from "../message_log/log_event.ts";

@@ -1,11 +1,7 @@
-/**
- * Suggests why a group has no leader or makes no progress.
- *
- * Lost messages, partitions and a log that stops in mid-flight are all normal. So a hint needs a pattern that repeats,
- * and most hints also need it to last until the end of the log. A failed test lowers the thresholds.
- *
- * @module
- */
+// Suggests why a group has no leader or makes no progress.
+//
+// Lost messages, partitions and a log that stops in mid-flight are all normal. So a hint needs a pattern that repeats,
+// and most hints also need it to last until the end of the log. A failed test lowers the thresholds.
 import type { Hint, LogGroup } from "../message_log/log_event.ts";
 import { findElectionHints } from "./elections.ts";
 import { findLeaderChangeHints } from "./leader_changes.ts";

@@ -1,8 +1,4 @@
-/**
- * The helpers and texts that several hints share.
- *
- * @module
- */
+// The helpers and texts that several hints share.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Append, Heartbeat, InstallSnapshot, Message } from "../../../core/message.ts";
 import { listInWords } from "../../runtime/words.ts";

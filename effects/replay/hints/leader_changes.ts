@@ -1,8 +1,4 @@
-/**
- * Finds leaders that are replaced although nothing failed, and leaders that do not step down.
- *
- * @module
- */
+// Finds leaders that are replaced although nothing failed, and leaders that do not step down.
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Hint, LogGroup } from "../message_log/log_event.ts";

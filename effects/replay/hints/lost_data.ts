@@ -1,8 +1,4 @@
-/**
- * Finds members that come back without the state that they had persisted.
- *
- * @module
- */
+// Finds members that come back without the state that they had persisted.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Hint, LogGroup } from "../message_log/log_event.ts";
 import { hint, LOST_DATA_CAUSE, nodesIn, type Quote } from "./hint.ts";

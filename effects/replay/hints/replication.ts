@@ -1,8 +1,4 @@
-/**
- * Finds why the last leader of a log does not replicate or commit.
- *
- * @module
- */
+// Finds why the last leader of a log does not replicate or commit.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * The standard set of invariant checks.
- *
- * @module
- */
+// The standard set of invariant checks.
 import { type Bounds, queuesEnd } from "./bounds.ts";
 import type { Check } from "../check.ts";
 import { CommittedEntries } from "./committed.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks that a node's logs, queues and windows stay bounded.
- *
- * @module
- */
+// Checks that a node's logs, queues and windows stay bounded.
 import type { Inflights } from "../../../core/inflights.ts";
 import type { Common, Leader, Node } from "../../../core/node.ts";
 import type { Status } from "../../runtime/node/raft_node.ts";

@@ -1,8 +1,4 @@
-/**
- * Tracks every entry that any node of the cluster has committed.
- *
- * @module
- */
+// Tracks every entry that any node of the cluster has committed.
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Stepped } from "../check.ts";

@@ -1,9 +1,5 @@
-/**
- * Invariants that compare a node's messages and state with its disk. They need hosts with inspectable disks, as in the
- * model checker and the property tests.
- *
- * @module
- */
+// Invariants that compare a node's messages and state with its disk. They need hosts with inspectable disks, as in the
+// model checker and the property tests.
 import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { type Entry, type EntryId, type NodeId, sameId } from "../../../core/entry.ts";

@@ -1,10 +1,6 @@
-/**
- * Checks that votes and acknowledged entries survive a crash (§5.2, thesis §3.8). A promise is a vote or
- * acknowledgement that a node has sent. One that was sent before it was durable is detected at the next restart or disk
- * audit.
- *
- * @module
- */
+// Checks that votes and acknowledged entries survive a crash (§5.2, thesis §3.8). A promise is a vote or
+// acknowledgement that a node has sent. One that was sent before it was durable is detected at the next restart or disk
+// audit.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";

@@ -1,8 +1,4 @@
-/**
- * Election invariants (§5.2).
- *
- * @module
- */
+// Election invariants (§5.2).
 import * as O from "fp-ts/lib/Option.js";
 import { sameId } from "../../../core/entry.ts";
 import { type Check, violated } from "../check.ts";

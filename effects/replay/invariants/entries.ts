@@ -1,8 +1,4 @@
-/**
- * Comparing and formatting log entries.
- *
- * @module
- */
+// Comparing and formatting log entries.
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Invariants of the optional election rules: leases, unfit nodes and repaired logs.
- *
- * @module
- */
+// Invariants of the optional election rules: leases, unfit nodes and repaired logs.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../core/entry.ts";
 import { leaseMs } from "../../../core/lease.ts";

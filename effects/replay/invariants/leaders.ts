@@ -1,8 +1,4 @@
-/**
- * Leader invariants: append-only logs (§5.3), Leader Completeness (§5.4) and the commit rule (§5.4.2).
- *
- * @module
- */
+// Leader invariants: append-only logs (§5.3), Leader Completeness (§5.4) and the commit rule (§5.4.2).
 import { isConfChange } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Check, violated } from "../check.ts";

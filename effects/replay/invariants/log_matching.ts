@@ -1,8 +1,4 @@
-/**
- * Log Matching (§5.3).
- *
- * @module
- */
+// Log Matching (§5.3).
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { type Check, violated } from "../check.ts";

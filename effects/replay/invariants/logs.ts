@@ -1,8 +1,4 @@
-/**
- * Stateless comparisons of whole logs and nodes.
- *
- * @module
- */
+// Stateless comparisons of whole logs and nodes.
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";

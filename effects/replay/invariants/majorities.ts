@@ -1,9 +1,5 @@
-/**
- * Checks elections and commits against the votes and acknowledgements that were actually sent. This catches a
- * miscounted quorum even in runs where it loses no data.
- *
- * @module
- */
+// Checks elections and commits against the votes and acknowledgements that were actually sent. This catches a
+// miscounted quorum even in runs where it loses no data.
 import * as O from "fp-ts/lib/Option.js";
 import { positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";

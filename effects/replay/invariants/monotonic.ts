@@ -1,8 +1,4 @@
-/**
- * Monotonicity invariants: terms, indexes and committed entries never regress.
- *
- * @module
- */
+// Monotonicity invariants: terms, indexes and committed entries never regress.
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { type Check, type HostView, violated } from "../check.ts";

@@ -1,8 +1,4 @@
-/**
- * Invariants on the effects of a single step.
- *
- * @module
- */
+// Invariants on the effects of a single step.
 import * as O from "fp-ts/lib/Option.js";
 import { sameId } from "../../../core/entry.ts";
 import { type Check, violated } from "../check.ts";

@@ -1,15 +1,11 @@
-/**
- * Checks that reads are linearizable (§8, thesis §6.4).
- *
- * A write is acknowledged only after some node commits it. A read index must therefore be at least the highest commit
- * index of any node when the read was requested, and at most the highest when it completes.
- *
- * Lease-based reads guarantee this only if clocks advance at similar rates, and a test may stop any clock. For them,
- * the lower bound is the requesting node's own commit index. The same holds for a `WitnessedRead`, which was requested
- * on a follower at an earlier, unknown time.
- *
- * @module
- */
+// Checks that reads are linearizable (§8, thesis §6.4).
+//
+// A write is acknowledged only after some node commits it. A read index must therefore be at least the highest commit
+// index of any node when the read was requested, and at most the highest when it completes.
+//
+// Lease-based reads guarantee this only if clocks advance at similar rates, and a test may stop any clock. For them,
+// the lower bound is the requesting node's own commit index. The same holds for a `WitnessedRead`, which was requested
+// on a follower at an earlier, unknown time.
 import { isSingleton } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { ReadIndex } from "../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks the entries and snapshots that nodes pass to their state machines (§5.3, §5.4.3).
- *
- * @module
- */
+// Checks the entries and snapshots that nodes pass to their state machines (§5.3, §5.4.3).
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { type Check, type HostView, violated } from "../check.ts";

@@ -1,8 +1,4 @@
-/**
- * The invariants that need only the node before and after one step.
- *
- * @module
- */
+// The invariants that need only the node before and after one step.
 import type { Check } from "../check.ts";
 import { queuesEnd } from "./bounds.ts";
 import { oneVotePerTerm } from "./elections.ts";

@@ -1,8 +1,4 @@
-/**
- * Election rules that protect availability. Breaking them causes needless elections but loses no data.
- *
- * @module
- */
+// Election rules that protect availability. Breaking them causes needless elections but loses no data.
 import * as O from "fp-ts/lib/Option.js";
 import { isVoter } from "../../../core/configuration.ts";
 import type { RequestVote } from "../../../core/message.ts";

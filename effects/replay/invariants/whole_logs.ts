@@ -1,8 +1,4 @@
-/**
- * Checks that compare whole logs entry by entry, for runs with short logs. The other checks trust `Log.written`.
- *
- * @module
- */
+// Checks that compare whole logs entry by entry, for runs with short logs. The other checks trust `Log.written`.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { type Check, violated } from "../check.ts";

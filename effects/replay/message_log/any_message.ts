@@ -1,8 +1,4 @@
-/**
- * Decodes a message given on the command line or in the viewer.
- *
- * @module
- */
+// Decodes a message given on the command line or in the viewer.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * Checks the events of one Raft group against the safety rules, and folds them through the reducer.
- *
- * @module
- */
+// Checks the events of one Raft group against the safety rules, and folds them through the reducer.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -1,9 +1,5 @@
-/**
- * Turns the events of a log into its report: splits them into tests and groups, checks each group, and picks what to
- * show for each failed test.
- *
- * @module
- */
+// Turns the events of a log into its report: splits them into tests and groups, checks each group, and picks what to
+// show for each failed test.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../runtime/group_by.ts";

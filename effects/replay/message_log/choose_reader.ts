@@ -1,8 +1,4 @@
-/**
- * Detects whether a message log is in this library's format or in another implementation's.
- *
- * @module
- */
+// Detects whether a message log is in this library's format or in another implementation's.
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { ForeignReader } from "../foreign/foreign_reader.ts";
 import { RecordingError } from "../recording/record.ts";

@@ -1,8 +1,4 @@
-/**
- * The JSON dialect of message logs: fields have defaults, bytes are text, and an entry may be just its command.
- *
- * @module
- */
+// The JSON dialect of message logs: fields have defaults, bytes are text, and an entry may be just its command.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Option } from "fp-ts/lib/Option.js";

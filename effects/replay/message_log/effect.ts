@@ -1,8 +1,4 @@
-/**
- * The JSON codec of effects.
- *
- * @module
- */
+// The JSON codec of effects.
 import * as t from "io-ts";
 import type { Tagged } from "../../../core/message.ts";
 import type * as core from "../../../core/outbox.ts";

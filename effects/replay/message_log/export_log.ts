@@ -1,8 +1,4 @@
-/**
- * Exports a timeline as a message log.
- *
- * @module
- */
+// Exports a timeline as a message log.
 import type { Timeline } from "../timeline/timeline.ts";
 import { LogWriter } from "./log_writer.ts";
 

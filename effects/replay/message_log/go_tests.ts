@@ -1,9 +1,5 @@
-/**
- * Reads what `go test -v` adds to a message log: the tests with their outcomes and assertions, and the trace lines that
- * `docs/guides/tinykv.md` adds to `Step`. Every other line goes to the reader of the log's format.
- *
- * @module
- */
+// Reads what `go test -v` adds to a message log: the tests with their outcomes and assertions, and the trace lines that
+// `docs/guides/tinykv.md` adds to `Step`. Every other line goes to the reader of the log's format.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { isFromPeer } from "../run/message_origin.ts";

@@ -1,12 +1,8 @@
-/**
- * Splits the events of a log into the Raft groups that can be checked on their own.
- *
- * One log can hold many clusters under the same ids: one per test, one per row of a table-driven test, or one per
- * deployment. It can also hold several groups at once, such as TinyKV's regions. Splitting too often only makes a group
- * look like a log whose start is missing, which can hide a violation but not invent one.
- *
- * @module
- */
+// Splits the events of a log into the Raft groups that can be checked on their own.
+//
+// One log can hold many clusters under the same ids: one per test, one per row of a table-driven test, or one per
+// deployment. It can also hold several groups at once, such as TinyKV's regions. Splitting too often only makes a group
+// look like a log whose start is missing, which can hide a violation but not invent one.
 import type { NodeId } from "../../../core/entry.ts";
 import { TINYKV_BOOTSTRAP } from "../safety/survey.ts";
 import { pushTo } from "../timeline/push_to.ts";

@@ -1,9 +1,5 @@
-/**
- * Splits handwritten text into JSON objects. Besides JSON Lines it accepts comments, objects that span lines, commas
- * between objects, and an enclosing array. It only finds the boundaries; `JSON.parse` does the parsing.
- *
- * @module
- */
+// Splits handwritten text into JSON objects. Besides JSON Lines it accepts comments, objects that span lines, commas
+// between objects, and an enclosing array. It only finds the boundaries; `JSON.parse` does the parsing.
 import { reasonOf } from "../../runtime/problem.ts";
 import { MAX_LINE_CHARS } from "./log_event.ts";
 import { previewJson } from "../recording/json_struct.ts";

@@ -1,8 +1,4 @@
-/**
- * The events that the readers of all message log formats produce.
- *
- * @module
- */
+// The events that the readers of all message log formats produce.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * Runs every message of a log through its receiver's reducer.
- *
- * @module
- */
+// Runs every message of a log through its receiver's reducer.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";

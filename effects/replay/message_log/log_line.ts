@@ -1,8 +1,4 @@
-/**
- * The codecs of a message log's header and event lines.
- *
- * @module
- */
+// The codecs of a message log's header and event lines.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

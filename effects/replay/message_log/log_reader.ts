@@ -1,8 +1,4 @@
-/**
- * Reads a message log in this library's own format.
- *
- * @module
- */
+// Reads a message log in this library's own format.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Summarizes a replayed log: elections, commits, and ignored or refused messages. Memory use is bounded.
- *
- * @module
- */
+// Summarizes a replayed log: elections, commits, and ignored or refused messages. Memory use is bounded.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect } from "../../../core/outbox.ts";

@@ -1,8 +1,4 @@
-/**
- * Writes a message log, line by line.
- *
- * @module
- */
+// Writes a message log, line by line.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,12 +1,8 @@
-/**
- * Merges the logs of single nodes into one order.
- *
- * Timestamps may be missing, coarse or skewed, and the checker would blame a leader whose votes seem to arrive after
- * its first append. So a message first waits for the events at its sender that it depends on in a correct run. Time
- * decides only among the messages that need not wait. Where the order cannot be established, a `doubt` event says so.
- *
- * @module
- */
+// Merges the logs of single nodes into one order.
+//
+// Timestamps may be missing, coarse or skewed, and the checker would blame a leader whose votes seem to arrive after
+// its first append. So a message first waits for the events at its sender that it depends on in a correct run. Time
+// decides only among the messages that need not wait. Where the order cannot be established, a `doubt` event says so.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";

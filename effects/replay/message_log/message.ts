@@ -1,8 +1,4 @@
-/**
- * The public JSON codec of messages.
- *
- * @module
- */
+// The public JSON codec of messages.
 import { pipe } from "fp-ts/lib/function.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";

@@ -1,8 +1,4 @@
-/**
- * The JSON codecs of complete and partial node states.
- *
- * @module
- */
+// The JSON codecs of complete and partial node states.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

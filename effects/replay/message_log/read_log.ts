@@ -1,11 +1,7 @@
-/**
- * Reads, checks and replays whole message logs in any supported format.
- *
- * Each line is parsed once, into events that are kept in memory. The text is not kept: a last pass fetches the lines
- * that the report quotes.
- *
- * @module
- */
+// Reads, checks and replays whole message logs in any supported format.
+//
+// Each line is parsed once, into events that are kept in memory. The text is not kept: a last pass fetches the lines
+// that the report quotes.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";

@@ -1,8 +1,4 @@
-/**
- * Records a message log for a program that calls `step` directly.
- *
- * @module
- */
+// Records a message log for a program that calls `step` directly.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";

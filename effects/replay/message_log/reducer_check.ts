@@ -1,12 +1,8 @@
-/**
- * Compares a log with the reducer: runs the invariants on every step, and checks that each logged message is one that
- * its sender's reducer produced.
- *
- * A log may omit inputs, so a difference is a violation only where no omission explains it. After the first difference
- * the replayed states may be wrong, and the invariants that compare the logs of several nodes stop.
- *
- * @module
- */
+// Compares a log with the reducer: runs the invariants on every step, and checks that each logged message is one that
+// its sender's reducer produced.
+//
+// A log may omit inputs, so a difference is a violation only where no omission explains it. After the first difference
+// the replayed states may be wrong, and the invariants that compare the logs of several nodes stop.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * The result of checking a message log, and its text form.
- *
- * @module
- */
+// The result of checking a message log, and its text form.
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { Narrator, type Sentence } from "../explain/sentence.ts";

@@ -1,9 +1,5 @@
-/**
- * Rewrites what people write by hand into the form that the message codec reads: the message and field names of the
- * Raft paper's Figure 2, and any JSON value as a command.
- *
- * @module
- */
+// Rewrites what people write by hand into the form that the message codec reads: the message and field names of the
+// Raft paper's Figure 2, and any JSON value as a command.
 import { isObject } from "../recording/json_struct.ts";
 
 type Json = Readonly<Record<string, unknown>>;

@@ -1,8 +1,4 @@
-/**
- * Encodes bytes as a string if they are printable UTF-8, and otherwise as `{"base64":"AP8="}`.
- *
- * @module
- */
+// Encodes bytes as a string if they are printable UTF-8, and otherwise as `{"base64":"AP8="}`.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

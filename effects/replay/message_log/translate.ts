@@ -1,8 +1,4 @@
-/**
- * Translates a message log into one recording per node, so that the other replay tools handle a single kind of input.
- *
- * @module
- */
+// Translates a message log into one recording per node, so that the other replay tools handle a single kind of input.
 import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { PlacedRecord } from "../recording/record.ts";

@@ -1,8 +1,4 @@
-/**
- * Detects the kind of a recording from its first bytes. Uses no file system, so it also runs in browsers.
- *
- * @module
- */
+// Detects the kind of a recording from its first bytes. Uses no file system, so it also runs in browsers.
 import type { Bytes } from "../../../core/entry.ts";
 import { encodingOf } from "../../runtime/input/text_lines.ts";
 import { FORMATS, startsWithMagic } from "../../runtime/wire/version.ts";

@@ -1,8 +1,4 @@
-/**
- * Detects the kind of a recording file from its content, not its name.
- *
- * @module
- */
+// Detects the kind of a recording file from its content, not its name.
 import { stat } from "node:fs/promises";
 import type { Bytes } from "../../../core/entry.ts";
 import { readFirstBytes } from "../../runtime/input/file_chunks.ts";

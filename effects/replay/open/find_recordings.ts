@@ -1,8 +1,4 @@
-/**
- * Resolves paths to recordings.
- *
- * @module
- */
+// Resolves paths to recordings.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

@@ -1,8 +1,4 @@
-/**
- * Finds and reads node logs, which may be rotated, compressed, truncated or in UTF-16.
- *
- * @module
- */
+// Finds and reads node logs, which may be rotated, compressed, truncated or in UTF-16.
 import { readdir, stat } from "node:fs/promises";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";

@@ -1,8 +1,4 @@
-/**
- * Opens recordings from the file system.
- *
- * @module
- */
+// Opens recordings from the file system.
 import { open, stat } from "node:fs/promises";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

@@ -1,8 +1,4 @@
-/**
- * Reads every supported format as per-node records. Uses no file system, so it also runs in browsers.
- *
- * @module
- */
+// Reads every supported format as per-node records. Uses no file system, so it also runs in browsers.
 import type { Bytes } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { translateRun } from "../etcd/translate.ts";

@@ -1,8 +1,4 @@
-/**
- * Searches a directory for a cluster's recordings.
- *
- * @module
- */
+// Searches a directory for a cluster's recordings.
 import { readdir } from "node:fs/promises";
 import * as O from "fp-ts/lib/Option.js";
 import { groupBy } from "../../runtime/group_by.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks that no record of a recording is missing, duplicated or out of order.
- *
- * @module
- */
+// Checks that no record of a recording is missing, duplicated or out of order.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../core/entry.ts";
 import {

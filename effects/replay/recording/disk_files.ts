@@ -1,8 +1,4 @@
-/**
- * Reads segments from a {@linkcode Disk}, such as a simulated one.
- *
- * @module
- */
+// Reads segments from a {@linkcode Disk}, such as a simulated one.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Disk } from "../../runtime/disk/disk.ts";

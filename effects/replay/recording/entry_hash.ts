@@ -1,9 +1,5 @@
-/**
- * Hashes entries and proposals by position, type, length and payload hash. A recording that keeps only payload hashes
- * therefore yields the same results.
- *
- * @module
- */
+// Hashes entries and proposals by position, type, length and payload hash. A recording that keeps only payload hashes
+// therefore yields the same results.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, Proposal } from "../../../core/entry.ts";
 import { typeCode } from "../../runtime/wire/entry.ts";

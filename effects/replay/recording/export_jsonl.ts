@@ -1,8 +1,4 @@
-/**
- * Writes recordings as JSON Lines, as described in `FORMAT.md`.
- *
- * @module
- */
+// Writes recordings as JSON Lines, as described in `FORMAT.md`.
 import type { RecordingRecord, Records, StepsRecord } from "./record.ts";
 import { JSON_VERSION, LINE_CODECS } from "./json_record.ts";
 import { hex32 } from "./hash.ts";

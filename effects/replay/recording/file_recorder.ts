@@ -1,12 +1,8 @@
-/**
- * Records a node's steps to files.
- *
- * Each step is encoded into a buffer, which is flushed later, outside the step. A slow disk is written less often. If
- * the buffer fills up, steps are dropped, and the recording resumes with a gap record and a keyframe. The node
- * therefore never waits for its recorder.
- *
- * @module
- */
+// Records a node's steps to files.
+//
+// Each step is encoded into a buffer, which is flushed later, outside the step. A slow disk is written less often. If
+// the buffer fills up, steps are dropped, and the recording resumes with a gap record and a keyframe. The node
+// therefore never waits for its recorder.
 import * as O from "fp-ts/lib/Option.js";
 import { payloadSize } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";

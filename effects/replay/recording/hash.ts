@@ -1,11 +1,7 @@
-/**
- * A fast, non-cryptographic 64-bit hash of numbers and bytes.
- *
- * Two 32-bit lanes consume one word at a time. Each round is a bijection in both the state and the word, so sequences
- * that differ in a single word never collide.
- *
- * @module
- */
+// A fast, non-cryptographic 64-bit hash of numbers and bytes.
+//
+// Two 32-bit lanes consume one word at a time. Each round is a bijection in both the state and the word, so sequences
+// that differ in a single word never collide.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Hashing of message fields, shared by outbox hashes and message keys.
- *
- * @module
- */
+// Hashing of message fields, shared by outbox hashes and message keys.
 import type { EntryId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Hasher } from "./hash.ts";

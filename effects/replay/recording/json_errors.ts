@@ -1,8 +1,4 @@
-/**
- * Formats io-ts validation errors.
- *
- * @module
- */
+// Formats io-ts validation errors.
 import type * as t from "io-ts";
 import { previewJson } from "./json_struct.ts";
 

@@ -1,9 +1,5 @@
-/**
- * The JSON codecs of messages and their parts, derived from the message table. Recordings and message logs share this
- * one definition and differ only in their {@linkcode JsonDialect}.
- *
- * @module
- */
+// The JSON codecs of messages and their parts, derived from the message table. Recordings and message logs share this
+// one definition and differ only in their {@linkcode JsonDialect}.
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type ConfChange, NO_CHANGE } from "../../../core/conf_change.ts";

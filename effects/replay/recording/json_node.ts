@@ -1,8 +1,4 @@
-/**
- * The JSON codec of a node's state.
- *
- * @module
- */
+// The JSON codec of a node's state.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { type Configuration, configuration } from "../../../core/configuration.ts";

@@ -1,9 +1,5 @@
-/**
- * The JSON Lines form of recordings. Each line is an object whose first field names its kind. Every step has a line,
- * and each batch of steps is followed by a line of hashes.
- *
- * @module
- */
+// The JSON Lines form of recordings. Each line is an object whose first field names its kind. Every step has a line,
+// and each batch of steps is followed by a line of hashes.
 import * as t from "io-ts";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";

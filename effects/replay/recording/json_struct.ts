@@ -1,8 +1,4 @@
-/**
- * Object codecs with default values and errors that name the offending field.
- *
- * @module
- */
+// Object codecs with default values and errors that name the offending field.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { JsonCodec } from "./json_values.ts";

@@ -1,8 +1,4 @@
-/**
- * JSON codecs of primitive values, and combinators.
- *
- * @module
- */
+// JSON codecs of primitive values, and combinators.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

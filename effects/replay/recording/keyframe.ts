@@ -1,8 +1,4 @@
-/**
- * Assembles a keyframe's state from its record and the log entries that are interleaved with later steps.
- *
- * @module
- */
+// Assembles a keyframe's state from its record and the log entries that are interleaved with later steps.
 import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
 import type { EntriesRecord, KeyframeRecord } from "./record.ts";

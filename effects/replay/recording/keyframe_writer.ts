@@ -1,8 +1,4 @@
-/**
- * Writes keyframes: the state immediately, then its log in slices.
- *
- * @module
- */
+// Writes keyframes: the state immediately, then its log in slices.
 import type { EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";

@@ -1,8 +1,4 @@
-/**
- * A running checksum that detects changed, missing and reordered lines.
- *
- * @module
- */
+// A running checksum that detects changed, missing and reordered lines.
 import { avalanche, HIGH_SEED } from "./hash.ts";
 
 /** The initial checksum. */

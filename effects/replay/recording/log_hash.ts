@@ -1,11 +1,7 @@
-/**
- * An incrementally maintained hash of a log.
- *
- * It is the sum of the entries' hashes, so entries can be added and removed in any order. A long initial log is hashed
- * in slices, from its end to its beginning.
- *
- * @module
- */
+// An incrementally maintained hash of a log.
+//
+// It is the sum of the entries' hashes, so entries can be added and removed in any order. A long initial log is hashed
+// in slices, from its end to its beginning.
 import type { Entry } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import { EntryHasher } from "./entry_hash.ts";

@@ -1,8 +1,4 @@
-/**
- * Hashes outboxes. Frequent effects are hashed field by field, and rare ones through their wire encoding.
- *
- * @module
- */
+// Hashes outboxes. Frequent effects are hashed field by field, and rare ones through their wire encoding.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, Proposal } from "../../../core/entry.ts";
 import type { PeerMessage, Persisted } from "../../../core/message.ts";

@@ -1,16 +1,12 @@
-/**
- * A recording keeps payloads in full, as length and hash, or as length only.
- *
- * Only commands count as payloads; configuration changes are always kept, because the reducer reads them. An omitted
- * payload is written as a short note and read as a {@linkcode LeftOut} of the same length, so size limits behave the
- * same in a replay.
- *
- * ```text
- * note   length · hash (8), or nothing
- * ```
- *
- * @module
- */
+// A recording keeps payloads in full, as length and hash, or as length only.
+//
+// Only commands count as payloads; configuration changes are always kept, because the reducer reads them. An omitted
+// payload is written as a short note and read as a {@linkcode LeftOut} of the same length, so size limits behave the
+// same in a replay.
+//
+// ```text
+// note   length · hash (8), or nothing
+// ```
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, Proposal } from "../../../core/entry.ts";

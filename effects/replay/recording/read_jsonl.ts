@@ -1,8 +1,4 @@
-/**
- * Reads recordings from JSON Lines. Any corruption is reported with file and line.
- *
- * @module
- */
+// Reads recordings from JSON Lines. Any corruption is reported with file and line.
 import * as E from "fp-ts/lib/Either.js";
 import { Continuity } from "./continuity.ts";
 import { describeErrors } from "./json_errors.ts";

@@ -1,12 +1,8 @@
-/**
- * Reads one node's segments as a stream of records, from any source of bytes.
- *
- * A run may lack its end record because the node crashed or is still running. Its last segment may then end in a torn
- * record or zeros, which yields a `Cut` record. Any other damage throws a {@linkcode RecordingError} with file and
- * offset.
- *
- * @module
- */
+// Reads one node's segments as a stream of records, from any source of bytes.
+//
+// A run may lack its end record because the node crashed or is still running. Its last segment may then end in a torn
+// record or zeros, which yields a `Cut` record. Any other damage throws a {@linkcode RecordingError} with file and
+// offset.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

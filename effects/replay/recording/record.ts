@@ -1,11 +1,7 @@
-/**
- * The records of a recording, independent of encoding. A run is an initial state plus the messages that followed.
- *
- * A run starts with a `Segment` and a `Keyframe`. Further keyframes, at each segment, after each gap and periodically,
- * let a replay start there. A keyframe's log follows in `Entries` records, interleaved with later steps.
- *
- * @module
- */
+// The records of a recording, independent of encoding. A run is an initial state plus the messages that followed.
+//
+// A run starts with a `Segment` and a `Keyframe`. Further keyframes, at each segment, after each gap and periodically,
+// let a replay start there. A keyframe's log follows in `Entries` records, interleaved with later steps.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";

@@ -1,15 +1,11 @@
-/**
- * The binary form of records: each is the payload of a frame.
- *
- * ```text
- * segment  format header (8) · frames
- * frame    kind (1) · record fields
- * ```
- *
- * Kinds from 128 on are for records that a reader which does not know them can skip.
- *
- * @module
- */
+// The binary form of records: each is the payload of a frame.
+//
+// ```text
+// segment  format header (8) · frames
+// frame    kind (1) · record fields
+// ```
+//
+// Kinds from 128 on are for records that a reader which does not know them can skip.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * The options of the file recorder.
- *
- * @module
- */
+// The options of the file recorder.
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { Disk } from "../../runtime/disk/disk.ts";
 import { type Logger, silentLogger } from "../../runtime/logging/logger.ts";

@@ -1,8 +1,4 @@
-/**
- * What a replay yields: states, steps, and differences from the recording.
- *
- * @module
- */
+// What a replay yields: states, steps, and differences from the recording.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, MessageType } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

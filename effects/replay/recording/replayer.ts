@@ -1,8 +1,4 @@
-/**
- * Runs recorded messages through the reducer and compares each outcome with the recorded hashes. Also runs in browsers.
- *
- * @module
- */
+// Runs recorded messages through the reducer and compares each outcome with the recorded hashes. Also runs in browsers.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message, MessageType } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

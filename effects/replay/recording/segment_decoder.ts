@@ -1,8 +1,4 @@
-/**
- * A streaming decoder for one segment. Also runs in browsers.
- *
- * @module
- */
+// A streaming decoder for one segment. Also runs in browsers.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { FRAME_HEADER, frameAt } from "../../runtime/wire/frame.ts";

@@ -1,10 +1,6 @@
-/**
- * Manages a recording's segment files: appends to the newest and deletes the oldest.
- *
- * Files are never fsynced. A recording is a debugging aid, and may lose its last moments in a power failure.
- *
- * @module
- */
+// Manages a recording's segment files: appends to the newest and deletes the oldest.
+//
+// Files are never fsynced. A recording is a debugging aid, and may lose its last moments in a power failure.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Segment file names, which are zero-padded numbers so that they sort in order.
- *
- * @module
- */
+// Segment file names, which are zero-padded numbers so that they sort in order.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 

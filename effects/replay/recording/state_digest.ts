@@ -1,9 +1,5 @@
-/**
- * A cheap digest of the state after every step, which locates the first diverging step. It covers the fields that steps
- * usually change, and only the length and ends of lists. The complete state is hashed periodically.
- *
- * @module
- */
+// A cheap digest of the state after every step, which locates the first diverging step. It covers the fields that steps
+// usually change, and only the length and ends of lists. The complete state is hashed periodically.
 import * as O from "fp-ts/lib/Option.js";
 import type { Configuration } from "../../../core/configuration.ts";
 import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Votes } from "../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * Hashes a complete state: the log entry by entry, and the rest through its wire encoding.
- *
- * @module
- */
+// Hashes a complete state: the log entry by entry, and the rest through its wire encoding.
 import { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
 import { writeNode } from "../../runtime/wire/node.ts";

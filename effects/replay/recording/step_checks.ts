@@ -1,9 +1,5 @@
-/**
- * The checksums that let a replay find the first diverging step. There are two hash chains, over outboxes and over
- * state digests. Each step records 16 bits of both, and each batch records them in full.
- *
- * @module
- */
+// The checksums that let a replay find the first diverging step. There are two hash chains, over outboxes and over
+// state digests. Each step records 16 bits of both, and each batch records them in full.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Node } from "../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * Batches steps into frames.
- *
- * @module
- */
+// Batches steps into frames.
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";

@@ -1,8 +1,4 @@
-/**
- * Statistics of recorded runs.
- *
- * @module
- */
+// Statistics of recorded runs.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * Schedules the recorder's flushes outside the node's steps, backing off on a slow disk.
- *
- * @module
- */
+// Schedules the recorder's flushes outside the node's steps, backing off on a slow disk.
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
 
 /** Calls a recorder when it is time to write. */

@@ -1,8 +1,4 @@
-/**
- * Classifies a received message by origin: a peer, the node itself, or its host.
- *
- * @module
- */
+// Classifies a received message by origin: a peer, the node itself, or its host.
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 
 /** Whether a message comes from a peer of the node that receives it. */

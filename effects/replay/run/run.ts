@@ -1,8 +1,4 @@
-/**
- * An editable run of one node: its initial state and its inputs. Everything else can be recomputed.
- *
- * @module
- */
+// An editable run of one node: its initial state and its inputs. Everything else can be recomputed.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

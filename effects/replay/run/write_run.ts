@@ -1,8 +1,4 @@
-/**
- * Converts runs to recordings, computing their hashes with a reducer.
- *
- * @module
- */
+// Converts runs to recordings, computing their hashes with a reducer.
 import { Log } from "../../../core/log.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { LineWriter } from "../recording/export_jsonl.ts";

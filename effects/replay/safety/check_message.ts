@@ -1,12 +1,8 @@
-/**
- * The safety checker: a pure fold over the messages of any Raft implementation.
- *
- * It reports only what the messages prove. Messages may be lost, delayed or duplicated, and timeouts are invisible, so
- * it never assumes that a receiver acted on a message. It also ignores the fields of rejections and heartbeat
- * responses, whose meaning varies between implementations.
- *
- * @module
- */
+// The safety checker: a pure fold over the messages of any Raft implementation.
+//
+// It reports only what the messages prove. Messages may be lost, delayed or duplicated, and timeouts are invisible, so
+// it never assumes that a receiver acted on a message. It also ignores the fields of rejections and heartbeat
+// responses, whose meaning varies between implementations.
 import * as O from "fp-ts/lib/Option.js";
 import { isConfChange } from "../../../core/entry.ts";
 import type { Append, Heartbeat, Message } from "../../../core/message.ts";

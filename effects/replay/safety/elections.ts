@@ -1,8 +1,4 @@
-/**
- * The safety rules for votes and leaders (§5.2, §5.4.1).
- *
- * @module
- */
+// The safety rules for votes and leaders (§5.2, §5.4.1).
 import type { NodeId } from "../../../core/entry.ts";
 import type { Header, RequestVote } from "../../../core/message.ts";
 import { nodesInWords } from "../../runtime/words.ts";

@@ -1,8 +1,4 @@
-/**
- * The state of the safety checker: what the messages so far prove about each term, node and link.
- *
- * @module
- */
+// The state of the safety checker: what the messages so far prove about each term, node and link.
 import type { Bytes, EntryId, NodeId } from "../../../core/entry.ts";
 import { Hasher } from "../recording/hash.ts";
 import { LeftOut } from "../recording/payload.ts";

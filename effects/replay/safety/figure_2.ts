@@ -1,15 +1,11 @@
-/**
- * Checks single steps of another implementation against Figure 2, given the node's state before and after each step.
- *
- * A step is checked on its own, so it does not matter how a test built the node or who made up the message. Requests
- * are run through the reducer from the same state. Responses and local messages are checked against the rules for
- * candidates and leaders.
- *
- * Correct solutions deviate from Figure 2 in many harmless ways, such as ignoring a stale request. Only a step that
- * endangers safety is a violation. Any other difference is a hint, shown if the test failed.
- *
- * @module
- */
+// Checks single steps of another implementation against Figure 2, given the node's state before and after each step.
+//
+// A step is checked on its own, so it does not matter how a test built the node or who made up the message. Requests
+// are run through the reducer from the same state. Responses and local messages are checked against the rules for
+// candidates and leaders.
+//
+// Correct solutions deviate from Figure 2 in many harmless ways, such as ignoring a stale request. Only a step that
+// endangers safety is a violation. Any other difference is a hint, shown if the test failed.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Entry, entryAt, type EntryId, NO_BYTES, type NodeId, ORIGIN, proposal } from "../../../core/entry.ts";

@@ -1,9 +1,5 @@
-/**
- * A persistent map with non-negative integer keys. It is a radix tree, so an update copies one short path, which keeps
- * the safety checker both pure and linear.
- *
- * @module
- */
+// A persistent map with non-negative integer keys. It is a radix tree, so an update copies one short path, which keeps
+// the safety checker both pure and linear.
 
 const BRANCHING_FACTOR = 16;
 

@@ -1,9 +1,5 @@
-/**
- * Reconstructs logs from evidence. By Log Matching, a log is determined by its last entry and by the entry after which
- * each term began.
- *
- * @module
- */
+// Reconstructs logs from evidence. By Log Matching, a log is determined by its last entry and by the entry after which
+// each term began.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import { type Evidence, type Observed, type Overwrites, termFacts } from "./evidence.ts";
 import { descending, lookup } from "./int_map.ts";

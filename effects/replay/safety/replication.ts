@@ -1,8 +1,4 @@
-/**
- * The safety rules for appends and acknowledgements (§5.3).
- *
- * @module
- */
+// The safety rules for appends and acknowledgements (§5.3).
 import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
 import type { Append, AppendResponse, Header } from "../../../core/message.ts";
 import {

@@ -1,8 +1,4 @@
-/**
- * The safety rules that a message log can break, with their sections in the Raft paper and their usual causes.
- *
- * @module
- */
+// The safety rules that a message log can break, with their sections in the Raft paper and their usual causes.
 
 /** The name of a safety rule. The last three come from comparing a log with the reducer. */
 export type SafetyRule =

@@ -1,12 +1,8 @@
-/**
- * Decides, in a first pass over a log, what the safety checker may assume about it.
- *
- * No log says whether it is complete. It counts as complete if it starts with an election and every response has a
- * request. Entries older than that election may be on any node, and may be committed. Even then the first lines may be
- * missing, so the nodes are credited with every vote and acknowledgement that such lines could have held.
- *
- * @module
- */
+// Decides, in a first pass over a log, what the safety checker may assume about it.
+//
+// No log says whether it is complete. It counts as complete if it starts with an election and every response has a
+// request. Entries older than that election may be on any node, and may be committed. Even then the first lines may be
+// missing, so the nodes are credited with every vote and acknowledgement that such lines could have held.
 import * as O from "fp-ts/lib/Option.js";
 import { type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
 import type {

@@ -1,9 +1,5 @@
-/**
- * Shortens a list while a predicate still holds, by delta debugging (ddmin; Zeller, "Yesterday, my program worked.
- * Today, it does not. Why?").
- *
- * @module
- */
+// Shortens a list while a predicate still holds, by delta debugging (ddmin; Zeller, "Yesterday, my program worked.
+// Today, it does not. Why?").
 
 /** Options for minimizing. */
 export interface MinimizeOptions {

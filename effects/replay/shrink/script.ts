@@ -1,10 +1,6 @@
-/**
- * A script is a sequence of inputs for some nodes. Playing an edited script skips the lines that became impossible:
- * messages that a scripted node never sent, and completions of work that was never requested. Nodes outside the script
- * may send anything.
- *
- * @module
- */
+// A script is a sequence of inputs for some nodes. Playing an edited script skips the lines that became impossible:
+// messages that a scripted node never sent, and completions of work that was never requested. Nodes outside the script
+// may send anything.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

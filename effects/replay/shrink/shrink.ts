@@ -1,8 +1,4 @@
-/**
- * Finds a minimal script that violates a property, by first removing lines and then simplifying them.
- *
- * @module
- */
+// Finds a minimal script that violates a property, by first removing lines and then simplifying them.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { isVoter } from "../../../core/configuration.ts";

@@ -1,8 +1,4 @@
-/**
- * Generates a Deno test that plays a script and asserts a property.
- *
- * @module
- */
+// Generates a Deno test that plays a script and asserts a property.
 import { Log } from "../../../core/log.ts";
 import type { Script, ScriptLine } from "./script.ts";
 import { describeMessage } from "../timeline/describe.ts";

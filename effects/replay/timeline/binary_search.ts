@@ -1,8 +1,4 @@
-/**
- * Binary search in ascending sequences.
- *
- * @module
- */
+// Binary search in ascending sequences.
 
 /** Counts the values that are at most `limit`. `at` returns the value at an index. */
 export function countUpTo(length: number, at: (index: number) => number, limit: number): number {

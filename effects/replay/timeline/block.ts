@@ -1,9 +1,5 @@
-/**
- * A block stores consecutive steps of one node as an initial state plus encoded messages. Later states and outboxes are
- * recomputed on demand.
- *
- * @module
- */
+// A block stores consecutive steps of one node as an initial state plus encoded messages. Later states and outboxes are
+// recomputed on demand.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

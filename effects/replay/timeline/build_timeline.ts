@@ -1,8 +1,4 @@
-/**
- * Builds a timeline from the records of several recordings. Uses no file system, so it also runs in browsers.
- *
- * @module
- */
+// Builds a timeline from the records of several recordings. Uses no file system, so it also runs in browsers.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,9 +1,5 @@
-/**
- * Aligns the clocks of all runs. A recording has times relative to its run's start, and possibly the wall-clock start
- * time. Messages constrain the offsets, because none is received before it is sent.
- *
- * @module
- */
+// Aligns the clocks of all runs. A recording has times relative to its run's start, and possibly the wall-clock start
+// time. Messages constrain the offsets, because none is received before it is sent.
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Track, TrackRun } from "./track.ts";
 

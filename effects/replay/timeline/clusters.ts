@@ -1,12 +1,8 @@
-/**
- * Sorts recorded runs into clusters. A node id identifies neither a cluster nor a data directory: a node can lose its
- * volume, and two clusters can number their nodes alike. Terms and indexes are comparable only within one cluster.
- *
- * Runs belong together unless something proves otherwise: different cluster ids, two nodes that used one id at the same
- * time, or a bootstrap after other nodes had committed entries.
- *
- * @module
- */
+// Sorts recorded runs into clusters. A node id identifies neither a cluster nor a data directory: a node can lose its
+// volume, and two clusters can number their nodes alike. Terms and indexes are comparable only within one cluster.
+//
+// Runs belong together unless something proves otherwise: different cluster ids, two nodes that used one id at the same
+// time, or a bootstrap after other nodes had committed entries.
 import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { RecordingError } from "../recording/record.ts";

@@ -1,8 +1,4 @@
-/**
- * Merges the per-node columns into timeline order.
- *
- * @module
- */
+// Merges the per-node columns into timeline order.
 import type { NodeId } from "../../../core/entry.ts";
 import { MARKS, type TimelineColumns, type TimelineEvidence } from "./timeline.ts";
 import type { NodeUptime } from "./node_uptime.ts";

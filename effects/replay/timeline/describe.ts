@@ -1,8 +1,4 @@
-/**
- * Short descriptions of messages, effects and reasons, shared by all replay output.
- *
- * @module
- */
+// Short descriptions of messages, effects and reasons, shared by all replay output.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";

@@ -1,8 +1,4 @@
-/**
- * Builds a timeline from an etcd-io/raft conformance recording. Uses no file system, so it also runs in browsers.
- *
- * @module
- */
+// Builds a timeline from an etcd-io/raft conformance recording. Uses no file system, so it also runs in browsers.
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

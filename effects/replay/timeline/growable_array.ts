@@ -1,8 +1,4 @@
-/**
- * Growable typed arrays.
- *
- * @module
- */
+// Growable typed arrays.
 
 type NumericArray = Uint8Array<ArrayBuffer> | Int32Array<ArrayBuffer> | Float64Array<ArrayBuffer>;
 

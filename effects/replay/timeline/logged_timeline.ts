@@ -1,12 +1,8 @@
-/**
- * The timeline of another implementation's log. No reducer runs: each step is a logged event, each arrow a logged
- * message, and a node's state is what its own messages and remarks show.
- *
- * A log names the receiver of a message but not the step that sent it. The message is attached to the sender's most
- * plausible earlier step, or to a step that stands for the unlogged timer.
- *
- * @module
- */
+// The timeline of another implementation's log. No reducer runs: each step is a logged event, each arrow a logged
+// message, and a node's state is what its own messages and remarks show.
+//
+// A log names the receiver of a message but not the step that sent it. The message is attached to the sender's most
+// plausible earlier step, or to a step that stands for the unlogged timer.
 import * as O from "fp-ts/lib/Option.js";
 import { type EntryId, type NodeId, ORIGIN } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";

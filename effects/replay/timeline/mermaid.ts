@@ -1,8 +1,4 @@
-/**
- * Draws steps of a timeline as a sequence diagram for Mermaid.
- *
- * @module
- */
+// Draws steps of a timeline as a sequence diagram for Mermaid.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Effect } from "../../../core/outbox.ts";

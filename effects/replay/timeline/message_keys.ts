@@ -1,11 +1,7 @@
-/**
- * Identifies messages by content, so that receipts can be matched to sends.
- *
- * Entries are hashed without their data, because index and term determine it. Snapshot data is excluded, because the
- * host replaces it in transit.
- *
- * @module
- */
+// Identifies messages by content, so that receipts can be matched to sends.
+//
+// Entries are hashed without their data, because index and term determine it. Snapshot data is excluded, because the
+// host replaces it in transit.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, Persisted } from "../../../core/message.ts";

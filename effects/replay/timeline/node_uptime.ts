@@ -1,8 +1,4 @@
-/**
- * Tracks when each node was running, to distinguish network loss from a stopped receiver.
- *
- * @module
- */
+// Tracks when each node was running, to distinguish network loss from a stopped receiver.
 import type { NodeId } from "../../../core/entry.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { countUpTo } from "./binary_search.ts";

@@ -1,8 +1,4 @@
-/**
- * Opens recording files as one timeline.
- *
- * @module
- */
+// Opens recording files as one timeline.
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

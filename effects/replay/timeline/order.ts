@@ -1,9 +1,5 @@
-/**
- * Merges the steps of all nodes into a total order that preserves each node's order and puts sends before receipts.
- * Timestamps order the remaining steps.
- *
- * @module
- */
+// Merges the steps of all nodes into a total order that preserves each node's order and puts sends before receipts.
+// Timestamps order the remaining steps.
 import type { Place } from "../recording/record.ts";
 import { lastUpTo } from "./binary_search.ts";
 import { alignToMedianClock, clockOffsets, localTimes, type SendReceivePair } from "./clocks.ts";

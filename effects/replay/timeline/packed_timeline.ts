@@ -1,8 +1,4 @@
-/**
- * The timeline implementation. States and outboxes are replayed on demand from the nearest stored state.
- *
- * @module
- */
+// The timeline implementation. States and outboxes are replayed on demand from the nearest stored state.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

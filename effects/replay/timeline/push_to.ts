@@ -1,8 +1,4 @@
-/**
- * A helper for maps of arrays.
- *
- * @module
- */
+// A helper for maps of arrays.
 
 /** Appends `value` to the array at `key`, creating the array if needed. */
 export function pushTo<K, A>(lists: Map<K, A[]>, key: K, value: A): void {

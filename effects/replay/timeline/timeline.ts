@@ -1,9 +1,5 @@
-/**
- * A timeline merges the recordings of a cluster into one sequence of steps, in which every message is sent before it is
- * received. `openTimeline` reads files; `buildTimeline` takes their contents and also runs in browsers.
- *
- * @module
- */
+// A timeline merges the recordings of a cluster into one sequence of steps, in which every message is sent before it is
+// received. `openTimeline` reads files; `buildTimeline` takes their contents and also runs in browsers.
 import type { NodeId } from "../../../core/entry.ts";
 import type { IgnoreReason, Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

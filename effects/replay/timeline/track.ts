@@ -1,8 +1,4 @@
-/**
- * A track stores one node's steps in columns, with enough data to merge them with other tracks and to replay any step.
- *
- * @module
- */
+// A track stores one node's steps in columns, with enough data to merge them with other tracks and to replay any step.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * Runs `deno bundle` without its overhead for CommonJS imports.
- *
- * @module
- */
+// Runs `deno bundle` without its overhead for CommonJS imports.
 
 /** Bundles `entry`, relative to `folder`, and returns the code. `flags` are passed to `deno bundle`. */
 export async function bundle(folder: URL, entry: string, ...flags: readonly string[]): Promise<string> {

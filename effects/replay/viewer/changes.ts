@@ -1,8 +1,4 @@
-/**
- * Describes the state changes of a step.
- *
- * @module
- */
+// Describes the state changes of a step.
 import * as O from "fp-ts/lib/Option.js";
 import { isPromised } from "../../../core/lease.ts";
 import type { Log } from "../../../core/log.ts";

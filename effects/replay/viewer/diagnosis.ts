@@ -1,8 +1,4 @@
-/**
- * Diagnoses a timeline, as the summary of `explain` does.
- *
- * @module
- */
+// Diagnoses a timeline, as the summary of `explain` does.
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { explainFindings } from "../findings/explain_findings.ts";
 import { findingsOf } from "../findings/findings_of.ts";

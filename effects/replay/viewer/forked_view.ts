@@ -1,8 +1,4 @@
-/**
- * Presents a fork as a timeline: the original steps up to the fork point, then the recomputed steps.
- *
- * @module
- */
+// Presents a fork as a timeline: the original steps up to the fork point, then the recomputed steps.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * The messages between the page, which draws, and its worker, which holds the recordings and runs the reducer.
- *
- * @module
- */
+// The messages between the page, which draws, and its worker, which holds the recordings and runs the reducer.
 import type { NodeId } from "../../../core/entry.ts";
 import type { RunEnd, TimelineColumns } from "../timeline/timeline.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";

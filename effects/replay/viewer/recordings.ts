@@ -1,8 +1,4 @@
-/**
- * Finds the recordings of running nodes.
- *
- * @module
- */
+// Finds the recordings of running nodes.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { orThrow } from "../../runtime/problem.ts";

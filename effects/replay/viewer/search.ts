@@ -1,8 +1,4 @@
-/**
- * Searches a timeline by step properties, written key or time.
- *
- * @module
- */
+// Searches a timeline by step properties, written key or time.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Serves the viewer and its recordings on loopback.
- *
- * @module
- */
+// Serves the viewer and its recordings on loopback.
 import type { FoundRecording } from "../open/read_recordings.ts";
 import type { ServedSources, SourceInfo } from "./protocol.ts";
 

@@ -1,8 +1,4 @@
-/**
- * The viewer's details for one step: its input, its effects and every node's state.
- *
- * @module
- */
+// The viewer's details for one step: its input, its effects and every node's state.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";

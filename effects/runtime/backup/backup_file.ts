@@ -1,8 +1,4 @@
-/**
- * Reads backups. A backup is a node's snapshot file.
- *
- * @module
- */
+// Reads backups. A backup is a node's snapshot file.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

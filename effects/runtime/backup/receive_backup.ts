@@ -1,8 +1,4 @@
-/**
- * Downloads a backup. The file gets its final name only when it is complete, verified and synced.
- *
- * @module
- */
+// Downloads a backup. The file gets its final name only when it is complete, verified and synced.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * Starts a new cluster from a backup. Every initial member restores the same backup into an empty data directory.
- *
- * @module
- */
+// Starts a new cluster from a backup. Every initial member restores the same backup into an empty data directory.
 import { createHash } from "node:crypto";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";

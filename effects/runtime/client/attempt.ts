@@ -1,8 +1,4 @@
-/**
- * Sends one request to one node and classifies the outcome: whether it may have taken effect, and whether to retry.
- *
- * @module
- */
+// Sends one request to one node and classifies the outcome: whether it may have taken effect, and whether to retry.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,21 +1,17 @@
-/**
- * The HTTP format of several commands or queries in one request. It uses the same paths as single requests, so that a
- * proxy's rules for `propose` and `read` also cover batches.
- *
- * ```text
- * POST propose?batch=true                              header Idempotency-Key: item N gets the key "KEY.N"
- * POST propose?batch=true&session=new                  the same, and opens a session for later batches
- * POST propose?batch=true&session=S&acknowledged=A     item N is command A + N of session S
- * POST read?batch=true
- *
- * body       items of: tag (4) · length (4) · bytes, with little-endian integers
- * request    the tag is the item's number N, from 1 to 256, and the bytes are the command or query
- * response   one item for each item of the request, then the name of the new session if one was opened.
- *            The tag is an HTTP status, and the bytes are the body that a single request would get.
- * ```
- *
- * @module
- */
+// The HTTP format of several commands or queries in one request. It uses the same paths as single requests, so that a
+// proxy's rules for `propose` and `read` also cover batches.
+//
+// ```text
+// POST propose?batch=true                              header Idempotency-Key: item N gets the key "KEY.N"
+// POST propose?batch=true&session=new                  the same, and opens a session for later batches
+// POST propose?batch=true&session=S&acknowledged=A     item N is command A + N of session S
+// POST read?batch=true
+//
+// body       items of: tag (4) · length (4) · bytes, with little-endian integers
+// request    the tag is the item's number N, from 1 to 256, and the bytes are the command or query
+// response   one item for each item of the request, then the name of the new session if one was opened.
+//            The tag is an HTTP status, and the bytes are the body that a single request would get.
+// ```
 import type { Bytes } from "../../../core/entry.ts";
 
 /** One request or response in a batch. */

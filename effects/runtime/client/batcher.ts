@@ -1,14 +1,10 @@
-/**
- * Sends concurrent commands, or concurrent queries, in one HTTP request (`batch_format.ts`), because a request costs
- * far more than the command in it.
- *
- * A retry must not apply a command twice. A client's first commands carry idempotency keys, which need no preparation.
- * But the cluster keeps each key for 50 seconds, so a client that keeps writing switches to sessions (thesis §6.3): a
- * session takes constant space, because each batch acknowledges the replies of the previous one. A session serves one
- * batch at a time, so acknowledgements cannot overtake a retry.
- *
- * @module
- */
+// Sends concurrent commands, or concurrent queries, in one HTTP request (`batch_format.ts`), because a request costs
+// far more than the command in it.
+//
+// A retry must not apply a command twice. A client's first commands carry idempotency keys, which need no preparation.
+// But the cluster keeps each key for 50 seconds, so a client that keeps writing switches to sessions (thesis §6.3): a
+// session takes constant space, because each batch acknowledges the replies of the previous one. A session serves one
+// batch at a time, so acknowledgements cannot overtake a retry.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";

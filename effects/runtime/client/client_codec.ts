@@ -1,8 +1,4 @@
-/**
- * The serialization that clients and nodes share.
- *
- * @module
- */
+// The serialization that clients and nodes share.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";

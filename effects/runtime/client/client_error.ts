@@ -1,8 +1,4 @@
-/**
- * Client errors. As with a node's `propose` and `read`, the type says whether the request may have taken effect.
- *
- * @module
- */
+// Client errors. As with a node's `propose` and `read`, the type says whether the request may have taken effect.
 import type { Tagged } from "../../../core/message.ts";
 import type { WhyRejected } from "../node/raft_node.ts";
 

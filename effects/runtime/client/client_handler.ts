@@ -1,8 +1,4 @@
-/**
- * Serves a state machine's clients as a `Request` to `Response` function, for `Deno.serve`, `Bun.serve` or hono.
- *
- * @module
- */
+// Serves a state machine's clients as a `Request` to `Response` function, for `Deno.serve`, `Bun.serve` or hono.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import process from "node:process";

@@ -1,8 +1,4 @@
-/**
- * A client's watch. If a connection breaks or goes silent, it resumes on another node after the last event received.
- *
- * @module
- */
+// A client's watch. If a connection breaks or goes silent, it resumes on another node after the last event received.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { formatEventId } from "../http/event_id.ts";

@@ -1,11 +1,7 @@
-/**
- * The client of a replicated state machine, for any runtime with `fetch`.
- *
- * A call is encoded here, joins a batch (`batcher.ts`), and is sent to node after node until one answers
- * (`retrying_sender.ts`). Every retry identifies the command in the same way, so the cluster applies it once.
- *
- * @module
- */
+// The client of a replicated state machine, for any runtime with `fetch`.
+//
+// A call is encoded here, joins a batch (`batcher.ts`), and is sent to node after node until one answers
+// (`retrying_sender.ts`). Every retry identifies the command in the same way, so the cluster applies it once.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,16 +1,12 @@
-/**
- * The endpoints of `clientHandler`, selected by the last path segment.
- *
- * ```text
- * POST propose   a command; answered with its reply       ?timeoutMs=, header Idempotency-Key
- * POST read      a query; answered with its answer        ?timeoutMs=, ?consistency=linearizable|stale
- * GET  watch     applied commands as server-sent events   ?after=, ?snapshot=true|false, header Last-Event-ID
- * ```
- *
- * Bodies are encoded with the codec. With `?batch=true`, they hold several commands or queries (`batch_format.ts`).
- *
- * @module
- */
+// The endpoints of `clientHandler`, selected by the last path segment.
+//
+// ```text
+// POST propose   a command; answered with its reply       ?timeoutMs=, header Idempotency-Key
+// POST read      a query; answered with its answer        ?timeoutMs=, ?consistency=linearizable|stale
+// GET  watch     applied commands as server-sent events   ?after=, ?snapshot=true|false, header Last-Event-ID
+// ```
+//
+// Bodies are encoded with the codec. With `?batch=true`, they hold several commands or queries (`batch_format.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * The node URLs that a client knows, and its choice among them.
- *
- * @module
- */
+// The node URLs that a client knows, and its choice among them.
 import type { Clock } from "../clock/clock.ts";
 import { BadInput } from "../input/bad_input.ts";
 import type { Random } from "../random/random.ts";

@@ -1,8 +1,4 @@
-/**
- * The client's retry loop: tries node after node, and tracks whether any attempt may have taken effect.
- *
- * @module
- */
+// The client's retry loop: tries node after node, and tracks whether any attempt may have taken effect.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Response headers that give clients the HTTP addresses of the leader and the other members.
- *
- * @module
- */
+// Response headers that give clients the HTTP addresses of the leader and the other members.
 import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../clock/clock.ts";
 import type { MemberStatus, Status } from "../node/raft_node.ts";

@@ -1,26 +1,22 @@
-/**
- * Encodes watch events as server-sent events, and decodes them.
- *
- * ```text
- * id: 17
- * data: {"type":"Applied","time":1767225600000,"command":5,"reply":12}
- *
- * id: 18
- * data: {"type":"TimePassed","time":1767225660000}
- *
- * data: {"type":"Chunk","bytes":"…"}                   a base64 chunk of the snapshot that follows
- *
- * id: 100000
- * data: {"type":"Snapshot","time":1767225600000}
- *
- * id: 100000
- * data: {"type":"Missed"}
- * ```
- *
- * Commands and replies are embedded as JSON if their codec produces JSON, and as base64 otherwise.
- *
- * @module
- */
+// Encodes watch events as server-sent events, and decodes them.
+//
+// ```text
+// id: 17
+// data: {"type":"Applied","time":1767225600000,"command":5,"reply":12}
+//
+// id: 18
+// data: {"type":"TimePassed","time":1767225660000}
+//
+// data: {"type":"Chunk","bytes":"…"}                   a base64 chunk of the snapshot that follows
+//
+// id: 100000
+// data: {"type":"Snapshot","time":1767225600000}
+//
+// id: 100000
+// data: {"type":"Missed"}
+// ```
+//
+// Commands and replies are embedded as JSON if their codec produces JSON, and as base64 otherwise.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";

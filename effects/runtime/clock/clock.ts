@@ -1,8 +1,4 @@
-/**
- * A node's only source of time: a monotonic clock, timers and the date.
- *
- * @module
- */
+// A node's only source of time: a monotonic clock, timers and the date.
 
 // ---- Timer ----
 // Clock functions that work in every runtime, including browsers.

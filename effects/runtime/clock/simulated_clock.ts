@@ -1,11 +1,7 @@
-/**
- * A deterministic clock that advances only on request.
- *
- * Microtasks are drained between timer callbacks, as in a real event loop, so a run depends only on the order in which
- * its timers were set.
- *
- * @module
- */
+// A deterministic clock that advances only on request.
+//
+// Microtasks are drained between timer callbacks, as in a real event loop, so a run depends only on the order in which
+// its timers were set.
 import { setImmediate } from "node:timers";
 import type { Cancel, Clock } from "./clock.ts";
 

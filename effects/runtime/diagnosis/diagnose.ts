@@ -1,9 +1,5 @@
-/**
- * The diagnosis behind `doctor`, `status` and `explain`. It attributes a symptom to a fault only if the fault coincides
- * with it and could have caused it. Any other symptom is reported on its own, with an unknown cause.
- *
- * @module
- */
+// The diagnosis behind `doctor`, `status` and `explain`. It attributes a symptom to a fault only if the fault coincides
+// with it and could have caused it. Any other symptom is reported on its own, with an unknown cause.
 import type { NodeId } from "../../../core/entry.ts";
 import { nodesOf } from "../findings/affected_nodes.ts";
 import type { Cause, Consequence, Finding } from "../findings/finding.ts";

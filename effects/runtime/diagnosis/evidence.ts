@@ -1,8 +1,4 @@
-/**
- * The input of the diagnosis. `report_evidence.ts` collects it from running nodes, `replay/findings` from recordings.
- *
- * @module
- */
+// The input of the diagnosis. `report_evidence.ts` collects it from running nodes, `replay/findings` from recordings.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../findings/finding.ts";
 import type { Span } from "./span.ts";

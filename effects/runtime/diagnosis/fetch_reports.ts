@@ -1,8 +1,4 @@
-/**
- * Fetches the reports of the given nodes and of every member they list.
- *
- * @module
- */
+// Fetches the reports of the given nodes and of every member they list.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

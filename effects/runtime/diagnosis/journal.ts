@@ -1,8 +1,4 @@
-/**
- * A bounded history of a node's observations. A repeating observation is one entry, and so one line in the node's log.
- *
- * @module
- */
+// A bounded history of a node's observations. A repeating observation is one entry, and so one line in the node's log.
 import { type Clock, dateOf } from "../clock/clock.ts";
 import { mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
 

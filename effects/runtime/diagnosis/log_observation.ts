@@ -1,8 +1,4 @@
-/**
- * Writes one log line per incident of a node.
- *
- * @module
- */
+// Writes one log line per incident of a node.
 import type { NodeId } from "../../../core/entry.ts";
 import { describeFault } from "../findings/describe_finding.ts";
 import type { LogFields, Logger } from "../logging/logger.ts";

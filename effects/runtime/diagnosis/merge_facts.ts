@@ -1,8 +1,4 @@
-/**
- * Merges facts about the same thing into one: repeated stalls, a crash loop, all the links of a partition.
- *
- * @module
- */
+// Merges facts about the same thing into one: repeated stalls, a crash loop, all the links of a partition.
 import type { NodeId } from "../../../core/entry.ts";
 import { nodesOf } from "../findings/affected_nodes.ts";
 import type { Cause, Ways } from "../findings/finding.ts";

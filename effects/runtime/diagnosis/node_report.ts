@@ -1,8 +1,4 @@
-/**
- * The body of `GET /diagnosis`: a node's observations, and the context needed to compare them with other nodes'.
- *
- * @module
- */
+// The body of `GET /diagnosis`: a node's observations, and the context needed to compare them with other nodes'.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

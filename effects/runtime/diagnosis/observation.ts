@@ -1,8 +1,4 @@
-/**
- * A node's observations of its process, disk, clients and peers.
- *
- * @module
- */
+// A node's observations of its process, disk, clients and peers.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../findings/finding.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Collects evidence from the reports of running nodes.
- *
- * @module
- */
+// Collects evidence from the reports of running nodes.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause, Finding } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";

@@ -1,8 +1,4 @@
-/**
- * Arithmetic on time intervals.
- *
- * @module
- */
+// Arithmetic on time intervals.
 
 /** An interval in milliseconds. `to` is `Infinity` while it is ongoing. */
 export interface Span {

@@ -1,8 +1,4 @@
-/**
- * Reads a whole file from a `Disk`.
- *
- * @module
- */
+// Reads a whole file from a `Disk`.
 import type { Bytes } from "../../../core/entry.ts";
 import type { DiskFile } from "./disk.ts";
 

@@ -1,9 +1,5 @@
-/**
- * The file operations that storage needs. Tests substitute a disk that loses unsynced data, tears writes, fills up or
- * fails.
- *
- * @module
- */
+// The file operations that storage needs. Tests substitute a disk that loses unsynced data, tears writes, fills up or
+// fails.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { Problem } from "../problem.ts";

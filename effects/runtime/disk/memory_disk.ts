@@ -1,11 +1,7 @@
-/**
- * A deterministic in-memory disk that can crash, fail and fill up, for tests and simulations.
- *
- * Writes are durable once a later `sync` resolves, and directory entries once `syncFolder` returns. A crash keeps an
- * arbitrary subset of all other changes, and may tear writes by sector or at any byte.
- *
- * @module
- */
+// A deterministic in-memory disk that can crash, fail and fill up, for tests and simulations.
+//
+// Writes are durable once a later `sync` resolves, and directory entries once `syncFolder` returns. A crash keeps an
+// arbitrary subset of all other changes, and may tear writes by sector or at any byte.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

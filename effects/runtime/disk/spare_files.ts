@@ -1,9 +1,5 @@
-/**
- * Reserves file descriptors for storage. A client that cannot connect can retry, but a node that cannot open its next
- * log segment has to stop.
- *
- * @module
- */
+// Reserves file descriptors for storage. A client that cannot connect can retry, but a node that cannot open its next
+// log segment has to stop.
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 

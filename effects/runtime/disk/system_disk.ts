@@ -1,8 +1,4 @@
-/**
- * A `Disk` on the real file system, for Deno, Node and Bun.
- *
- * @module
- */
+// A `Disk` on the real file system, for Deno, Node and Bun.
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Selects the nodes whose timelines and logs are relevant to a finding.
- *
- * @module
- */
+// Selects the nodes whose timelines and logs are relevant to a finding.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "./finding.ts";
 

@@ -1,8 +1,4 @@
-/**
- * The location that a client error carries for `explain --client-error`: node, time and log index.
- *
- * @module
- */
+// The location that a client error carries for `explain --client-error`: node, time and log index.
 import type { NodeId } from "../../../core/entry.ts";
 
 export interface Clue {

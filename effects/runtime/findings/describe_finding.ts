@@ -1,8 +1,4 @@
-/**
- * Formats findings: the symptom first, then the cause.
- *
- * @module
- */
+// Formats findings: the symptom first, then the cause.
 import type { NodeId } from "../../../core/entry.ts";
 import { capital, nodesInWords } from "../words.ts";
 import type { Cause, Consequence, Finding, Ways } from "./finding.ts";

@@ -1,8 +1,4 @@
-/**
- * The result of a diagnosis, shared by `doctor`, `explain` and the viewer.
- *
- * @module
- */
+// The result of a diagnosis, shared by `doctor`, `explain` and the viewer.
 import type { NodeId } from "../../../core/entry.ts";
 
 /** One incident. */

@@ -1,8 +1,4 @@
-/**
- * Advises the operator on the problems that are still ongoing.
- *
- * @module
- */
+// Advises the operator on the problems that are still ongoing.
 import type { NodeId } from "../../../core/entry.ts";
 import { nodesInWords } from "../words.ts";
 import { nodesOf } from "./affected_nodes.ts";

@@ -1,11 +1,7 @@
-/**
- * A pure, in-memory host. Numbers in comments refer to the host contract in docs/reference/reducer.md.
- *
- * {@linkcode drainHost} finishes all writes and applies immediately. To model a slow disk or a crash between them, call
- * {@linkcode flush} and {@linkcode apply} individually.
- *
- * @module
- */
+// A pure, in-memory host. Numbers in comments refer to the host contract in docs/reference/reducer.md.
+//
+// {@linkcode drainHost} finishes all writes and applies immediately. To model a slow disk or a crash between them, call
+// {@linkcode flush} and {@linkcode apply} individually.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,11 +1,7 @@
-/**
- * Decides which requests are served: the token, Host and Origin checks, and the CORS headers.
- *
- * Listening on loopback does not keep out a web page that is open on the same machine. The Origin check stops its
- * cross-site requests. The Host check stops DNS rebinding, where the page's own host name resolves to this machine.
- *
- * @module
- */
+// Decides which requests are served: the token, Host and Origin checks, and the CORS headers.
+//
+// Listening on loopback does not keep out a web page that is open on the same machine. The Origin check stops its
+// cross-site requests. The Host check stops DNS rebinding, where the page's own host name resolves to this machine.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isLoopback } from "../transport/address.ts";

@@ -1,8 +1,4 @@
-/**
- * Admission control: limits the number of requests in flight and the memory used by their bodies.
- *
- * @module
- */
+// Admission control: limits the number of requests in flight and the memory used by their bodies.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";

@@ -1,8 +1,4 @@
-/**
- * Formats bearer tokens (RFC 6750). Separate from `token.ts`, because browsers load this module.
- *
- * @module
- */
+// Formats bearer tokens (RFC 6750). Separate from `token.ts`, because browsers load this module.
 
 /** Returns the `Authorization` header value for a token. */
 export function bearer(token: string): string {

@@ -1,8 +1,4 @@
-/**
- * The id of a watch event: `INDEX[.PART][@EPOCH]`, such as `17`, `17.2` or `17@1767225600000`.
- *
- * @module
- */
+// The id of a watch event: `INDEX[.PART][@EPOCH]`, such as `17`, `17.2` or `17@1767225600000`.
 
 export interface EventId {
   readonly index: number;

@@ -1,8 +1,4 @@
-/**
- * Server-sent event streams with backpressure and keep-alives.
- *
- * @module
- */
+// Server-sent event streams with backpressure and keep-alives.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Cancel, Clock } from "../clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * The HTTP front end of both `clientHandler` and RaftKV: access checks, dispatch, error responses, tracing and logging.
- *
- * @module
- */
+// The HTTP front end of both `clientHandler` and RaftKV: access checks, dispatch, error responses, tracing and logging.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,11 +1,7 @@
-/**
- * HTTP error responses: `{"error": {"type", "message", "executed", …}}`.
- *
- * `executed` is `"no"` if the request had no effect and never will, and `"perhaps"` if the outcome is unknown.
- * Server-side failures also carry `node`, `at` and sometimes `index`, to locate them in logs and recordings.
- *
- * @module
- */
+// HTTP error responses: `{"error": {"type", "message", "executed", …}}`.
+//
+// `executed` is `"no"` if the request had no effect and never will, and `"perhaps"` if the outcome is unknown.
+// Server-side failures also carry `node`, `at` and sometimes `index`, to locate them in logs and recordings.
 import type { NodeId } from "../../../core/entry.ts";
 import { type Clock, dateOf } from "../clock/clock.ts";
 import type { WhyRejected } from "../node/raft_node.ts";

@@ -1,8 +1,4 @@
-/**
- * Limits the memory held by large responses that clients have not finished reading.
- *
- * @module
- */
+// Limits the memory held by large responses that clients have not finished reading.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";

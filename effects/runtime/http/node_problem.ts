@@ -1,11 +1,7 @@
-/**
- * Maps a node's errors to HTTP errors.
- *
- * 421, 429 and 503 are safe to retry, on another node or after `Retry-After`. A write that got 504 is safe to retry
- * only if it is idempotent or reuses its `Idempotency-Key`.
- *
- * @module
- */
+// Maps a node's errors to HTTP errors.
+//
+// 421, 429 and 503 are safe to retry, on another node or after `Retry-After`. A write that got 504 is safe to retry
+// only if it is idempotent or reuses its `Idempotency-Key`.
 import * as O from "fp-ts/lib/Option.js";
 import type {
   ProposalRejected,

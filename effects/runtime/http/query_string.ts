@@ -1,8 +1,4 @@
-/**
- * Parses and validates query strings.
- *
- * @module
- */
+// Parses and validates query strings.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { badRequest, type HttpProblem, quote } from "./http_problem.ts";

@@ -1,8 +1,4 @@
-/**
- * Reads an HTTP body of unknown length with a size limit.
- *
- * @module
- */
+// Reads an HTTP body of unknown length with a size limit.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

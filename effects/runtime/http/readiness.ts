@@ -1,8 +1,4 @@
-/**
- * Checks whether a node is caught up and in contact with a quorum.
- *
- * @module
- */
+// Checks whether a node is caught up and in contact with a quorum.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { RaftNode } from "../node/raft_node.ts";

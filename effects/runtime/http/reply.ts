@@ -1,8 +1,4 @@
-/**
- * Constructors for HTTP responses.
- *
- * @module
- */
+// Constructors for HTTP responses.
 import type { Bytes } from "../../../core/entry.ts";
 import type { HttpProblem } from "./http_problem.ts";
 

@@ -1,8 +1,4 @@
-/**
- * The options of a request: deadline, consistency, idempotency key.
- *
- * @module
- */
+// The options of a request: deadline, consistency, idempotency key.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * Verifies bearer tokens (RFC 6750).
- *
- * @module
- */
+// Verifies bearer tokens (RFC 6750).
 import { timingSafeEqual } from "node:crypto";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

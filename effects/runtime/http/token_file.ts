@@ -1,8 +1,4 @@
-/**
- * Loads a token from a file and reloads it when the file changes.
- *
- * @module
- */
+// Loads a token from a file and reloads it when the file changes.
 import { statSync } from "node:fs";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";

@@ -1,8 +1,4 @@
-/**
- * The error for invalid user input.
- *
- * @module
- */
+// The error for invalid user input.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { Problem } from "../problem.ts";

@@ -1,8 +1,4 @@
-/**
- * Creates data directories that only their owner can access.
- *
- * @module
- */
+// Creates data directories that only their owner can access.
 import { mkdirSync } from "node:fs";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";

@@ -1,8 +1,4 @@
-/**
- * Reads the bytes of a plain or gzipped file.
- *
- * @module
- */
+// Reads the bytes of a plain or gzipped file.
 import type { Buffer } from "node:buffer";
 import { createReadStream } from "node:fs";
 import { open } from "node:fs/promises";

@@ -1,8 +1,4 @@
-/**
- * Describes file system errors for users.
- *
- * @module
- */
+// Describes file system errors for users.
 import { reasonOf } from "../problem.ts";
 
 const DESCRIPTIONS_BY_CODE: ReadonlyMap<unknown, string> = new Map([

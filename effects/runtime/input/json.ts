@@ -1,8 +1,4 @@
-/**
- * io-ts codecs for untrusted JSON, such as recordings and HTTP requests.
- *
- * @module
- */
+// io-ts codecs for untrusted JSON, such as recordings and HTTP requests.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 

@@ -1,8 +1,4 @@
-/**
- * Read progress, for progress bars. Separate from `reader.ts`, because browsers load this module.
- *
- * @module
- */
+// Read progress, for progress bars. Separate from `reader.ts`, because browsers load this module.
 
 /**
  * A counter that a file reader updates as it reads.

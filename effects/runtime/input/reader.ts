@@ -1,8 +1,4 @@
-/**
- * Streams the lines of a plain or gzipped text file.
- *
- * @module
- */
+// Streams the lines of a plain or gzipped text file.
 import { stat } from "node:fs/promises";
 import { reasonOf } from "../problem.ts";
 import { BadInput } from "./bad_input.ts";

@@ -1,9 +1,5 @@
-/**
- * Reads small hand-edited files such as tokens, certificates and keys. Accepts byte order marks, UTF-16 (written by `>`
- * in PowerShell) and any line ending.
- *
- * @module
- */
+// Reads small hand-edited files such as tokens, certificates and keys. Accepts byte order marks, UTF-16 (written by `>`
+// in PowerShell) and any line ending.
 import { readFileSync } from "node:fs";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";

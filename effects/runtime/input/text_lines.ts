@@ -1,9 +1,5 @@
-/**
- * Splits a byte stream into lines. Accepts byte order marks, UTF-16 (written by `>` in PowerShell) and any line ending.
- * Also runs in browsers.
- *
- * @module
- */
+// Splits a byte stream into lines. Accepts byte order marks, UTF-16 (written by `>` in PowerShell) and any line ending.
+// Also runs in browsers.
 
 /** Options for input that may be corrupt. */
 export interface TextLinesOptions {

@@ -1,8 +1,4 @@
-/**
- * The default logger. It prints errors, so that a node never fails silently.
- *
- * @module
- */
+// The default logger. It prints errors, so that a node never fails silently.
 import type { Logger } from "./logger.ts";
 import { textLogger } from "./text_logger.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Adds context fields to a logger.
- *
- * @module
- */
+// Adds context fields to a logger.
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 
 /**

@@ -1,8 +1,4 @@
-/**
- * Filters log events by level.
- *
- * @module
- */
+// Filters log events by level.
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 
 /**

@@ -1,8 +1,4 @@
-/**
- * The structured logging interface. Without a logger, the library prints errors to standard error.
- *
- * @module
- */
+// The structured logging interface. Without a logger, the library prints errors to standard error.
 
 /** The severity of an event. */
 export type LogLevel = "debug" | "info" | "warn" | "error";

@@ -1,8 +1,4 @@
-/**
- * Rate-limits repeated log events, so that a persistent problem does not flood the log.
- *
- * @module
- */
+// Rate-limits repeated log events, so that a persistent problem does not flood the log.
 import type { Clock } from "../clock/clock.ts";
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 

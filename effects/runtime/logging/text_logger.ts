@@ -1,8 +1,4 @@
-/**
- * A logger that writes one human-readable line per event.
- *
- * @module
- */
+// A logger that writes one human-readable line per event.
 import { isLogged } from "./level.ts";
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 import { type WriteLine, type WriterOptions, writeSafely } from "./writer.ts";

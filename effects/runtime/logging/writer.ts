@@ -1,8 +1,4 @@
-/**
- * The output side of the text and JSON loggers.
- *
- * @module
- */
+// The output side of the text and JSON loggers.
 import type { LogLevel } from "./logger.ts";
 
 /** Writes one line. The line has no trailing newline. */

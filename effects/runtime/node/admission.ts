@@ -1,9 +1,5 @@
-/**
- * Pure admission policy. Raft assumes that all nodes share one history and that none forgets a vote or an acknowledged
- * entry (§5.2). Wiped disks, old copies and partial restores break those assumptions, so such peers are refused.
- *
- * @module
- */
+// Pure admission policy. Raft assumes that all nodes share one history and that none forgets a vote or an acknowledged
+// entry (§5.2). Wiped disks, old copies and partial restores break those assumptions, so such peers are refused.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

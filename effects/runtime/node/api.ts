@@ -1,9 +1,5 @@
-/**
- * Implements `RaftNode`, the application's handle on a running node. Writes and reads go straight to their queues.
- * Administrative requests are routed to the leader here.
- *
- * @module
- */
+// Implements `RaftNode`, the application's handle on a running node. Writes and reads go straight to their queues.
+// Administrative requests are routed to the leader here.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * Executes `Apply` and `RestoreSnapshot`: feeds committed entries to the state machine in order, once each, in batches.
- *
- * @module
- */
+// Executes `Apply` and `RestoreSnapshot`: feeds committed entries to the state machine in order, once each, in batches.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { changeConfiguration, type ConfChange, NO_CHANGE } from "../../../core/conf_change.ts";

@@ -1,8 +1,4 @@
-/**
- * Decodes committed entries into a batch of commands, filters out duplicates, and maps replies back to entries.
- *
- * @module
- */
+// Decodes committed entries into a batch of commands, filters out duplicates, and maps replies back to entries.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";

@@ -1,11 +1,7 @@
-/**
- * Reconstructs watch events from the log.
- *
- * The log holds the commands, but not which of them were rejected or duplicates, their replies, or the log time before
- * its first timestamp. This history keeps those facts in memory, from the index at which the state machine started.
- *
- * @module
- */
+// Reconstructs watch events from the log.
+//
+// The log holds the commands, but not which of them were rejected or duplicates, their replies, or the log time before
+// its first timestamp. This history keeps those facts in memory, from the index at which the state machine started.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, isConfChange } from "../../../core/entry.ts";
 import { decodeEnvelope } from "../session/envelope.ts";

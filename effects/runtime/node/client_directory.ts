@@ -1,9 +1,5 @@
-/**
- * Exchanges client-facing addresses between members, so that any node can redirect a client to the leader. Each node
- * sends its addresses on every new connection and whenever they change.
- *
- * @module
- */
+// Exchanges client-facing addresses between members, so that any node can redirect a client to the leader. Each node
+// sends its addresses on every new connection and whenever they change.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * The client side of a session (thesis §6.3): numbers commands and retries each until its reply is known.
- *
- * @module
- */
+// The client side of a session (thesis §6.3): numbers commands and retries each until its reply is known.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,9 +1,5 @@
-/**
- * The cluster record: the replicated facts about a cluster beyond its Raft configuration. Updates travel in the context
- * of configuration changes, and every snapshot includes the whole record.
- *
- * @module
- */
+// The cluster record: the replicated facts about a cluster beyond its Raft configuration. Updates travel in the context
+// of configuration changes, and every snapshot includes the whole record.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { Change, ConfChange } from "../../../core/conf_change.ts";

@@ -1,8 +1,4 @@
-/**
- * Hash functions for comparing replicas.
- *
- * @module
- */
+// Hash functions for comparing replicas.
 import type { Bytes } from "../../../core/entry.ts";
 import { checksum } from "../wire/checksum.ts";
 

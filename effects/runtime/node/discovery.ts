@@ -1,13 +1,9 @@
-/**
- * Gives a node without an id its place, so that all nodes can share one configuration. `discovery_server.ts` is the side
- * of the running nodes.
- *
- * The founders bootstrap only when every one of them answers without data and all propose the same cluster. One
- * surviving founder, even an unreachable one, therefore prevents a second cluster. Any other empty node gets an unused
- * id from the leader, because under an old id it could repeat a vote that it has forgotten.
- *
- * @module
- */
+// Gives a node without an id its place, so that all nodes can share one configuration. `discovery_server.ts` is the side
+// of the running nodes.
+//
+// The founders bootstrap only when every one of them answers without data and all propose the same cluster. One
+// surviving founder, even an unreachable one, therefore prevents a second cluster. Any other empty node gets an unused
+// id from the leader, because under an old id it could repeat a vote that it has forgotten.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

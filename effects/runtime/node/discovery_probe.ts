@@ -1,11 +1,7 @@
-/**
- * The probes of discovery, and what an answer proves.
- *
- * DNS proves nothing: an answer may be late or stale, and its IP address may have passed to another node or cluster.
- * Nodes are therefore recognized by their incarnation, and clusters by the addresses that they themselves claim.
- *
- * @module
- */
+// The probes of discovery, and what an answer proves.
+//
+// DNS proves nothing: an answer may be late or stale, and its IP address may have passed to another node or cluster.
+// Nodes are therefore recognized by their incarnation, and clusters by the addresses that they themselves claim.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,14 +1,10 @@
-/**
- * The side of discovery in a running node. It answers probes, adds and replaces nodes while it leads, and keeps probing
- * the discovery list for members that have moved and for a second cluster.
- *
- * Two of its actions cannot be undone, so each needs evidence that a name server cannot fake:
- *
- * - A member is removed only if an empty node is configured with that member's address (`planJoin`).
- * - A node stops for another cluster only if each cluster reaches the other at its own addresses (`whySuperseded`).
- *
- * @module
- */
+// The side of discovery in a running node. It answers probes, adds and replaces nodes while it leads, and keeps probing
+// the discovery list for members that have moved and for a second cluster.
+//
+// Two of its actions cannot be undone, so each needs evidence that a name server cannot fake:
+//
+// - A member is removed only if an empty node is configured with that member's address (`planJoin`).
+// - A node stops for another cluster only if each cluster reaches the other at its own addresses (`whySuperseded`).
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

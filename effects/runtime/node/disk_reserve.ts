@@ -1,8 +1,4 @@
-/**
- * How much of a volume a node may use: the reserve that it keeps free, and the room for a snapshot.
- *
- * @module
- */
+// How much of a volume a node may use: the reserve that it keeps free, and the room for a snapshot.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../core/entry.ts";

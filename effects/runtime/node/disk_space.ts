@@ -1,12 +1,8 @@
-/**
- * Keeps the voters' volumes from filling up.
- *
- * Each node keeps a reserve free for elections, deletes and the writes that are in flight. Every member stores every
- * write, so while any voter is below its reserve, all nodes reject the commands that can add data. Nodes learn each
- * other's free space from probes. Nothing is replicated, and writes resume as soon as there is space.
- *
- * @module
- */
+// Keeps the voters' volumes from filling up.
+//
+// Each node keeps a reserve free for elections, deletes and the writes that are in flight. Every member stores every
+// write, so while any voter is below its reserve, all nodes reject the commands that can add data. Nodes learn each
+// other's free space from probes. Nothing is replicated, and writes resume as soon as there is space.
 import { isLearner } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Append } from "../../../core/message.ts";

@@ -1,9 +1,5 @@
-/**
- * What every component of a node may use: the reducer, behind {@linkcode Engine}, and the services of the
- * {@linkcode NodeContext}.
- *
- * @module
- */
+// What every component of a node may use: the reducer, behind {@linkcode Engine}, and the services of the
+// {@linkcode NodeContext}.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

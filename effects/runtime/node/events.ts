@@ -1,9 +1,5 @@
-/**
- * Broadcasts node events. A slow listener never blocks the node: when its buffer is full it loses older events, but
- * never the latest of a type, so it still learns the current state.
- *
- * @module
- */
+// Broadcasts node events. A slow listener never blocks the node: when its buffer is full it loses older events, but
+// never the latest of a type, so it still learns the current state.
 import type { NodeEvent } from "./raft_node.ts";
 
 const MAX_BUFFERED_EVENTS = 256;

@@ -1,8 +1,4 @@
-/**
- * Why a node did not start or has stopped, and what its operator should do about it.
- *
- * @module
- */
+// Why a node did not start or has stopped, and what its operator should do about it.
 import type { FaultReason } from "../../../core/outbox.ts";
 import type { StartError } from "../../../core/start.ts";
 import { Problem, reasonOf } from "../problem.ts";

@@ -1,11 +1,7 @@
-/**
- * Everything that arrives from peers: handshakes, Raft messages, requests and snapshots.
- *
- * Every Raft message passes one gate, {@linkcode Inbound.whyIgnored}. The gate holds no election rule, because those are
- * in the reducer. What it keeps back is recorded as `MessageIgnored`, so that `explain` does not blame the network.
- *
- * @module
- */
+// Everything that arrives from peers: handshakes, Raft messages, requests and snapshots.
+//
+// Every Raft message passes one gate, {@linkcode Inbound.whyIgnored}. The gate holds no election rule, because those are
+// in the reducer. What it keeps back is recorded as `MessageIgnored`, so that `explain` does not blame the network.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,11 +1,7 @@
-/**
- * Finds and repairs corrupt or diverged data in a running node. See docs/guides/integrity.md.
- *
- * A replica is overwritten only with proof: its own checksums fail, or a majority of independent voters agree against
- * it. Otherwise the nodes only report the difference, and the operator names the right replica with `repairFrom`.
- *
- * @module
- */
+// Finds and repairs corrupt or diverged data in a running node. See docs/guides/integrity.md.
+//
+// A replica is overwritten only with proof: its own checksums fail, or a majority of independent voters agree against
+// it. Otherwise the nodes only report the difference, and the operator names the right replica with `repairFrom`.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, EntryId, NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * A JSON codec for commands and replies, validated by an io-ts type.
- *
- * @module
- */
+// A JSON codec for commands and replies, validated by an io-ts type.
 import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";

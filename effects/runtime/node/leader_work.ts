@@ -1,8 +1,4 @@
-/**
- * Runs the callbacks of `RaftNode.whileLeader` under a lease.
- *
- * @module
- */
+// Runs the callbacks of `RaftNode.whileLeader` under a lease.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { isFit } from "../../../core/campaign.ts";

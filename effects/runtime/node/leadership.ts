@@ -1,10 +1,6 @@
-/**
- * Leadership transfers that a client requests, and this node's condition. The reducer decides from that condition, and
- * from the peers' (`peer_probes.ts`), whether the node may campaign (`core/campaign.ts`) and when a leader transfers
- * leadership on its own (`core/succession.ts`).
- *
- * @module
- */
+// Leadership transfers that a client requests, and this node's condition. The reducer decides from that condition, and
+// from the peers' (`peer_probes.ts`), whether the node may campaign (`core/campaign.ts`) and when a leader transfers
+// leadership on its own (`core/succession.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

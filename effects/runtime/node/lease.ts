@@ -1,9 +1,5 @@
-/**
- * The clock behind promises and leases. The rules are in `core/lease.ts`: the reducer knows how long the lease lasts as
- * of the last `TimeElapsed`, and this file measures the time since then.
- *
- * @module
- */
+// The clock behind promises and leases. The rules are in `core/lease.ts`: the reducer knows how long the lease lasts as
+// of the last `TimeElapsed`, and this file measures the time since then.
 import { leaseMs } from "../../../core/lease.ts";
 import type { LocalState } from "./admission.ts";
 import type { Engine, NodeContext } from "./engine.ts";

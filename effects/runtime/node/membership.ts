@@ -1,9 +1,5 @@
-/**
- * Executes membership changes on the leader (§6, thesis §4.2.1). New voters start as learners and are promoted once
- * they have caught up. Several changes at once use joint consensus.
- *
- * @module
- */
+// Executes membership changes on the leader (§6, thesis §4.2.1). New voters start as learners and are promoted once
+// they have caught up. Several changes at once use joint consensus.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Divides one memory budget among a node's log, store and buffers.
- *
- * @module
- */
+// Divides one memory budget among a node's log, store and buffers.
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { cgroupMemoryLimit } from "../platform/cgroup.ts";

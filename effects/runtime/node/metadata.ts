@@ -1,9 +1,5 @@
-/**
- * A node's durable, unreplicated knowledge of itself and its peers. Admission depends on it before the log has been
- * replayed, so it is stored beside the log, as one JSON row in the storage's peer table.
- *
- * @module
- */
+// A node's durable, unreplicated knowledge of itself and its peers. Admission depends on it before the log has been
+// replayed, so it is stored beside the log, as one JSON row in the storage's peer table.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

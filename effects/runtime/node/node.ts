@@ -1,21 +1,17 @@
-/**
- * A running node: the shell around the reducer. Read this file first.
- *
- * The node works in turns. A turn starts when a peer's messages arrive, a client makes a request, an fsync completes or
- * the tick timer fires, and runs the first three of these stages. This file shows all four in order:
- *
- * 1. **Receive.** Peer messages and queued client requests enter the inbox.
- * 2. **Step.** Each message goes through the reducer, which returns the next state and a list of effects.
- * 3. **Effects.** Each effect is passed to the component that executes it. Once the inbox is empty they are flushed
- *    together, so the messages share socket writes and one fsync. If effects deliver further messages, stages 2 and 3
- *    repeat.
- * 4. **Tick.** Timeouts and periodic work. This runs only when the tick timer fires, just before that turn.
- *
- * The constructor builds the components in dependency order: each one holds direct references to earlier components
- * only. A component reaches the reducer through {@linkcode Engine}, which this class implements.
- *
- * @module
- */
+// A running node: the shell around the reducer. Read this file first.
+//
+// The node works in turns. A turn starts when a peer's messages arrive, a client makes a request, an fsync completes or
+// the tick timer fires, and runs the first three of these stages. This file shows all four in order:
+//
+// 1. **Receive.** Peer messages and queued client requests enter the inbox.
+// 2. **Step.** Each message goes through the reducer, which returns the next state and a list of effects.
+// 3. **Effects.** Each effect is passed to the component that executes it. Once the inbox is empty they are flushed
+//    together, so the messages share socket writes and one fsync. If effects deliver further messages, stages 2 and 3
+//    repeat.
+// 4. **Tick.** Timeouts and periodic work. This runs only when the tick timer fires, just before that turn.
+//
+// The constructor builds the components in dependency order: each one holds direct references to earlier components
+// only. A component reaches the reducer through {@linkcode Engine}, which this class implements.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";

@@ -1,12 +1,8 @@
-/**
- * Sends messages through the transport and decides at which address each member is dialed.
- *
- * A member that has moved announces its new address in handshakes, and is dialed there immediately. If the address had
- * to be replicated first, a majority that moved could never elect a leader. Until the member answers there, the
- * announced and the recorded address are tried in turn.
- *
- * @module
- */
+// Sends messages through the transport and decides at which address each member is dialed.
+//
+// A member that has moved announces its new address in handshakes, and is dialed there immediately. If the address had
+// to be replicated first, a majority that moved could never elect a leader. Until the member answers there, the
+// announced and the recorded address are tried in turn.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Append, Heartbeat, HeartbeatResponse, PeerMessage } from "../../../core/message.ts";

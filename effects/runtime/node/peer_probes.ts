@@ -1,9 +1,5 @@
-/**
- * Polls the other members for their clock, lease promise, priority and health. Every node does this, so that a new
- * leader already has the answers.
- *
- * @module
- */
+// Polls the other members for their clock, lease promise, priority and health. Every node does this, so that a new
+// leader already has the answers.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

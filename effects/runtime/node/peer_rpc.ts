@@ -1,15 +1,11 @@
-/**
- * The requests that nodes send each other outside the Raft protocol, and their encoding. Unlike Raft messages they have
- * responses and are deduplicated.
- *
- * ```text
- * request    run, counter, kind, …            propose: term, proposals; read: id, term; transfer: to; members: changes;
- *                                             moved: id, address; clients: id, number, names and addresses
- * response   kind, …                          0: reason of the rejection; 1: index, term, and a probe's report
- * ```
- *
- * @module
- */
+// The requests that nodes send each other outside the Raft protocol, and their encoding. Unlike Raft messages they have
+// responses and are deduplicated.
+//
+// ```text
+// request    run, counter, kind, …            propose: term, proposals; read: id, term; transfer: to; members: changes;
+//                                             moved: id, address; clients: id, number, names and addresses
+// response   kind, …                          0: reason of the rejection; 1: index, term, and a probe's report
+// ```
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,11 +1,7 @@
-/**
- * Runs `Persist` effects with group commit: one write and one fsync per group, after which the messages that depend on
- * the group are sent.
- *
- * The next group is written while an fsync is in flight, so disk and network overlap and groups grow with the load.
- *
- * @module
- */
+// Runs `Persist` effects with group commit: one write and one fsync per group, after which the messages that depend on
+// the group are sent.
+//
+// The next group is written while an fsync is in flight, so disk and network overlap and groups grow with the load.
 import * as O from "fp-ts/lib/Option.js";
 import type { Persisted } from "../../../core/message.ts";
 import type { Persist } from "../../../core/outbox.ts";

@@ -1,8 +1,4 @@
-/**
- * The public interface of a running node.
- *
- * @module
- */
+// The public interface of a running node.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";

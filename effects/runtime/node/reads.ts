@@ -1,9 +1,5 @@
-/**
- * The queue of linearizable reads. A batch of reads gets one read index from the leader (`ReadRounds`),
- * waits until this node has applied that index, and then queries the local state machine.
- *
- * @module
- */
+// The queue of linearizable reads. A batch of reads gets one read index from the leader (`ReadRounds`),
+// waits until this node has applied that index, and then queries the local state machine.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * What writes, reads and administrative requests share: deadlines, rejections and the count of failures.
- *
- * @module
- */
+// What writes, reads and administrative requests share: deadlines, rejections and the count of failures.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

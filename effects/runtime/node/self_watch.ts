@@ -1,9 +1,5 @@
-/**
- * Records elections, unreachable or restarted members and stalled writes in the journal. It samples once per tick,
- * which keeps the cost off the request path.
- *
- * @module
- */
+// Records elections, unreachable or restarted members and stalled writes in the journal. It samples once per tick,
+// which keeps the cost off the request path.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Leader } from "../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * The options of `startNode` and their defaults.
- *
- * @module
- */
+// The options of `startNode` and their defaults.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,11 +1,7 @@
-/**
- * Creates state machine snapshots and sends them to followers that need compacted entries (§7). `Compaction`, below, decides
- * when to take one for compaction.
- *
- * A snapshot is normally a file. If the volume has no room for it, a backup or a follower gets a stream instead.
- *
- * @module
- */
+// Creates state machine snapshots and sends them to followers that need compacted entries (§7). `Compaction`, below, decides
+// when to take one for compaction.
+//
+// A snapshot is normally a file. If the volume has no room for it, a backup or a follower gets a stream instead.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type EntryId, NO_BYTES, type NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Starts a node: opens its storage, recovers its state machine, and opens its transport.
- *
- * @module
- */
+// Starts a node: opens its storage, recovers its state machine, and opens its transport.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

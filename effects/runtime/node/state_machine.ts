@@ -1,8 +1,4 @@
-/**
- * The interface of a replicated state machine (§2). Every node applies the same commands in the same order.
- *
- * @module
- */
+// The interface of a replicated state machine (§2). Every node applies the same commands in the same order.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { Problem } from "../problem.ts";

@@ -1,8 +1,4 @@
-/**
- * Implements `RaftNode.status`.
- *
- * @module
- */
+// Implements `RaftNode.status`.
 import * as O from "fp-ts/lib/Option.js";
 import { isLearner, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,9 +1,5 @@
-/**
- * The runtime's part of the replicated state: the configuration, the cluster record, log time and client sessions. It
- * is stored atomically with the state machine's writes and included in every snapshot.
- *
- * @module
- */
+// The runtime's part of the replicated state: the configuration, the cluster record, log time and client sessions. It
+// is stored atomically with the state machine's writes and included in every snapshot.
 import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import { LogTime } from "../session/log_time.ts";

@@ -1,12 +1,8 @@
-/**
- * Delivers ticks at a steady rate from a monotonic clock.
- *
- * Ticks missed in a short pause are delivered late. After a long pause only one heartbeat interval is delivered: a
- * follower must get the chance to hear from a live leader before it campaigns, and a leader must not reset its
- * followers' election timers with a burst of heartbeats just before stepping down.
- *
- * @module
- */
+// Delivers ticks at a steady rate from a monotonic clock.
+//
+// Ticks missed in a short pause are delivered late. After a long pause only one heartbeat interval is delivered: a
+// follower must get the chance to hear from a live leader before it campaigns, and a leader must not reset its
+// followers' election timers with a burst of heartbeats just before stepping down.
 import * as O from "fp-ts/lib/Option.js";
 import type { Cancel, Clock } from "../clock/clock.ts";
 import type { Random } from "../random/random.ts";

@@ -1,9 +1,5 @@
-/**
- * Log time: the clock that all replicas share. It is derived from a majority of the voters' clocks, written into the log
- * by the leader, and advanced before a read that could see expired state.
- *
- * @module
- */
+// Log time: the clock that all replicas share. It is derived from a majority of the voters' clocks, written into the log
+// by the leader, and advanced before a read that could see expired state.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

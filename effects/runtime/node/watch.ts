@@ -1,9 +1,5 @@
-/**
- * Streams applied commands to a watcher. A slow watcher blocks nothing and buffers nothing: each event is read from the
- * log on demand. If the log was compacted in the meantime, the watcher gets a snapshot or a gap event.
- *
- * @module
- */
+// Streams applied commands to a watcher. A slow watcher blocks nothing and buffers nothing: each event is read from the
+// log on demand. If the log was compacted in the meantime, the watcher gets a snapshot or a gap event.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { abortable } from "../abortable.ts";

@@ -1,8 +1,4 @@
-/**
- * Proposals that have not been submitted yet: admission limits, merging and order.
- *
- * @module
- */
+// Proposals that have not been submitted yet: admission limits, merging and order.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, EMPTY_PROPOSAL, type Proposal, proposal } from "../../../core/entry.ts";

@@ -1,20 +1,16 @@
-/**
- * The path of a write, from the queue (`write_queue.ts`) to its result.
- *
- * 1. **Submit** (`flush`). A leader appends the queued proposals as one batch. A follower forwards its batch to the
- *    leader (`#forward`), which adds it to its own next batch (`receive`). While one batch is in flight the next one
- *    accumulates, so batches grow with the load and a lone write never waits.
- * 2. **Learn the position** (`#settle`). The reducer, or the leader's response, names the index and term of the batch.
- *    If the leader never responds, the committed log reveals the position (`ForwardedProposals`).
- * 3. **Get the result** (`applied`). The leader does not send results. Every node applies every entry, so the node that
- *    holds the client's request takes the result from its own state machine (`AppendedProposals`).
- *
- * A proposal that was provably not appended, or was overwritten, is retried in order. It is `Rejected` instead if the
- * reason is permanent or a later proposal has overtaken it. A proposal that may still take effect fails with `Timeout`
- * or `Unknown`.
- *
- * @module
- */
+// The path of a write, from the queue (`write_queue.ts`) to its result.
+//
+// 1. **Submit** (`flush`). A leader appends the queued proposals as one batch. A follower forwards its batch to the
+//    leader (`#forward`), which adds it to its own next batch (`receive`). While one batch is in flight the next one
+//    accumulates, so batches grow with the load and a lone write never waits.
+// 2. **Learn the position** (`#settle`). The reducer, or the leader's response, names the index and term of the batch.
+//    If the leader never responds, the committed log reveals the position (`ForwardedProposals`).
+// 3. **Get the result** (`applied`). The leader does not send results. Every node applies every entry, so the node that
+//    holds the client's request takes the result from its own state machine (`AppendedProposals`).
+//
+// A proposal that was provably not appended, or was overwritten, is retried in order. It is `Rejected` instead if the
+// reason is permanent or a later proposal has overtaken it. A proposal that may still take effect fails with `Timeout`
+// or `Unknown`.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,9 +1,5 @@
-/**
- * Reads a Linux container's memory limit. The runtimes' own query misses cgroup v1 and the limits of parent cgroups,
- * such as a Kubernetes pod or a systemd slice.
- *
- * @module
- */
+// Reads a Linux container's memory limit. The runtimes' own query misses cgroup v1 and the limits of parent cgroups,
+// such as a Kubernetes pod or a systemd slice.
 
 /** Version 1 shows "no limit" as a number close to 2^63, and version 2 as "max". */
 const MAX_LIMIT = Number.MAX_SAFE_INTEGER;

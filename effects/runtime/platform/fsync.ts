@@ -1,8 +1,4 @@
-/**
- * Fsyncs by path on every operating system.
- *
- * @module
- */
+// Fsyncs by path on every operating system.
 import fs from "node:fs";
 import process from "node:process";
 

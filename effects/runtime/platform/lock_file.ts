@@ -1,11 +1,7 @@
-/**
- * Exclusive file locks that the kernel releases when the process exits, even if it is killed.
- *
- * Deno has an API for them. Node and Bun lock while opening on Windows, macOS and BSD. On Linux they pass the
- * descriptor to the `flock` program, whose lock outlives it, or use a fallback if that program is missing.
- *
- * @module
- */
+// Exclusive file locks that the kernel releases when the process exits, even if it is killed.
+//
+// Deno has an API for them. Node and Bun lock while opening on Windows, macOS and BSD. On Linux they pass the
+// descriptor to the `flock` program, whose lock outlives it, or use a fallback if that program is missing.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import childProcess from "node:child_process";

@@ -1,8 +1,4 @@
-/**
- * The size and free space of a file system.
- *
- * @module
- */
+// The size and free space of a file system.
 import { statfsSync } from "node:fs";
 import type { DiskSpace } from "../disk/disk.ts";
 

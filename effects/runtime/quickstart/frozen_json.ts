@@ -1,11 +1,7 @@
-/**
- * Immutable JSON values: patches between them, and snapshots of them.
- *
- * Patches and snapshots preserve key order and shared objects, so a reducer that iterates or compares with `===` behaves
- * the same in every process.
- *
- * @module
- */
+// Immutable JSON values: patches between them, and snapshots of them.
+//
+// Patches and snapshots preserve key order and shared objects, so a reducer that iterates or compares with `===` behaves
+// the same in every process.
 import type { TimeSlice } from "../clock/clock.ts";
 import { Problem } from "../problem.ts";
 

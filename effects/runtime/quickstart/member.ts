@@ -1,9 +1,5 @@
-/**
- * A process's membership, for `runOnLeader` and `replicate`: starts a node with durable defaults, reports outages, and
- * shuts it down.
- *
- * @module
- */
+// A process's membership, for `runOnLeader` and `replicate`: starts a node with durable defaults, reports outages, and
+// shuts it down.
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
 import type { NodeId } from "../../../core/entry.ts";

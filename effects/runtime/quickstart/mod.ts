@@ -1,8 +1,4 @@
-/**
- * Two thin layers over `startNode`: run a job on the leader, and replicate a reducer.
- *
- * @module
- */
+// Two thin layers over `startNode`: run a job on the leader, and replicate a reducer.
 export type { ClusterMember, DiscoveringMemberOptions, MemberOptions } from "./member.ts";
 export { replicate, type ReplicatedStore } from "./replicate.ts";
 export { type LeaderJob, runOnLeader } from "./run_on_leader.ts";

@@ -1,8 +1,4 @@
-/**
- * Replicates a `(state, action) => state` reducer, without codec or snapshot code.
- *
- * @module
- */
+// Replicates a `(state, action) => state` reducer, without codec or snapshot code.
 import * as E from "fp-ts/lib/Either.js";
 import { errorLogger } from "../logging/error_logger.ts";
 import { attemptNow } from "../problem.ts";

@@ -1,8 +1,4 @@
-/**
- * Leader election for a job: runs it in one process of a cluster.
- *
- * @module
- */
+// Leader election for a job: runs it in one process of a cluster.
 import * as E from "fp-ts/lib/Either.js";
 import { NO_BYTES } from "../../../core/entry.ts";
 import { systemClock, wait } from "../clock/clock.ts";

@@ -1,13 +1,9 @@
-/**
- * Runs the reducer of `replicate` and commits its results.
- *
- * An action is handled by the process that dispatched it, so never by another release of the program. That process runs
- * its queued actions on its replica, and proposes the changes as one commit (`store_machine.ts`). If another commit came
- * first, it waits for its turn (`turns.ts`) and runs them again. No caller learns an outcome before the commit, not even
- * a refusal, because the replica may have been stale.
- *
- * @module
- */
+// Runs the reducer of `replicate` and commits its results.
+//
+// An action is handled by the process that dispatched it, so never by another release of the program. That process runs
+// its queued actions on its replica, and proposes the changes as one commit (`store_machine.ts`). If another commit came
+// first, it waits for its turn (`turns.ts`) and runs them again. No caller learns an outcome before the commit, not even
+// a refusal, because the replica may have been stale.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,14 +1,10 @@
-/**
- * The state machine of `replicate`. Its log holds changes of the state, so applying it runs no user code.
- *
- * A commit is a compare-and-swap: it names the revision that it was computed from, and has no effect on any other. That
- * also makes it safe to send a commit twice.
- *
- * Before cluster version 4 the log held actions, which every replica passed to the reducer. Those still apply until the
- * first `Part` seals the log. The first commit contains the whole state, so it never depends on their replay.
- *
- * @module
- */
+// The state machine of `replicate`. Its log holds changes of the state, so applying it runs no user code.
+//
+// A commit is a compare-and-swap: it names the revision that it was computed from, and has no effect on any other. That
+// also makes it safe to send a commit twice.
+//
+// Before cluster version 4 the log held actions, which every replica passed to the reducer. Those still apply until the
+// first `Part` seals the log. The first commit contains the whole state, so it never depends on their replay.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { createHash } from "node:crypto";

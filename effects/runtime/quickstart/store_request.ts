@@ -1,8 +1,4 @@
-/**
- * Retries a store's requests across elections, and turns final failures into exceptions.
- *
- * @module
- */
+// Retries a store's requests across elections, and turns final failures into exceptions.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";

@@ -1,12 +1,8 @@
-/**
- * Takes turns among processes that write at the same time. Otherwise the one nearest to the leader would win every
- * compare-and-swap.
- *
- * Every process derives the queue from the log. It affects only fairness: a writer may skip it, and a process that has
- * caught up from a snapshot starts with an empty one.
- *
- * @module
- */
+// Takes turns among processes that write at the same time. Otherwise the one nearest to the leader would win every
+// compare-and-swap.
+//
+// Every process derives the queue from the log. It affects only fairness: a writer may skip it, and a process that has
+// caught up from a snapshot starts with an empty one.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Part } from "./store_machine.ts";
 

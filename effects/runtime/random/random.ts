@@ -1,8 +1,4 @@
-/**
- * Randomness for election timeouts and identifiers.
- *
- * @module
- */
+// Randomness for election timeouts and identifiers.
 import type { Bytes } from "../../../core/entry.ts";
 
 /** A source of randomness. Tests and simulations use {@linkcode seededRandom}. */

@@ -1,18 +1,14 @@
-/**
- * The format of a normal log entry's data: a command, with or without deduplication, or a session operation.
- *
- * ```text
- * 0 command                                          applied as often as it is in the log
- * 1 nonce                                            opens a session, whose number is the index of this entry
- * 2 session, sequence, acknowledged, command         applied once for each session and sequence
- * 3 session                                          closes a session
- * 4 key, command                                     applied once for each key, as long as it is remembered
- * ```
- *
- * A follower may prefix it with a tag, of kind 7, and the leader then with a timestamp, of kind 5 or 6 (`stamp.ts`).
- *
- * @module
- */
+// The format of a normal log entry's data: a command, with or without deduplication, or a session operation.
+//
+// ```text
+// 0 command                                          applied as often as it is in the log
+// 1 nonce                                            opens a session, whose number is the index of this entry
+// 2 session, sequence, acknowledged, command         applied once for each session and sequence
+// 3 session                                          closes a session
+// 4 key, command                                     applied once for each key, as long as it is remembered
+// ```
+//
+// A follower may prefix it with a tag, of kind 7, and the leader then with a timestamp, of kind 5 or 6 (`stamp.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

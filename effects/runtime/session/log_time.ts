@@ -1,12 +1,8 @@
-/**
- * Log time: the highest timestamp applied since the last reset, or 0 before the first. It is the same on every replica,
- * regardless of local clocks.
- *
- * Session expiry uses a separate `age`, which each timestamp advances by at most a tenth of the retention period, so
- * that a clock jump cannot expire sessions early.
- *
- * @module
- */
+// Log time: the highest timestamp applied since the last reset, or 0 before the first. It is the same on every replica,
+// regardless of local clocks.
+//
+// Session expiry uses a separate `age`, which each timestamp advances by at most a tenth of the retention period, so
+// that a clock jump cannot expire sessions early.
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import type { Stamp } from "./stamp.ts";

@@ -1,12 +1,8 @@
-/**
- * The session table (thesis §6.3): which commands were applied, and their replies. It is replicated state, so every
- * replica evicts the same sessions at the same index. An idempotency key is stored as a session with one command.
- *
- * Evicting a key would let a retry apply twice, so nothing is evicted within the retention period. Before the log has
- * time (`log_time.ts`), only the entry and session counts apply.
- *
- * @module
- */
+// The session table (thesis §6.3): which commands were applied, and their replies. It is replicated state, so every
+// replica evicts the same sessions at the same index. An idempotency key is stored as a session with one command.
+//
+// Evicting a key would let a retry apply twice, so nothing is evicted within the retention period. Before the log has
+// time (`log_time.ts`), only the entry and session counts apply.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Close, Envelope, InSession, Keyed } from "./envelope.ts";

@@ -1,13 +1,9 @@
-/**
- * The format of timestamps. A timestamp precedes the data of an entry (`envelope.ts`), which may be empty.
- *
- * ```text
- * 5 time, rememberMs, data                       basic, since cluster version 2
- * 6 time, rememberMs, resets, replyBytes, data   extended, since cluster version 3
- * ```
- *
- * @module
- */
+// The format of timestamps. A timestamp precedes the data of an entry (`envelope.ts`), which may be empty.
+//
+// ```text
+// 5 time, rememberMs, data                       basic, since cluster version 2
+// 6 time, rememberMs, resets, replyBytes, data   extended, since cluster version 3
+// ```
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

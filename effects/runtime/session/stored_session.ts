@@ -1,8 +1,4 @@
-/**
- * A row of the session table and its encoding.
- *
- * @module
- */
+// A row of the session table and its encoding.
 import type { Bytes } from "../../../core/entry.ts";
 import { Reader } from "../wire/reader.ts";
 import { Slab } from "../wire/slab.ts";

@@ -1,8 +1,4 @@
-/**
- * The unit in which the runtime stores its own replicated state.
- *
- * @module
- */
+// The unit in which the runtime stores its own replicated state.
 import type { Bytes } from "../../../core/entry.ts";
 
 /** A piece of the runtime's replicated state, such as a session or the member list. */

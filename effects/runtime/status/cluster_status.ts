@@ -1,8 +1,4 @@
-/**
- * The cluster overview that `GET /cluster`, the status page and `raftfold status` show.
- *
- * @module
- */
+// The cluster overview that `GET /cluster`, the status page and `raftfold status` show.
 import * as t from "io-ts";
 
 /** Null means unknown in every field. */

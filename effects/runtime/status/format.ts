@@ -1,8 +1,4 @@
-/**
- * The wording of the cluster overview, shared by the terminal and the page.
- *
- * @module
- */
+// The wording of the cluster overview, shared by the terminal and the page.
 import { durationInWords } from "../findings/describe_finding.ts";
 import { escapeControls } from "../logging/text_logger.ts";
 import { capital } from "../words.ts";

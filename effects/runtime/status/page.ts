@@ -1,8 +1,4 @@
-/**
- * The read-only status page. The server renders it; a small script refreshes it and supplies the token.
- *
- * @module
- */
+// The read-only status page. The server renders it; a small script refreshes it and supplies the token.
 import { createHash } from "node:crypto";
 import { textReply } from "../http/reply.ts";
 import { capital } from "../words.ts";

@@ -1,8 +1,4 @@
-/**
- * Combines the members' own views into one cluster overview.
- *
- * @module
- */
+// Combines the members' own views into one cluster overview.
 import * as t from "io-ts";
 import {
   adviseCollected,

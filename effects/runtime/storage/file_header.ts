@@ -1,15 +1,11 @@
-/**
- * The header that segment and snapshot files share.
- *
- * ```text
- * file header  format header (see wire/version.ts) · frame of: the version again (4) · fields
- * ```
- *
- * This layout is the same in every version. The version is repeated under the frame's checksum, so that corruption is
- * not mistaken for a newer format.
- *
- * @module
- */
+// The header that segment and snapshot files share.
+//
+// ```text
+// file header  format header (see wire/version.ts) · frame of: the version again (4) · fields
+// ```
+//
+// This layout is the same in every version. The version is repeated under the frame's checksum, so that corruption is
+// not mistaken for a newer format.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { beginFrame, endFrame, frameAt } from "../wire/frame.ts";

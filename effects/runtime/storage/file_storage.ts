@@ -1,8 +1,4 @@
-/**
- * File-backed storage for the Raft log and snapshots.
- *
- * @module
- */
+// File-backed storage for the Raft log and snapshots.
 import * as O from "fp-ts/lib/Option.js";
 import { type Clock, systemClock } from "../clock/clock.ts";
 import { systemDisk } from "../disk/system_disk.ts";

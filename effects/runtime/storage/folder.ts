@@ -1,8 +1,4 @@
-/**
- * File operations relative to a storage's data directory.
- *
- * @module
- */
+// File operations relative to a storage's data directory.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Disk, DiskFile, DiskSpace } from "../disk/disk.ts";
 

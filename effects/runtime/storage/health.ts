@@ -1,8 +1,4 @@
-/**
- * Fail-stop behaviour: after one I/O error the disk's contents are unknown, so every later operation fails too.
- *
- * @module
- */
+// Fail-stop behaviour: after one I/O error the disk's contents are unknown, so every later operation fails too.
 import { DiskError } from "../disk/disk.ts";
 import { type StorageError, StorageFailure } from "./storage.ts";
 

@@ -1,8 +1,4 @@
-/**
- * In-memory storage for application tests.
- *
- * @module
- */
+// In-memory storage for application tests.
 import { memoryDisk } from "../disk/memory_disk.ts";
 import { fileStorage } from "./file_storage.ts";
 import type { Storage } from "./storage.ts";

@@ -1,8 +1,4 @@
-/**
- * Locks a data directory, loads its log and snapshots, and implements `OpenStorage` on them.
- *
- * @module
- */
+// Locks a data directory, loads its log and snapshots, and implements `OpenStorage` on them.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { identity, pipe } from "fp-ts/lib/function.js";

@@ -1,9 +1,5 @@
-/**
- * Replaces a corrupt log with a new one built from the intact data. The old files are renamed, not deleted. Their intact
- * entries after a gap are used once peers have filled it.
- *
- * @module
- */
+// Replaces a corrupt log with a new one built from the intact data. The old files are renamed, not deleted. Their intact
+// entries after a gap are used once peers have filled it.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, ORIGIN } from "../../../core/entry.ts";
 import { Writer } from "../wire/writer.ts";

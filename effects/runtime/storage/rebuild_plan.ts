@@ -1,11 +1,7 @@
-/**
- * Decides what a corrupt data directory is rebuilt from. This is pure policy, which `rebuild_folder.ts` executes.
- *
- * The repair works entry by entry. The log's metadata gives the term that each index had, and an index and a term
- * identify an entry (§5.3). So an intact entry with that term is the lost one, whichever record or peer it comes from.
- *
- * @module
- */
+// Decides what a corrupt data directory is rebuilt from. This is pure policy, which `rebuild_folder.ts` executes.
+//
+// The repair works entry by entry. The log's metadata gives the term that each index had, and an index and a term
+// identify an entry (§5.3). So an intact entry with that term is the lost one, whichever record or peer it comes from.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Entry, type EntryId, ORIGIN } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * The interface to a node's persistent state (Raft paper, Figure 2; thesis §3.8).
- *
- * @module
- */
+// The interface to a node's persistent state (Raft paper, Figure 2; thesis §3.8).
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, EntryId, NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Metrics in the text format that Prometheus reads (version 0.0.4).
- *
- * @module
- */
+// Metrics in the text format that Prometheus reads (version 0.0.4).
 
 /** The label names and values that identify a time series. */
 export type Labels = Readonly<Record<string, string>>;

@@ -1,18 +1,14 @@
-/**
- * Tracing with OpenTelemetry. Register a provider with `@opentelemetry/api`, or set `OTEL_DENO=true` in Deno.
- *
- * Each write is one trace:
- *
- * ```
- * PUT /raw/{cf}/{key}    the HTTP server
- * └ raft.propose         the node
- *   ├ raft.append        until the entry is in the log; named raft.forward on a follower
- *   ├ raft.commit        until a majority has it
- *   └ raft.apply         until the entry is applied
- * ```
- *
- * @module
- */
+// Tracing with OpenTelemetry. Register a provider with `@opentelemetry/api`, or set `OTEL_DENO=true` in Deno.
+//
+// Each write is one trace:
+//
+// ```
+// PUT /raw/{cf}/{key}    the HTTP server
+// └ raft.propose         the node
+//   ├ raft.append        until the entry is in the log; named raft.forward on a follower
+//   ├ raft.commit        until a majority has it
+//   └ raft.apply         until the entry is applied
+// ```
 import * as O from "fp-ts/lib/Option.js";
 import {
   type Context,

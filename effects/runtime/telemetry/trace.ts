@@ -1,18 +1,14 @@
-/**
- * Tracing hooks for a proposal on the node that received it. Without a tracer, each hook costs one check and no
- * allocation:
- *
- * ```
- * const trace = tracer?.proposal();       // in `propose`, synchronously
- * trace?.forwarded(leader);               // on a follower
- * trace?.appended(index, term);           // the log position is known
- * trace?.committed();                     // the entry is in an `Apply`
- * trace?.applied();                       // the state machine has returned the reply
- * trace?.failed("NoLeader");              // or the proposal is rejected, timed out, or unknown
- * ```
- *
- * @module
- */
+// Tracing hooks for a proposal on the node that received it. Without a tracer, each hook costs one check and no
+// allocation:
+//
+// ```
+// const trace = tracer?.proposal();       // in `propose`, synchronously
+// trace?.forwarded(leader);               // on a follower
+// trace?.appended(index, term);           // the log position is known
+// trace?.committed();                     // the entry is in an `Apply`
+// trace?.applied();                       // the state machine has returned the reply
+// trace?.failed("NoLeader");              // or the proposal is rejected, timed out, or unknown
+// ```
 import type { NodeId } from "../../../core/entry.ts";
 
 /** The trace of one proposal. Stages may be skipped, and calls after `applied` or `failed` are ignored. */

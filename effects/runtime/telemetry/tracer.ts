@@ -1,8 +1,4 @@
-/**
- * The tracing interface of the client-facing servers.
- *
- * @module
- */
+// The tracing interface of the client-facing servers.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 

@@ -1,8 +1,4 @@
-/**
- * Parses and formats `host:port` addresses.
- *
- * @module
- */
+// Parses and formats `host:port` addresses.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

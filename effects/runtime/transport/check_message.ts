@@ -1,8 +1,4 @@
-/**
- * Validates the addressing of received messages.
- *
- * @module
- */
+// Validates the addressing of received messages.
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Per-peer transport statistics.
- *
- * @module
- */
+// Per-peer transport statistics.
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerCounters } from "./transport.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Size limits and timeouts of the TCP transport.
- *
- * @module
- */
+// Size limits and timeouts of the TCP transport.
 
 /** Size limits and timeouts of the TCP transport. */
 export interface TransportLimits {

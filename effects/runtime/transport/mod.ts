@@ -1,8 +1,4 @@
-/**
- * Peer transports: TCP, and an in-memory network for tests.
- *
- * @module
- */
+// Peer transports: TCP, and an in-memory network for tests.
 export { DEFAULT_LIMITS, type TransportLimits } from "./limits.ts";
 export {
   type Filter,

@@ -1,8 +1,4 @@
-/**
- * Serializes asynchronous work per peer.
- *
- * @module
- */
+// Serializes asynchronous work per peer.
 import type { NodeId } from "../../../core/entry.ts";
 
 /** One task queue per peer. */

@@ -1,8 +1,4 @@
-/**
- * Rate-limits the notifications that a peer is unreachable.
- *
- * @module
- */
+// Rate-limits the notifications that a peer is unreachable.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../clock/clock.ts";
 

@@ -1,8 +1,4 @@
-/**
- * The transport interface: lossy messages, at-most-once requests, and snapshots on separate streams.
- *
- * @module
- */
+// The transport interface: lossy messages, at-most-once requests, and snapshots on separate streams.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";

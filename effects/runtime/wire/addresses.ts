@@ -1,8 +1,4 @@
-/**
- * Encodes a map from node ids to addresses.
- *
- * @module
- */
+// Encodes a map from node ids to addresses.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";

@@ -1,12 +1,8 @@
-/**
- * Version negotiation: each side announces which versions of a format it supports, and both use the newest common one.
- *
- * ```text
- * announcement   header in the newest version (8) · the oldest version (4)
- * ```
- *
- * @module
- */
+// Version negotiation: each side announces which versions of a format it supports, and both use the newest common one.
+//
+// ```text
+// announcement   header in the newest version (8) · the oldest version (4)
+// ```
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";

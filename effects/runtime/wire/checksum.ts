@@ -1,8 +1,4 @@
-/**
- * CRC-32, as in Ethernet and zlib.
- *
- * @module
- */
+// CRC-32, as in Ethernet and zlib.
 import type { Bytes } from "../../../core/entry.ts";
 
 /** Up to this many bytes, a table lookup in JavaScript is faster than creating a view and calling native code. */

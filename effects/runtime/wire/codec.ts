@@ -1,8 +1,4 @@
-/**
- * Composable binary codecs.
- *
- * @module
- */
+// Composable binary codecs.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * Encodes the configuration change in an `ApplyConfChange` message (§6). Log entries use the core's own encoding.
- *
- * @module
- */
+// Encodes the configuration change in an `ApplyConfChange` message (§6). Log entries use the core's own encoding.
 import type { Change, ChangeType, ConfChange, Transition } from "../../../core/conf_change.ts";
 import { Enumeration } from "./enumeration.ts";
 import { readList, writeList } from "./list.ts";

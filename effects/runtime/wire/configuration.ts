@@ -1,8 +1,4 @@
-/**
- * Encodes a cluster configuration (§6), preserving the order of its lists.
- *
- * @module
- */
+// Encodes a cluster configuration (§6), preserving the order of its lists.
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { readList, writeList } from "./list.ts";

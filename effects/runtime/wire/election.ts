@@ -1,9 +1,5 @@
-/**
- * Encodes the state of the optional election rules. Recordings have it since format 1.3, and leave it out while it is
- * empty, so that the states of older recordings keep their encoding and their hashes.
- *
- * @module
- */
+// Encodes the state of the optional election rules. Recordings have it since format 1.3, and leave it out while it is
+// empty, so that the states of older recordings keep their encoding and their hashes.
 import * as O from "fp-ts/lib/Option.js";
 import type { ElectionState, Lease, Node, Succession, WhyTransfer } from "../../../core/node.ts";
 import { BOOLEAN, type Codec, FLOAT64, list, option, struct, VARINT } from "./codec.ts";

@@ -1,18 +1,14 @@
-/**
- * Encodes log entries and proposals. An entry is encoded relative to the previous one, so a consecutive index and an
- * unchanged term take no space.
- *
- * ```text
- * entry     flags [index] [term] [size] data
- * proposal  flags [size] data
- * flags     bits 0–1 type, bit 2 index, bit 3 term, bit 4 size: whether it is written
- * ```
- *
- * The size is written only if it differs from the one that the core would compute. Decoded data is a view of the input,
- * so copy it if the buffer is reused or if a small entry would keep a large buffer alive.
- *
- * @module
- */
+// Encodes log entries and proposals. An entry is encoded relative to the previous one, so a consecutive index and an
+// unchanged term take no space.
+//
+// ```text
+// entry     flags [index] [term] [size] data
+// proposal  flags [size] data
+// flags     bits 0–1 type, bit 2 index, bit 3 term, bit 4 size: whether it is written
+// ```
+//
+// The size is written only if it differs from the one that the core would compute. Decoded data is a view of the input,
+// so copy it if the buffer is reused or if a small entry would keep a large buffer alive.
 import {
   type Bytes,
   type Entry,

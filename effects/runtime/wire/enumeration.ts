@@ -1,8 +1,4 @@
-/**
- * Encodes string unions as one byte.
- *
- * @module
- */
+// Encodes string unions as one byte.
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 

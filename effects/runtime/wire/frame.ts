@@ -1,16 +1,12 @@
-/**
- * Checksummed framing for connections and files.
- *
- * ```text
- * frame   length (4) · check of the length (1) · CRC-32 of the payload (4) · payload
- * ```
- *
- * The length has its own CRC-8, which detects up to three flipped bits. Without it, a corrupt length would look like an
- * incomplete frame: a connection would wait forever, and a file would seem torn. An all-zero header is invalid, which
- * marks the unwritten part of a preallocated file.
- *
- * @module
- */
+// Checksummed framing for connections and files.
+//
+// ```text
+// frame   length (4) · check of the length (1) · CRC-32 of the payload (4) · payload
+// ```
+//
+// The length has its own CRC-8, which detects up to three flipped bits. Without it, a corrupt length would look like an
+// incomplete frame: a connection would wait forever, and a file would seem torn. An all-zero header is invalid, which
+// marks the unwritten part of a preallocated file.
 import type { Bytes } from "../../../core/entry.ts";
 import { checksum } from "./checksum.ts";
 import type { Writer } from "./writer.ts";

@@ -1,8 +1,4 @@
-/**
- * Encodes the hard state (Figure 2: persistent state).
- *
- * @module
- */
+// Encodes the hard state (Figure 2: persistent state).
 import type { HardState } from "../../../core/outbox.ts";
 import { readOptionalNumber, writeOptionalNumber } from "./option.ts";
 import type { Reader } from "./reader.ts";

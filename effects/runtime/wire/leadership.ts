@@ -1,8 +1,4 @@
-/**
- * Encodes leader-only state (Figure 2: volatile state on leaders).
- *
- * @module
- */
+// Encodes leader-only state (Figure 2: volatile state on leaders).
 import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../../core/inflights.ts";
 import type { Leadership, PendingRead, ReadAck, ReadRequest, Reads, Transfer } from "../../../core/node.ts";
 import type { Progress } from "../../../core/progress.ts";

@@ -1,8 +1,4 @@
-/**
- * Encodes lists as a count followed by the elements.
- *
- * @module
- */
+// Encodes lists as a count followed by the elements.
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Encodes a log as its compaction point followed by its entries (§5.3).
- *
- * @module
- */
+// Encodes a log as its compaction point followed by its entries (§5.3).
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import { MIN_ENTRY_BYTES, readEntry, readEntryId, writeEntry, writeEntryId } from "./entry.ts";

@@ -1,16 +1,12 @@
-/**
- * Encodes reducer messages. The network carries only peer messages; recordings also hold host messages.
- *
- * ```text
- * peer message   tag (1) · from · to · term · fields
- * host message   tag (1) · fields
- * ```
- *
- * Fields are encoded in the order of `message_table.ts`. The most frequent messages have specialized code for speed. In
- * an `Append`, the commit index precedes the entries, which are encoded relative to `prev`.
- *
- * @module
- */
+// Encodes reducer messages. The network carries only peer messages; recordings also hold host messages.
+//
+// ```text
+// peer message   tag (1) · from · to · term · fields
+// host message   tag (1) · fields
+// ```
+//
+// Fields are encoded in the order of `message_table.ts`. The most frequent messages have specialized code for speed. In
+// an `Append`, the commit index precedes the entries, which are encoded relative to `prev`.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Header, HostMessage, Message, PeerMessage } from "../../../core/message.ts";

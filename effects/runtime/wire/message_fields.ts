@@ -1,8 +1,4 @@
-/**
- * Generic traversal and construction of messages, field by field.
- *
- * @module
- */
+// Generic traversal and construction of messages, field by field.
 import type { Header, Message, MessageType, Tagged } from "../../../core/message.ts";
 import { fieldsOf, type Kind, type Values } from "./message_table.ts";
 

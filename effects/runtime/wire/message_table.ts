@@ -1,13 +1,9 @@
-/**
- * The fields of every message. The binary and JSON encodings, hashing, payload redaction and the model checker's
- * symmetries are derived from this table.
- *
- * To add a message, declare it in `core/message.ts`, handle it in `core/follower.ts`, `candidate.ts` and `leader.ts`,
- * list its tag and fields here, and describe it in `effects/replay/timeline/describe.ts`. The compiler enforces each
- * step.
- *
- * @module
- */
+// The fields of every message. The binary and JSON encodings, hashing, payload redaction and the model checker's
+// symmetries are derived from this table.
+//
+// To add a message, declare it in `core/message.ts`, handle it in `core/follower.ts`, `candidate.ts` and `leader.ts`,
+// list its tag and fields here, and describe it in `effects/replay/timeline/describe.ts`. The compiler enforces each
+// step.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";

@@ -1,12 +1,8 @@
-/**
- * The binary encoding shared by the network protocol, the log, snapshots and recordings.
- *
- * Each type has a function that writes it to a {@linkcode Writer} and one that reads it from a {@linkcode Reader};
- * {@linkcode encode} and {@linkcode decode} handle single values. The encoding is canonical: each value has exactly one
- * valid form. Decoded byte fields are views of the input.
- *
- * @module
- */
+// The binary encoding shared by the network protocol, the log, snapshots and recordings.
+//
+// Each type has a function that writes it to a {@linkcode Writer} and one that reads it from a {@linkcode Reader};
+// {@linkcode encode} and {@linkcode decode} handle single values. The encoding is canonical: each value has exactly one
+// valid form. Decoded byte fields are views of the input.
 export { ANNOUNCEMENT_BYTES, negotiateVersion, writeAnnouncement } from "./announcement.ts";
 export { checksum } from "./checksum.ts";
 export * from "./conf_change.ts";

@@ -1,8 +1,4 @@
-/**
- * Byte codes for roles and for errors without fields.
- *
- * @module
- */
+// Byte codes for roles and for errors without fields.
 import type { ConfChangeError } from "../../../core/conf_change.ts";
 import type { RejectReason, RoleName } from "../../../core/outbox.ts";
 import { Enumeration } from "./enumeration.ts";

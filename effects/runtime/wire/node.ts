@@ -1,9 +1,5 @@
-/**
- * Encodes a node's complete reducer state, for checkpoints in recordings. A decoded node behaves like the original but
- * shares no memory with it.
- *
- * @module
- */
+// Encodes a node's complete reducer state, for checkpoints in recordings. A decoded node behaves like the original but
+// shares no memory with it.
 import { type Configuration, configuration } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { NO_FACTS } from "../../../core/facts.ts";

@@ -1,8 +1,4 @@
-/**
- * Encodes optional values as a presence byte followed by the value.
- *
- * @module
- */
+// Encodes optional values as a presence byte followed by the value.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Reader } from "./reader.ts";

@@ -1,8 +1,4 @@
-/**
- * Encodes the reducer's options.
- *
- * @module
- */
+// Encodes the reducer's options.
 import * as E from "fp-ts/lib/Either.js";
 import { type Options, options, type ReadOnlyOption } from "../../../core/options.ts";
 import { Enumeration } from "./enumeration.ts";

@@ -1,8 +1,4 @@
-/**
- * Encodes the effects of a step. Recordings store hashes of this encoding.
- *
- * @module
- */
+// Encodes the effects of a step. Recordings store hashes of this encoding.
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Effect } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";

@@ -1,8 +1,4 @@
-/**
- * Reads and validates the values that a {@linkcode Writer} writes.
- *
- * @module
- */
+// Reads and validates the values that a {@linkcode Writer} writes.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Encodes the reasons in effects. Refusals and faults quote invalid input, so their numbers are encoded as floats.
- *
- * @module
- */
+// Encodes the reasons in effects. Refusals and faults quote invalid input, so their numbers are encoded as floats.
 import type { FaultReason, RefusedReason, RoleChangeReason } from "../../../core/outbox.ts";
 import { FLOAT64, union, type UnionCodec, VARINT } from "./codec.ts";
 import { Enumeration } from "./enumeration.ts";

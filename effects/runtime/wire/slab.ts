@@ -1,9 +1,5 @@
-/**
- * A slab allocator for small byte arrays. Allocating an `ArrayBuffer` costs several times as much as copying a hundred
- * bytes.
- *
- * @module
- */
+// A slab allocator for small byte arrays. Allocating an `ArrayBuffer` costs several times as much as copying a hundred
+// bytes.
 import type { Bytes } from "../../../core/entry.ts";
 
 /** A slab stays in memory while any array in it is reachable, so use it only for arrays with similar lifetimes. */

@@ -1,8 +1,4 @@
-/**
- * Encodes the reducer's view of a snapshot: its position, configuration and opaque data (§7).
- *
- * @module
- */
+// Encodes the reducer's view of a snapshot: its position, configuration and opaque data (§7).
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { readConfiguration, writeConfiguration } from "./configuration.ts";
 import type { Reader } from "./reader.ts";

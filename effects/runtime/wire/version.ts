@@ -1,13 +1,9 @@
-/**
- * Versions of the stored and wire formats. Older readers can ignore what a minor version adds, and reject an unknown
- * major version.
- *
- * ```text
- * header   magic (4) · minor version (2) · major version (2)
- * ```
- *
- * @module
- */
+// Versions of the stored and wire formats. Older readers can ignore what a minor version adds, and reject an unknown
+// major version.
+//
+// ```text
+// header   magic (4) · minor version (2) · major version (2)
+// ```
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";

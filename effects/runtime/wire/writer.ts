@@ -1,8 +1,4 @@
-/**
- * Appends binary values to a growable buffer.
- *
- * @module
- */
+// Appends binary values to a growable buffer.
 import type { Bytes } from "../../../core/entry.ts";
 import { checksum } from "./checksum.ts";
 import { WireError } from "./wire_error.ts";

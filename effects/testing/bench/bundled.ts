@@ -1,9 +1,5 @@
-/**
- * The tuned set-up of `bench --bundled`: a single file, V8 flags and a pre-touched heap. V8 resolves an imported function at every
- * call, which costs the reducer about a tenth of its time.
- *
- * @module
- */
+// The tuned set-up of `bench --bundled`: a single file, V8 flags and a pre-touched heap. V8 resolves an imported function at every
+// call, which costs the reducer about a tenth of its time.
 import { pathToFileURL } from "node:url";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

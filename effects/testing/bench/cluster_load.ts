@@ -1,8 +1,4 @@
-/**
- * A load generator for any key-value cluster. Each client has one request in flight.
- *
- * @module
- */
+// A load generator for any key-value cluster. Each client has one request in flight.
 import { systemClock, wait } from "../../runtime/clock/clock.ts";
 import { seededRandom } from "../../runtime/random/random.ts";
 

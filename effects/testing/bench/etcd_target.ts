@@ -1,8 +1,4 @@
-/**
- * etcd with its default settings as a benchmark target, through its gRPC API.
- *
- * @module
- */
+// etcd with its default settings as a benchmark target, through its gRPC API.
 import * as O from "fp-ts/lib/Option.js";
 import http2 from "node:http2";
 import { systemClock } from "../../runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * Measures how fast a restarted follower catches up, from the log or from a snapshot.
- *
- * @module
- */
+// Measures how fast a restarted follower catches up, from the log or from a snapshot.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,9 +1,5 @@
-/**
- * A library user's program as a benchmark target, with default settings: a `Map` with JSON codecs behind `startNode` and
- * `clientHandler`, or an object of 100 keys behind `replicate`.
- *
- * @module
- */
+// A library user's program as a benchmark target, with default settings: a `Map` with JSON codecs behind `startNode` and
+// `clientHandler`, or an object of 100 keys behind `replicate`.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

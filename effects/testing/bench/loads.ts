@@ -1,8 +1,4 @@
-/**
- * The named loads of `bench-cluster --loads`.
- *
- * @module
- */
+// The named loads of `bench-cluster --loads`.
 import type { Load, LoadOptions } from "./cluster_load.ts";
 
 export const LOAD_NAMES = ["single", "writes", "reads", "mixed", "arrivals", "growing", "large"] as const;

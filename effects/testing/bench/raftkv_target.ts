@@ -1,8 +1,4 @@
-/**
- * RaftKV as a benchmark target, through its Redis port.
- *
- * @module
- */
+// RaftKV as a benchmark target, through its Redis port.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { Problem } from "../../runtime/problem.ts";

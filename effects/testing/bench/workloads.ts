@@ -1,8 +1,4 @@
-/**
- * Eight workloads for comparing Raft implementations. Each ends with a checksum that all implementations must agree on.
- *
- * @module
- */
+// Eight workloads for comparing Raft implementations. Each ends with a checksum that all implementations must agree on.
 import { type Message, type NodeId, type Proposal, proposal } from "../../../core/mod.ts";
 import { Cluster, type ClusterSettings } from "./cluster.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Packs the action between two states into 32 bits.
- *
- * @module
- */
+// Packs the action between two states into 32 bits.
 
 /** The fault, if any, that accompanies an input. */
 export type Mode = "plain" | "duplicate" | "interrupted" | "drop";

@@ -1,12 +1,8 @@
-/**
- * Checks that a state machine's replies do not depend on batch boundaries, snapshots or restarts.
- *
- * A log's last entry determines its contents (Log Matching, §5.3). An exploration therefore yields a graph whose
- * vertices are log positions and whose edges are applied batches and snapshot restores. Every explored state machine
- * followed one path through this graph, so it is enough to compare the replies along all paths.
- *
- * @module
- */
+// Checks that a state machine's replies do not depend on batch boundaries, snapshots or restarts.
+//
+// A log's last entry determines its contents (Log Matching, §5.3). An exploration therefore yields a graph whose
+// vertices are log positions and whose edges are applied batches and snapshot restores. Every explored state machine
+// followed one path through this graph, so it is enough to compare the replies along all paths.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";

@@ -1,8 +1,4 @@
-/**
- * An exploration as an assertion, for tests.
- *
- * @module
- */
+// An exploration as an assertion, for tests.
 import type { Exploration } from "./exploration.ts";
 
 /** Thrown when an exploration fails. The message includes any counterexample. */

@@ -1,8 +1,4 @@
-/**
- * The bounds of an exploration. Raising any bound multiplies the number of states.
- *
- * @module
- */
+// The bounds of an exploration. Raising any bound multiplies the number of states.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { ConfChange } from "../../../core/conf_change.ts";

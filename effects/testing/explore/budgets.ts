@@ -1,8 +1,4 @@
-/**
- * Tracks the remaining budgets and the inputs that they still allow.
- *
- * @module
- */
+// Tracks the remaining budgets and the inputs that they still allow.
 import type { Proposal } from "../../../core/entry.ts";
 import { type Budget, BUDGETS, type Limits, UNLIMITED } from "./bounds.ts";
 import type { Input } from "./input.ts";

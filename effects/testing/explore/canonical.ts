@@ -1,8 +1,4 @@
-/**
- * Canonical strings, used as keys to intern hosts and messages.
- *
- * @module
- */
+// Canonical strings, used as keys to intern hosts and messages.
 import { Log } from "../../../core/log.ts";
 
 const cached = new WeakMap<object, string>();

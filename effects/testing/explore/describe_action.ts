@@ -1,8 +1,4 @@
-/**
- * Describes the actions of a trace in English.
- *
- * @module
- */
+// Describes the actions of a trace in English.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { decodeConfChange } from "../../../core/conf_change_bytes.ts";

@@ -1,8 +1,4 @@
-/**
- * The result types of an exploration.
- *
- * @module
- */
+// The result types of an exploration.
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";

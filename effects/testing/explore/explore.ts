@@ -1,8 +1,4 @@
-/**
- * A breadth-first model checker that runs the production reducer.
- *
- * @module
- */
+// A breadth-first model checker that runs the production reducer.
 import * as E from "fp-ts/lib/Either.js";
 import { type Proposal, proposal } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";

@@ -1,8 +1,4 @@
-/**
- * The set of visited states, stored as 64-bit fingerprints.
- *
- * @module
- */
+// The set of visited states, stored as 64-bit fingerprints.
 import { avalanche } from "../../replay/recording/hash.ts";
 
 /** A set of 64-bit fingerprints in typed arrays: open addressing, at most three quarters full, 8 bytes a slot. */

@@ -1,9 +1,5 @@
-/**
- * History variables that invariants need: elected leaders, committed entries and pending reads. They are part of every
- * state; {@linkcode updateHistory} updates and checks them.
- *
- * @module
- */
+// History variables that invariants need: elected leaders, committed entries and pending reads. They are part of every
+// state; {@linkcode updateHistory} updates and checks them.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import { violated } from "../../replay/check.ts";

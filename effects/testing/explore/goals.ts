@@ -1,8 +1,4 @@
-/**
- * Goals: states that must be reachable, since a reducer that does nothing would violate no invariant.
- *
- * @module
- */
+// Goals: states that must be reachable, since a reducer that does nothing would violate no invariant.
 import { leaseMs, makesPromises } from "../../../core/lease.ts";
 import type { Limits } from "./bounds.ts";
 import { canonical } from "./canonical.ts";

@@ -1,8 +1,4 @@
-/**
- * Canonical keys for hosts. They omit state that cannot affect future behavior, such as tick counters.
- *
- * @module
- */
+// Canonical keys for hosts. They omit state that cannot affect future behavior, such as tick counters.
 import * as O from "fp-ts/lib/Option.js";
 import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";

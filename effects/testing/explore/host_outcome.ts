@@ -1,8 +1,4 @@
-/**
- * The types that describe one transition of a host.
- *
- * @module
- */
+// The types that describe one transition of a host.
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";

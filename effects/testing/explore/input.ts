@@ -1,8 +1,4 @@
-/**
- * The inputs that the model checker applies to a host.
- *
- * @module
- */
+// The inputs that the model checker applies to a host.
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { NodeId, Proposal } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * A growable `Int32Array`.
- *
- * @module
- */
+// A growable `Int32Array`.
 
 /** A list of 32-bit numbers. */
 export class IntList {

@@ -1,8 +1,4 @@
-/**
- * Interning: maps equal values to the same small integer.
- *
- * @module
- */
+// Interning: maps equal values to the same small integer.
 
 export class Interner<T> {
   readonly #ids = new Map<string, number>();

@@ -1,8 +1,4 @@
-/**
- * The options of an exploration, besides its bounds.
- *
- * @module
- */
+// The options of an exploration, besides its bounds.
 import type { Proposal } from "../../../core/entry.ts";
 import type { App } from "../sim/app.ts";
 import type { Goal } from "./goals.ts";

@@ -1,8 +1,4 @@
-/**
- * A hash table keyed by pairs of integers.
- *
- * @module
- */
+// A hash table keyed by pairs of integers.
 
 /** The value of a pair that was never set. */
 export const UNKNOWN = -1;

@@ -1,9 +1,5 @@
-/**
- * Permutes the node IDs in hosts and messages, for symmetry reduction. The protocol treats IDs as opaque, so permuted
- * states behave alike and only one of them needs to be explored.
- *
- * @module
- */
+// Permutes the node IDs in hosts and messages, for symmetry reduction. The protocol treats IDs as opaque, so permuted
+// states behave alike and only one of them needs to be explored.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";

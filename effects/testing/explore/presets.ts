@@ -1,8 +1,4 @@
-/**
- * Named explorations with known state counts.
- *
- * @module
- */
+// Named explorations with known state counts.
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { NODE_OPTIONS, type Options } from "../../../core/options.ts";

@@ -1,8 +1,4 @@
-/**
- * Writes a trace in the recording format of running nodes.
- *
- * @module
- */
+// Writes a trace in the recording format of running nodes.
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
 import type { Disk } from "../../runtime/disk/disk.ts";
 import { fileRecorder } from "../../replay/recording/file_recorder.ts";

@@ -1,13 +1,9 @@
-/**
- * A liveness check: from any state, after dropping all messages and without further faults, the cluster must be able to
- * elect a leader and apply a command on every node.
- *
- * The bounded search runs out of terms, so this check runs one fixed schedule instead: nodes campaign in turn, most
- * up-to-date log first, and messages arrive in order. It shows that recovery is possible, not that real timeouts
- * produce this schedule.
- *
- * @module
- */
+// A liveness check: from any state, after dropping all messages and without further faults, the cluster must be able to
+// elect a leader and apply a command on every node.
+//
+// The bounded search runs out of terms, so this check runs one fixed schedule instead: nodes campaign in turn, most
+// up-to-date log first, and messages arrive in order. It shows that recovery is possible, not that real timeouts
+// produce this schedule.
 import { proposal } from "../../../core/entry.ts";
 import { isPromised } from "../../../core/lease.ts";
 import type { Host } from "../../runtime/host/host.ts";

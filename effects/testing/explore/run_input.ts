@@ -1,8 +1,4 @@
-/**
- * Applies one input to a host from `runtime/host/`, checking invariants after each reducer step.
- *
- * @module
- */
+// Applies one input to a host from `runtime/host/`, checking invariants after each reducer step.
 import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import type { Entry, EntryId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * The breadth-first search: which states were found, and by which action each was reached.
- *
- * @module
- */
+// The breadth-first search: which states were found, and by which action each was reached.
 import { proposal } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -1,9 +1,5 @@
-/**
- * Verifies after a search that its two reductions, discarding stale messages and merging symmetric states, were sound
- * for the reducer under test. Both are checked on every host and message that the search encountered.
- *
- * @module
- */
+// Verifies after a search that its two reductions, discarding stale messages and merging symmetric states, were sound
+// for the reducer under test. Both are checked on every host and message that the search encountered.
 import type { PeerMessage } from "../../../core/message.ts";
 import { canonical } from "./canonical.ts";
 import { hostKey } from "./host_key.ts";

@@ -1,11 +1,7 @@
-/**
- * Encodes cluster states as short integer arrays and generates their successors.
- *
- * A state consists of the interned hosts, history and remaining budgets, followed by the messages in flight in
- * ascending order. With FIFO links, messages are sorted by link and then by send order.
- *
- * @module
- */
+// Encodes cluster states as short integer arrays and generates their successors.
+//
+// A state consists of the interned hosts, history and remaining budgets, followed by the messages in flight in
+// ascending order. With FIFO links, messages are sorted by link and then by send order.
 import type { Proposal } from "../../../core/entry.ts";
 import { makesPromises } from "../../../core/lease.ts";
 import { Violation } from "../../replay/check.ts";

@@ -1,8 +1,4 @@
-/**
- * Starts hosts for the model checker.
- *
- * @module
- */
+// Starts hosts for the model checker.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Outbox } from "../../../core/outbox.ts";

@@ -1,8 +1,4 @@
-/**
- * Symmetry reduction: states that differ only in node IDs share one canonical state.
- *
- * @module
- */
+// Symmetry reduction: states that differ only in node IDs share one canonical state.
 import type { ConfChange } from "../../../core/conf_change.ts";
 import { canonical } from "./canonical.ts";
 import type { Ghost } from "./ghost.ts";

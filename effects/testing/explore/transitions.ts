@@ -1,8 +1,4 @@
-/**
- * A memoized transition table. The reducer is pure, so each pair of interned host and input is computed only once.
- *
- * @module
- */
+// A memoized transition table. The reducer is pure, so each pair of interned host and input is computed only once.
 import type { PeerMessage } from "../../../core/message.ts";
 import { memoizedCanonical } from "./canonical.ts";
 import type { Host } from "../../runtime/host/host.ts";

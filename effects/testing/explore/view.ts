@@ -1,8 +1,4 @@
-/**
- * A state of an explored cluster, as invariants and goals see it.
- *
- * @module
- */
+// A state of an explored cluster, as invariants and goals see it.
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Budget } from "./bounds.ts";

@@ -1,8 +1,4 @@
-/**
- * The requests and responses of simulated clients.
- *
- * @module
- */
+// The requests and responses of simulated clients.
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { QueriedAt } from "../../runtime/node/state_machine.ts";
 

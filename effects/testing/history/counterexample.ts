@@ -1,8 +1,4 @@
-/**
- * Minimizes a non-linearizable history to a few conflicting operations.
- *
- * @module
- */
+// Minimizes a non-linearizable history to a few conflicting operations.
 import { isReadOnly, observedValue, type Value, withUnknownOutcome } from "./model.ts";
 import { isDone, isOpen, type Operation } from "./operation.ts";
 import { search } from "./search.ts";

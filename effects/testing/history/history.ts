@@ -1,8 +1,4 @@
-/**
- * Records client histories and converts them to and from JSON Lines.
- *
- * @module
- */
+// Records client histories and converts them to and from JSON Lines.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";

@@ -1,9 +1,5 @@
-/**
- * Checks linearizability (Herlihy and Wing): every operation must appear to take effect at one instant between its call
- * and its return.
- *
- * @module
- */
+// Checks linearizability (Herlihy and Wing): every operation must appear to take effect at one instant between its call
+// and its return.
 import { groupBy } from "../../runtime/group_by.ts";
 import { type Counterexample, findCounterexample } from "./counterexample.ts";
 import type { Operation } from "./operation.ts";

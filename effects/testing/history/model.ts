@@ -1,8 +1,4 @@
-/**
- * The sequential specification of a single key.
- *
- * @module
- */
+// The sequential specification of a single key.
 import type { Operation } from "./operation.ts";
 
 /** The value of a key; null if the key does not exist. */

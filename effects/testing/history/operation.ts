@@ -1,8 +1,4 @@
-/**
- * A key-value request and its response: one line of a history.
- *
- * @module
- */
+// A key-value request and its response: one line of a history.
 
 /** The kind of operation. `incr` increments a counter and `cas` is compare-and-set. */
 export type OperationName = "get" | "put" | "append" | "cas" | "delete" | "incr";

@@ -1,13 +1,9 @@
-/**
- * Searches for a linearization of the operations on one key: depth first (Wing and Gong), memoizing each pair of
- * linearized set and value (Lowe).
- *
- * Three rules prune the search. A read that matches the current value is linearized at once. A value that is still to
- * be observed is not overwritten unless it can be written again. An operation with an unknown outcome is used only if a
- * completed one needs it, and a state that used fewer of them subsumes one that used more.
- *
- * @module
- */
+// Searches for a linearization of the operations on one key: depth first (Wing and Gong), memoizing each pair of
+// linearized set and value (Lowe).
+//
+// Three rules prune the search. A read that matches the current value is linearized at once. A value that is still to
+// be observed is not overwritten unless it can be written again. An operation with an unknown outcome is used only if a
+// completed one needs it, and a state that used fewer of them subsumes one that used more.
 import {
   after,
   byteLength,

@@ -1,9 +1,5 @@
-/**
- * Checks the first paragraph of `explain` against the injected fault: it must name the nodes, the cause and the time,
- * and no other cause.
- *
- * @module
- */
+// Checks the first paragraph of `explain` against the injected fault: it must name the nodes, the cause and the time,
+// and no other cause.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";

@@ -1,8 +1,4 @@
-/**
- * The ground truth of an injected incident.
- *
- * @module
- */
+// The ground truth of an injected incident.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
 

@@ -1,9 +1,5 @@
-/**
- * Preloaded into an unmodified node to inject a slow disk, a wrong clock or invalid heartbeats. A file beside the
- * node's data directory controls the faults.
- *
- * @module
- */
+// Preloaded into an unmodified node to inject a slow disk, a wrong clock or invalid heartbeats. A file beside the
+// node's data directory controls the faults.
 import fs from "node:fs";
 import { OpenTcpTransport } from "../../runtime/transport/tcp/open_tcp_transport.ts";
 import { faultsFilePath, type MachineFaults, NO_FAULTS } from "./machine_faults.ts";

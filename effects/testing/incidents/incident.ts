@@ -1,8 +1,4 @@
-/**
- * A fault that is injected into real processes and that `explain` must find in their recordings.
- *
- * @module
- */
+// A fault that is injected into real processes and that `explain` must find in their recordings.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

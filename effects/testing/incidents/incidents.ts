@@ -1,8 +1,4 @@
-/**
- * The incidents that `explain` must diagnose in its first paragraph.
- *
- * @module
- */
+// The incidents that `explain` must diagnose in its first paragraph.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { cpSync, renameSync, rmSync } from "node:fs";

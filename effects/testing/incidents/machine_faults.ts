@@ -1,8 +1,4 @@
-/**
- * The control file of `faulty_machine.ts`.
- *
- * @module
- */
+// The control file of `faulty_machine.ts`.
 
 import type { NodeId } from "../../../core/entry.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Runs one incident on a cluster of recording processes.
- *
- * @module
- */
+// Runs one incident on a cluster of recording processes.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";

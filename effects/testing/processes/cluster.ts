@@ -1,8 +1,4 @@
-/**
- * A cluster of local node processes, with proxies that can partition or delay every link.
- *
- * @module
- */
+// A cluster of local node processes, with proxies that can partition or delay every link.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Splits a text stream into lines.
- *
- * @module
- */
+// Splits a text stream into lines.
 
 /** Splits text into lines. The last line needs no newline. */
 export class TextLineStream extends TransformStream<string, string> {

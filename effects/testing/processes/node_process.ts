@@ -1,8 +1,4 @@
-/**
- * A node in a child process that can be stopped, paused and killed.
- *
- * @module
- */
+// A node in a child process that can be stopped, paused and killed.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import { TextLineStream } from "./lines.ts";

@@ -1,11 +1,7 @@
-/**
- * Picks ports in advance, because nodes need each other's addresses at startup.
- *
- * A port is unbound until its node starts, and again while the node is down. To keep concurrent test runs from picking
- * it meanwhile, its owner listens on a second port that serves as its lock.
- *
- * @module
- */
+// Picks ports in advance, because nodes need each other's addresses at startup.
+//
+// A port is unbound until its node starts, and again while the node is down. To keep concurrent test runs from picking
+// it meanwhile, its owner listens on a second port that serves as its lock.
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 

@@ -1,11 +1,7 @@
-/**
- * A network whose links can be cut and slowed down: there is a proxy in front of each node.
- *
- * Every node gives its peers the address of its proxy, and listens at another one, which only the proxy knows. The sender is
- * read from the first frame of each connection, so each direction of a link can have its own faults.
- *
- * @module
- */
+// A network whose links can be cut and slowed down: there is a proxy in front of each node.
+//
+// Every node gives its peers the address of its proxy, and listens at another one, which only the proxy knows. The sender is
+// read from the first frame of each connection, so each direction of a link can have its own faults.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";

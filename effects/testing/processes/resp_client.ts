@@ -1,8 +1,4 @@
-/**
- * A small RESP client with pipelining and per-request deadlines.
- *
- * @module
- */
+// A small RESP client with pipelining and per-request deadlines.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

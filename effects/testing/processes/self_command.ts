@@ -1,8 +1,4 @@
-/**
- * Starts the raftfold CLI in a child process, whether it runs from source, JSR, a bundle or a compiled executable.
- *
- * @module
- */
+// Starts the raftfold CLI in a child process, whether it runs from source, JSR, a bundle or a compiled executable.
 import { BadInput } from "../../runtime/input/bad_input.ts";
 
 /** Whether a bundler has merged this module into another file. */

@@ -1,8 +1,4 @@
-/**
- * The application under simulation: a state machine and generators for client requests.
- *
- * @module
- */
+// The application under simulation: a state machine and generators for client requests.
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { StateMachine } from "../../runtime/node/state_machine.ts";
 import type { Random } from "../../runtime/random/random.ts";

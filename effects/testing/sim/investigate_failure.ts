@@ -1,8 +1,4 @@
-/**
- * Reruns a failed simulation with recorders and shrinks its plan.
- *
- * @module
- */
+// Reruns a failed simulation with recorders and shrinks its plan.
 import { RunRecording } from "./batch/recording.ts";
 import type { FailedRun, Smallest } from "./observe/describe.ts";
 import type { FailedOutcome, Failure, RunOutcome } from "./observe/outcome.ts";

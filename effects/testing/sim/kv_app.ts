@@ -1,9 +1,5 @@
-/**
- * RaftKV as a simulated application. Clients share a few keys, and their history is checked for linearizability without
- * consulting the log.
- *
- * @module
- */
+// RaftKV as a simulated application. Clients share a few keys, and their history is checked for linearizability without
+// consulting the log.
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { checkLinearizable } from "../history/linearizable.ts";
 import type { Operation, OperationRequest } from "../history/operation.ts";

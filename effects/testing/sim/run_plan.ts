@@ -1,8 +1,4 @@
-/**
- * Runs a plan: starts the cluster, runs clients under faults, heals the cluster and checks that it recovers.
- *
- * @module
- */
+// Runs a plan: starts the cluster, runs clients under faults, heals the cluster and checks that it recovers.
 import process from "node:process";
 import type { App } from "./app.ts";
 import { clientWorkload } from "./clients/workload.ts";

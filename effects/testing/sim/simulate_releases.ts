@@ -1,9 +1,5 @@
-/**
- * Tests a program that uses `replicate` or `runOnLeader`: deploys its releases to three simulated processes, under load,
- * crashes, pauses and partitions.
- *
- * @module
- */
+// Tests a program that uses `replicate` or `runOnLeader`: deploys its releases to three simulated processes, under load,
+// crashes, pauses and partitions.
 import { type Clock, wait } from "../../runtime/clock/clock.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
 import { type MemoryDisk, memoryDisk } from "../../runtime/disk/memory_disk.ts";

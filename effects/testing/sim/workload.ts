@@ -1,8 +1,4 @@
-/**
- * The interface between a simulated cluster and its workload: clients, further checks and recorders.
- *
- * @module
- */
+// The interface between a simulated cluster and its workload: clients, further checks and recorders.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Check, ClusterView, HostView } from "../../replay/check.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * A simulated cluster: hosts, network, clock, and the observer of all of them.
- *
- * @module
- */
+// A simulated cluster: hosts, network, clock, and the observer of all of them.
 import type { Configuration } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";

@@ -1,8 +1,4 @@
-/**
- * A generic test client that sends random reads and writes to random nodes.
- *
- * @module
- */
+// A generic test client that sends random reads and writes to random nodes.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Random } from "../../runtime/random/random.ts";

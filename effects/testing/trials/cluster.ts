@@ -1,8 +1,4 @@
-/**
- * The interface that lets the same fault-injection trial run on simulated nodes and on processes.
- *
- * @module
- */
+// The interface that lets the same fault-injection trial run on simulated nodes and on processes.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Describes fault events in English.
- *
- * @module
- */
+// Describes fault events in English.
 import type { NodeId } from "../../../core/entry.ts";
 import type { PlannedEvent, Target } from "./events.ts";
 

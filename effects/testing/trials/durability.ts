@@ -1,8 +1,4 @@
-/**
- * Checks that acknowledged writes survive, using keys to which a single client appends.
- *
- * @module
- */
+// Checks that acknowledged writes survive, using keys to which a single client appends.
 import type { Operation } from "../history/operation.ts";
 
 /**

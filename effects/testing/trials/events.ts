@@ -1,8 +1,4 @@
-/**
- * Generates a schedule of fault events from a seed.
- *
- * @module
- */
+// Generates a schedule of fault events from a seed.
 import type { Random } from "../../runtime/random/random.ts";
 import { randomStream } from "./random_stream.ts";
 import { FAULT_NAMES, type FaultName } from "./faults.ts";

@@ -1,8 +1,4 @@
-/**
- * Measures failover time: from `kill -9` of the leader to the first acknowledged write.
- *
- * @module
- */
+// Measures failover time: from `kill -9` of the leader to the first acknowledged write.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,9 +1,5 @@
-/**
- * The faults of trials and simulations. A rate is the mean number of events per minute; a probability ranges from 0 to
- * 1.
- *
- * @module
- */
+// The faults of trials and simulations. A rate is the mean number of events per minute; a probability ranges from 0 to
+// 1.
 
 /** Faults that apply to both simulated nodes and processes, in events per minute. */
 export interface ClusterFaults {

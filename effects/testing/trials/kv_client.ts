@@ -1,8 +1,4 @@
-/**
- * A RaftKV test client that records its operations in a history.
- *
- * @module
- */
+// A RaftKV test client that records its operations in a history.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Tracks the possibly overlapping faults on the links between nodes.
- *
- * @module
- */
+// Tracks the possibly overlapping faults on the links between nodes.
 import type { NodeId } from "../../../core/entry.ts";
 
 /** The state of one direction of a link. */

@@ -1,8 +1,4 @@
-/**
- * Injects the faults that apply to both processes and simulated nodes.
- *
- * @module
- */
+// Injects the faults that apply to both processes and simulated nodes.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import { describeEventAsSentence, groupOf } from "./describe_event.ts";

@@ -1,8 +1,4 @@
-/**
- * Polling and deadlines on an injected clock.
- *
- * @module
- */
+// Polling and deadlines on an injected clock.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Clock, wait } from "../../runtime/clock/clock.ts";

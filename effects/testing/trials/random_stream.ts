@@ -1,8 +1,4 @@
-/**
- * Independent random streams derived from one seed.
- *
- * @module
- */
+// Independent random streams derived from one seed.
 import { type Random, seededRandom } from "../../runtime/random/random.ts";
 
 /**

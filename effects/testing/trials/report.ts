@@ -1,8 +1,4 @@
-/**
- * The result of a fault-injection trial.
- *
- * @module
- */
+// The result of a fault-injection trial.
 import type { Verdict } from "../history/linearizable.ts";
 import type { Operation, OperationName } from "../history/operation.ts";
 import type { FaultName } from "./faults.ts";

@@ -1,9 +1,5 @@
-/**
- * Generates a trial's requests: reads and writes of shared keys with unique values, and appends to one private key per
- * client.
- *
- * @module
- */
+// Generates a trial's requests: reads and writes of shared keys with unique values, and appends to one private key per
+// client.
 import type { OperationName, OperationOutcome, OperationRequest } from "../history/operation.ts";
 import type { Random } from "../../runtime/random/random.ts";
 

@@ -1,8 +1,4 @@
-/**
- * One round of a trial: run clients under faults, heal the cluster and check the history.
- *
- * @module
- */
+// One round of a trial: run clients under faults, heal the cluster and check the history.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,9 +1,5 @@
-/**
- * A fault-injection trial: rounds of client load with crashes, pauses and network faults. After each round the cluster
- * must recover and the history must be linearizable.
- *
- * @module
- */
+// A fault-injection trial: rounds of client load with crashes, pauses and network faults. After each round the cluster
+// must recover and the history must be linearizable.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { groupBy } from "../../runtime/group_by.ts";

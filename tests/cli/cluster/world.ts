@@ -1,8 +1,4 @@
-/**
- * Runs real RaftKV nodes in this process, on loopback ports and in temporary directories.
- *
- * @module
- */
+// Runs real RaftKV nodes in this process, on loopback ports and in temporary directories.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Runs the CLI in a temporary directory with two recorded scenarios and modules for `--with` and `--check`.
- *
- * @module
- */
+// Runs the CLI in a temporary directory with two recorded scenarios and modules for `--with` and `--check`.
 import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
 import { linesOfRuns } from "../../../effects/replay/run/write_run.ts";

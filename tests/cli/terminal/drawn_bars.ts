@@ -1,8 +1,4 @@
-/**
- * A fake progress bar renderer whose clock advances on every read.
- *
- * @module
- */
+// A fake progress bar renderer whose clock advances on every read.
 import type { Bar, BarValues, Drawing } from "../../../effects/cli/terminal/drawing.ts";
 
 export type Drawn =

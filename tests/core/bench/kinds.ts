@@ -1,8 +1,4 @@
-/**
- * Benchmarks for each kind of step, starting from states of a healthy cluster.
- *
- * @module
- */
+// Benchmarks for each kind of step, starting from states of a healthy cluster.
 import * as O from "fp-ts/lib/Option.js";
 import { type Message, type Node, step } from "../../../core/mod.ts";
 import { record } from "./recorded_run.ts";

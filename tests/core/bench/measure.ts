@@ -1,15 +1,11 @@
-/**
- * Measures memory per step. `memory_bench.ts` runs it as a subprocess, because it needs V8 flags.
- *
- * Allocated bytes: the young generation is large enough to avoid any collection, so heap growth equals allocation. The
- * heap is sampled every 1,000 steps to detect an unexpected collection.
- *
- * Retained bytes: every state is stored in a preallocated array, and the heap is compared after full collections.
- *
- * Both use prerecorded messages and warmed-up code.
- *
- * @module
- */
+// Measures memory per step. `memory_bench.ts` runs it as a subprocess, because it needs V8 flags.
+//
+// Allocated bytes: the young generation is large enough to avoid any collection, so heap growth equals allocation. The
+// heap is sampled every 1,000 steps to detect an unexpected collection.
+//
+// Retained bytes: every state is stored in a preallocated array, and the heap is compared after full collections.
+//
+// Both use prerecorded messages and warmed-up code.
 import type { Node } from "../../../core/mod.ts";
 import { kinds, type Steps } from "./kinds.ts";
 import { record, replay, type Run } from "./recorded_run.ts";

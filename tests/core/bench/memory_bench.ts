@@ -1,9 +1,5 @@
-/**
- * Prints memory per step, then times the same runs: `deno bench -A tests/core/bench/memory_bench.ts`. See `measure.ts`
- * for the method.
- *
- * @module
- */
+// Prints memory per step, then times the same runs: `deno bench -A tests/core/bench/memory_bench.ts`. See `measure.ts`
+// for the method.
 import type { Figures } from "./measure.ts";
 import { record, replay } from "./recorded_run.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Records the inputs of a three-node run. Replaying them measures `step` alone, without a host.
- *
- * @module
- */
+// Records the inputs of a three-node run. Replaying them measures `step` alone, without a host.
 import * as E from "fp-ts/lib/Either.js";
 import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId, proposal, step } from "../../../core/mod.ts";
 

@@ -1,9 +1,5 @@
-/**
- * Actions on a simulated cluster. They are plain data, so that schedules can be generated, shrunk, printed and
- * replayed.
- *
- * @module
- */
+// Actions on a simulated cluster. They are plain data, so that schedules can be generated, shrunk, printed and
+// replayed.
 import type { ConfChange, OwnStatus } from "../../../core/mod.ts";
 
 /**

@@ -1,8 +1,4 @@
-/**
- * A canonical string form for comparing nodes, messages and outboxes, independent of their representation.
- *
- * @module
- */
+// A canonical string form for comparing nodes, messages and outboxes, independent of their representation.
 import { type Entry, Log } from "../../../core/mod.ts";
 
 /** Serializes a value with sorted fields. Only equal values give the same string. */

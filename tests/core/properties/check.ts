@@ -1,8 +1,4 @@
-/**
- * An invariant check that can also inspect the simulated disks and state machines.
- *
- * @module
- */
+// An invariant check that can also inspect the simulated disks and state machines.
 import type { Entry, Node, Outbox, PeerMessage, Snapshot } from "../../../core/mod.ts";
 import type { Stepped as SteppedNode } from "../../../effects/testing/invariants/mod.ts";
 import type { Action } from "./action.ts";

@@ -1,8 +1,4 @@
-/**
- * `step` is deterministic and total, and a refused message leaves the node unchanged.
- *
- * @module
- */
+// `step` is deterministic and total, and a refused message leaves the node unchanged.
 import { assert, assertEquals, AssertionError, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";

@@ -1,8 +1,4 @@
-/**
- * The state of a simulated state machine: a digest of everything that was applied.
- *
- * @module
- */
+// The state of a simulated state machine: a digest of everything that was applied.
 import type { Bytes, Entry } from "../../../core/mod.ts";
 
 /** The digest after one more entry. */

@@ -1,8 +1,4 @@
-/**
- * Counts notable events, to verify that the random schedules exercise the behavior that they claim to check.
- *
- * @module
- */
+// Counts notable events, to verify that the random schedules exercise the behavior that they claim to check.
 import * as O from "fp-ts/lib/Option.js";
 import { isConfChange, isJoint } from "../../../core/mod.ts";
 import { type Check, violated } from "./check.ts";

@@ -1,12 +1,8 @@
-/**
- * Checks the invariants after every step of random schedules, on one to seven nodes, with network faults, slow disks,
- * crashes, snapshots, leadership transfers, reads and configuration changes.
- *
- * A failing run is shrunk and printed step by step. `RAFTFOLD_RUNS` sets the runs per profile and `RAFTFOLD_SEED` the
- * seed.
- *
- * @module
- */
+// Checks the invariants after every step of random schedules, on one to seven nodes, with network faults, slow disks,
+// crashes, snapshots, leadership transfers, reads and configuration changes.
+//
+// A failing run is shrunk and printed step by step. `RAFTFOLD_RUNS` sets the runs per profile and `RAFTFOLD_SEED` the
+// seed.
 import { describe, it } from "@std/testing/bdd";
 import { assertEverythingHappened, countEvents, type EventCounts } from "./event_counts.ts";
 import { assertHolds, budget } from "./run.ts";

@@ -1,8 +1,4 @@
-/**
- * Wraps the in-memory host with a state digest and with the disk behavior that a `Setup` selects.
- *
- * @module
- */
+// Wraps the in-memory host with a state digest and with the disk behavior that a `Setup` selects.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import {

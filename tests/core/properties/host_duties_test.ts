@@ -1,9 +1,5 @@
-/**
- * Shows why the host contract has its rules. These scenarios fail if the host breaks a rule, even though the reducer
- * behaves like etcd-io/raft.
- *
- * @module
- */
+// Shows why the host contract has its rules. These scenarios fail if the host breaks a rule, even though the reducer
+// behaves like etcd-io/raft.
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { type ConfChange, NO_BYTES } from "../../../core/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * The reducer never mutates an existing node, message or outbox.
- *
- * @module
- */
+// The reducer never mutates an existing node, message or outbox.
 import { assert, assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";

@@ -1,8 +1,4 @@
-/**
- * Generators for arbitrary messages of every type.
- *
- * @module
- */
+// Generators for arbitrary messages of every type.
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import {

@@ -1,8 +1,4 @@
-/**
- * A simulated network that drops, duplicates, delays and reorders messages, but never forges or corrupts them.
- *
- * @module
- */
+// A simulated network that drops, duplicates, delays and reorders messages, but never forges or corrupts them.
 import type { NodeId, PeerMessage } from "../../../core/mod.ts";
 
 /** The maximum number of queued messages per receiver. The oldest are dropped first. */

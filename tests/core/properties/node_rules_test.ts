@@ -1,8 +1,4 @@
-/**
- * Checks the invariants in random schedules of clusters that run with the options of `startNode`.
- *
- * @module
- */
+// Checks the invariants in random schedules of clusters that run with the options of `startNode`.
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

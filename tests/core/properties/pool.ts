@@ -1,8 +1,4 @@
-/**
- * Sample nodes in every role, taken from seeded runs.
- *
- * @module
- */
+// Sample nodes in every role, taken from seeded runs.
 import fc from "fast-check";
 import type { Node, RoleName } from "../../../core/mod.ts";
 import { anySchedule } from "./schedule.ts";

@@ -1,8 +1,4 @@
-/**
- * Runs schedules and reports the failing one.
- *
- * @module
- */
+// Runs schedules and reports the failing one.
 import fc from "fast-check";
 import { AssertionError } from "@std/assert";
 import type { Action } from "./action.ts";

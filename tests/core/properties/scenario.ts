@@ -1,8 +1,4 @@
-/**
- * Scripted scenarios that need slow disks or state machines. Other scenarios use the public test cluster.
- *
- * @module
- */
+// Scripted scenarios that need slow disks or state machines. Other scenarios use the public test cluster.
 import { AssertionError } from "@std/assert";
 import { entryAt, type MessageType, type NodeId, type PeerMessage, proposal } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";

@@ -1,9 +1,5 @@
-/**
- * Generates random schedules. Each uses a profile that favors a few actions, because uniform choices rarely produce the
- * combinations that expose a bug.
- *
- * @module
- */
+// Generates random schedules. Each uses a profile that favors a few actions, because uniform choices rarely produce the
+// combinations that expose a bug.
 import fc from "fast-check";
 import { type Change, type ConfChange, NO_BYTES } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";

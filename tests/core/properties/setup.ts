@@ -1,8 +1,4 @@
-/**
- * The parameters of a simulated cluster.
- *
- * @module
- */
+// The parameters of a simulated cluster.
 import type { Entry, Options } from "../../../core/mod.ts";
 
 /** A cluster's size, options and host behavior. */

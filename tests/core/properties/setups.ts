@@ -1,8 +1,4 @@
-/**
- * Generators for random cluster setups.
- *
- * @module
- */
+// Generators for random cluster setups.
 import fc from "fast-check";
 import { NODE_OPTIONS, type Options } from "../../../core/mod.ts";
 import type { Setup } from "./setup.ts";

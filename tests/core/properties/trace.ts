@@ -1,8 +1,4 @@
-/**
- * Traces a run: each action, each message and the node's state afterwards.
- *
- * @module
- */
+// Traces a run: each action, each message and the node's state afterwards.
 import type { Node, Outbox } from "../../../core/mod.ts";
 import { describeMessage, position } from "../../../effects/replay/timeline/describe.ts";
 import { describeAction } from "./action.ts";

@@ -1,9 +1,5 @@
-/**
- * A deterministic cluster for property tests. Unlike in the public test cluster, actions also decide when each write
- * becomes durable and when each entry is applied.
- *
- * @module
- */
+// A deterministic cluster for property tests. Unlike in the public test cluster, actions also decide when each write
+// becomes durable and when each entry is applied.
 import {
   type ConfChange,
   type Entry,

@@ -1,8 +1,4 @@
-/**
- * Runs the commands of a transcript.
- *
- * @module
- */
+// Runs the commands of a transcript.
 import { Arguments } from "./commands/arguments.ts";
 import type { Commands } from "./commands/command.ts";
 import { INPUT_COMMANDS } from "./commands/inputs.ts";

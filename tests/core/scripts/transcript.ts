@@ -1,22 +1,18 @@
-/**
- * Transcripts: commands and what they print, in one file that reads from top to bottom.
- *
- * ```text
- * # What the transcript shows, and where the paper says so.
- *
- * > a command
- * what it prints, line by line
- *
- * > a command that prints nothing
- * > another command
- * what it prints
- * ```
- *
- * Lines that begin with `#` are comments, lines that begin with `>` are commands; every other line that is not empty is
- * the output of the command above it. An empty line follows every output.
- *
- * @module
- */
+// Transcripts: commands and what they print, in one file that reads from top to bottom.
+//
+// ```text
+// # What the transcript shows, and where the paper says so.
+//
+// > a command
+// what it prints, line by line
+//
+// > a command that prints nothing
+// > another command
+// what it prints
+// ```
+//
+// Lines that begin with `#` are comments, lines that begin with `>` are commands; every other line that is not empty is
+// the output of the command above it. An empty line follows every output.
 
 /** Runs a command and returns its output. */
 export type Run = (line: string) => readonly string[];

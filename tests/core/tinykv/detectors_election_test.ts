@@ -1,8 +1,4 @@
-/**
- * Tests for election bugs (§5.1, §5.2, §5.4.1) that TinyKV's own tests miss.
- *
- * @module
- */
+// Tests for election bugs (§5.1, §5.2, §5.4.1) that TinyKV's own tests miss.
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

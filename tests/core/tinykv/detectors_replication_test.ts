@@ -1,9 +1,5 @@
-/**
- * Tests for bugs in replication (§5.3, §7), configuration changes (§6) and leadership transfer (thesis §3.10) that
- * TinyKV's own tests miss.
- *
- * @module
- */
+// Tests for bugs in replication (§5.3, §7), configuration changes (§6) and leadership transfer (thesis §3.10) that
+// TinyKV's own tests miss.
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

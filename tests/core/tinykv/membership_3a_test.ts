@@ -1,8 +1,4 @@
-/**
- * TinyKV's part 3A: changes of the configuration (§6).
- *
- * @module
- */
+// TinyKV's part 3A: changes of the configuration (§6).
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";

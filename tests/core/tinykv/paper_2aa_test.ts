@@ -1,9 +1,5 @@
-/**
- * TinyKV's `raft_paper_test.go`, part 2AA: leader election (§5.1, §5.2). Node 1 of {1, 2, 3} with ten ticks to an
- * election and one to a heartbeat, unless said otherwise.
- *
- * @module
- */
+// TinyKV's `raft_paper_test.go`, part 2AA: leader election (§5.1, §5.2). Node 1 of {1, 2, 3} with ten ticks to an
+// election and one to a heartbeat, unless said otherwise.
 import { assert, assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,9 +1,5 @@
-/**
- * TinyKV's `raft_paper_test.go`, part 2AB: log replication (§5.3, §5.4). Node 1 of {1, 2, 3} with ten ticks to an election
- * and one to a heartbeat, unless said otherwise.
- *
- * @module
- */
+// TinyKV's `raft_paper_test.go`, part 2AB: log replication (§5.3, §5.4). Node 1 of {1, 2, 3} with ten ticks to an election
+// and one to a heartbeat, unless said otherwise.
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

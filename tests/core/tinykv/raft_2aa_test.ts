@@ -1,8 +1,4 @@
-/**
- * TinyKV's `raft_test.go`, part 2AA: elections in small networks (§5.2).
- *
- * @module
- */
+// TinyKV's `raft_test.go`, part 2AA: elections in small networks (§5.2).
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * TinyKV's `rawnode_test.go`, part 2AC: the `Ready` interface.
- *
- * @module
- */
+// TinyKV's `rawnode_test.go`, part 2AC: the `Ready` interface.
 import { assert, assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * TinyKV's part 2C: snapshots and log compaction (§7).
- *
- * @module
- */
+// TinyKV's part 2C: snapshots and log compaction (§7).
 import { assert, assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * TinyKV's part 3A: leadership transfer (thesis §3.10) among three running nodes, with node 1 as the leader.
- *
- * @module
- */
+// TinyKV's part 3A: leadership transfer (thesis §3.10) among three running nodes, with node 1 as the leader.
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";

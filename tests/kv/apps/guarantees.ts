@@ -1,8 +1,4 @@
-/**
- * Checks the guarantees that applications rely on, and returns the violations.
- *
- * @module
- */
+// Checks the guarantees that applications rely on, and returns the violations.
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { type Library, LIMIT, type Limiter, type Locker, type ValueStore } from "./libraries.ts";
 import { duringOutages, type Step, type Store } from "./outages.ts";

@@ -1,8 +1,4 @@
-/**
- * Redis libraries in their default configuration, behind minimal interfaces.
- *
- * @module
- */
+// Redis libraries in their default configuration, behind minimal interfaces.
 import type { Redis } from "ioredis";
 
 /** Keeps sessions or cached values. */

@@ -1,8 +1,4 @@
-/**
- * Runs a workload through failovers of RaftKV or Redis.
- *
- * @module
- */
+// Runs a workload through failovers of RaftKV or Redis.
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";

@@ -1,8 +1,4 @@
-/**
- * Python's libraries for Redis: `pip install -r tests/kv/apps/requirements.txt`.
- *
- * @module
- */
+// Python's libraries for Redis: `pip install -r tests/kv/apps/requirements.txt`.
 import { fileURLToPath } from "node:url";
 import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
 import { run } from "../redis/real_clients.ts";

@@ -1,8 +1,4 @@
-/**
- * Job queues lose no acknowledged job while the leader is killed three times.
- *
- * @module
- */
+// Job queues lose no acknowledged job while the leader is killed three times.
 import { assertEquals, assertGreaterOrEqual } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";

@@ -1,12 +1,8 @@
-/**
- * Measures scripts, BullMQ and large collections on an empty RaftKV or Redis server at a loopback port.
- *
- * ```sh
- * deno run -A tests/kv/apps/throughput.ts PORT [scripts] [bullmq] [collections]
- * ```
- *
- * @module
- */
+// Measures scripts, BullMQ and large collections on an empty RaftKV or Redis server at a loopback port.
+//
+// ```sh
+// deno run -A tests/kv/apps/throughput.ts PORT [scripts] [bullmq] [collections]
+// ```
 import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
 

@@ -1,8 +1,4 @@
-/**
- * Replicas reach byte-identical states.
- *
- * @module
- */
+// Replicas reach byte-identical states.
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { fileURLToPath } from "node:url";

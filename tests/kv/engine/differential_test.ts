@@ -1,8 +1,4 @@
-/**
- * Compares RaftKV with redis-server 7.0 on seeded random requests.
- *
- * @module
- */
+// Compares RaftKV with redis-server 7.0 on seeded random requests.
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { times } from "../../long.ts";

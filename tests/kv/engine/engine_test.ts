@@ -1,8 +1,4 @@
-/**
- * What Redis cannot serve as a reference for: limits, costs, cleanup and replicated session state.
- *
- * @module
- */
+// What Redis cannot serve as a reference for: limits, costs, cleanup and replicated session state.
 import { assert, assertEquals, assertGreater, assertLess, assertMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { spy, stub } from "@std/testing/mock";

@@ -1,8 +1,4 @@
-/**
- * The replicated limits on a request.
- *
- * @module
- */
+// The replicated limits on a request.
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { fromLatin1 } from "../../../effects/kv/engine/words.ts";

@@ -1,8 +1,4 @@
-/**
- * Prints the digest after the seeded workload. It runs in Deno, Node and Bun.
- *
- * @module
- */
+// Prints the digest after the seeded workload. It runs in Deno, Node and Bun.
 import { Replica } from "./replica.ts";
 import { workload } from "./workload.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Generates requests from the syntax of each command, so a new command is covered without further work.
- *
- * @module
- */
+// Generates requests from the syntax of each command, so a new command is covered without further work.
 import { DATA_COMMANDS } from "../../../effects/kv/commands/mod.ts";
 import type { Argument } from "../../../effects/kv/engine/command_table.ts";
 import type { DataCommand } from "../../../effects/kv/engine/context.ts";

@@ -1,8 +1,4 @@
-/**
- * One state machine, driven directly with Redis requests.
- *
- * @module
- */
+// One state machine, driven directly with Redis requests.
 import type { Call } from "../../../effects/kv/engine/call.ts";
 import { forProtocol, type RespReply } from "../../../effects/kv/engine/reply.ts";
 import { asLatin1, fromLatin1 } from "../../../effects/kv/engine/words.ts";

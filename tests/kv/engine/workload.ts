@@ -1,8 +1,4 @@
-/**
- * A seeded workload whose final state must be identical on every replica, in every runtime.
- *
- * @module
- */
+// A seeded workload whose final state must be identical on every replica, in every runtime.
 import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import { KEYED_COMMANDS, RandomRequests } from "./random_requests.ts";
 import { callOf } from "./replica.ts";

@@ -1,8 +1,4 @@
-/**
- * Starts HTTP servers for tests and sends requests to them.
- *
- * @module
- */
+// Starts HTTP servers for tests and sends requests to them.
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import {

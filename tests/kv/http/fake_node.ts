@@ -1,8 +1,4 @@
-/**
- * A fake node for HTTP tests: an in-memory state machine with injectable failures.
- *
- * @module
- */
+// A fake node for HTTP tests: an in-memory state machine with injectable failures.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

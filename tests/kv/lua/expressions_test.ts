@@ -1,8 +1,4 @@
-/**
- * Runs each line of `expressions.txt` as a script on RaftKV and on redis-server.
- *
- * @module
- */
+// Runs each line of `expressions.txt` as a script on RaftKV and on redis-server.
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { hasRedis, withBothServers } from "../redis/real_clients.ts";

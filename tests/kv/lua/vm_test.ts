@@ -1,9 +1,5 @@
-/**
- * The results and costs of Lua's instructions. A log entry that ran into a limit must do so again when it is replayed,
- * so the costs below may change only with a new cluster version.
- *
- * @module
- */
+// The results and costs of Lua's instructions. A log entry that ran into a limit must do so again when it is replayed,
+// so the costs below may change only with a new cluster version.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { Replica } from "../engine/replica.ts";

@@ -1,8 +1,4 @@
-/**
- * The command and reply codecs.
- *
- * @module
- */
+// The command and reply codecs.
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";

@@ -1,8 +1,4 @@
-/**
- * Key expiry, on both stores.
- *
- * @module
- */
+// Key expiry, on both stores.
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type KvCommand, kvStateMachine, type KvStore, memoryStore } from "../../../effects/kv/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Decimal numbers.
- *
- * @module
- */
+// Decimal numbers.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { addDecimals, formatDecimal, parseDecimal } from "../../../effects/kv/machine/decimal.ts";

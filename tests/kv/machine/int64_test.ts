@@ -1,8 +1,4 @@
-/**
- * Parsing and formatting of 64-bit integers.
- *
- * @module
- */
+// Parsing and formatting of 64-bit integers.
 import { assertEquals } from "@std/assert";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * The semantics of typed commands and queries.
- *
- * @module
- */
+// The semantics of typed commands and queries.
 import { clearImmediate, setImmediate } from "node:timers";
 import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";

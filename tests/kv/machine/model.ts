@@ -1,8 +1,4 @@
-/**
- * A reference model of the typed commands, on plain maps.
- *
- * @module
- */
+// A reference model of the typed commands, on plain maps.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/mod.ts";
 import { bytes } from "../../bytes.ts";

@@ -1,8 +1,4 @@
-/**
- * The throttling of read bursts.
- *
- * @module
- */
+// The throttling of read bursts.
 import { assertEquals, assertRejects } from "@std/assert";
 import { ReadThrottle } from "../../../effects/kv/machine/read_throttle.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * The counted B+tree, compared with an array.
- *
- * @module
- */
+// The counted B+tree, compared with an array.
 import { assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { asLatin1, fromLatin1 } from "../../../effects/kv/engine/words.ts";

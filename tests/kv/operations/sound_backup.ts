@@ -1,8 +1,4 @@
-/**
- * Builds valid backup files.
- *
- * @module
- */
+// Builds valid backup files.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";

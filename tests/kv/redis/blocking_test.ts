@@ -1,8 +1,4 @@
-/**
- * Blocking pops and reads.
- *
- * @module
- */
+// Blocking pops and reads.
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { callOf } from "../engine/replica.ts";

@@ -1,8 +1,4 @@
-/**
- * Reading, writing, backpressure and shutdown of connections, on fake sockets.
- *
- * @module
- */
+// Reading, writing, backpressure and shutdown of connections, on fake sockets.
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";

@@ -1,8 +1,4 @@
-/**
- * Real clients: redis-cli, redis-benchmark, ioredis and node-redis.
- *
- * @module
- */
+// Real clients: redis-cli, redis-benchmark, ioredis and node-redis.
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { splitAddress } from "../../../effects/kv/redis/address.ts";

@@ -1,8 +1,4 @@
-/**
- * Commands that differ from Redis or exist only in RaftKV.
- *
- * @module
- */
+// Commands that differ from Redis or exist only in RaftKV.
 import {
   assert,
   assertArrayIncludes,

@@ -1,8 +1,4 @@
-/**
- * Error replies, and whether they say that a request was executed.
- *
- * @module
- */
+// Error replies, and whether they say that a request was executed.
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { advertisedBy } from "../../../effects/kv/redis/address.ts";

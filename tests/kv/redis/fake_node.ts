@@ -1,8 +1,4 @@
-/**
- * A fake node: a real state machine without Raft, with injectable delays and failures.
- *
- * @module
- */
+// A fake node: a real state machine without Raft, with injectable delays and failures.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Either } from "fp-ts/lib/Either.js";

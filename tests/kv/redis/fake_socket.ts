@@ -1,8 +1,4 @@
-/**
- * Fake sockets and listeners.
- *
- * @module
- */
+// Fake sockets and listeners.
 import type { Bytes } from "../../../core/entry.ts";
 import type { AcceptedSocket, Listener } from "../../../effects/kv/redis/acceptor.ts";
 import { bytes, characters } from "./test_client.ts";

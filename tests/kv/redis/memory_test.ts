@@ -1,8 +1,4 @@
-/**
- * The server's side of the memory limits.
- *
- * @module
- */
+// The server's side of the memory limits.
 import { assertEquals, assertLess, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";

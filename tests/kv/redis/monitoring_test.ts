@@ -1,8 +1,4 @@
-/**
- * What exporters and GUIs ask for.
- *
- * @module
- */
+// What exporters and GUIs ask for.
 import { assertEquals, assertMatch } from "@std/assert";
 import { ask, Setup } from "./setup.ts";
 

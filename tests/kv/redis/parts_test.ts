@@ -1,8 +1,4 @@
-/**
- * Integers, globs, addresses and passwords.
- *
- * @module
- */
+// Integers, globs, addresses and passwords.
 import { assert, assertEquals, assertFalse } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { literalPrefix, matchesGlob } from "../../../effects/kv/engine/glob.ts";

@@ -1,8 +1,4 @@
-/**
- * The ordering and concurrency limits of one connection's requests.
- *
- * @module
- */
+// The ordering and concurrency limits of one connection's requests.
 import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { ReplyOrder } from "../../../effects/kv/redis/reply_order.ts";

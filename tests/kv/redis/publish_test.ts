@@ -1,8 +1,4 @@
-/**
- * Publish and subscribe.
- *
- * @module
- */
+// Publish and subscribe.
 import { assertEquals, assertMatch } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { respServer } from "../../../effects/kv/redis/mod.ts";

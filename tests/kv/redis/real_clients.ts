@@ -1,8 +1,4 @@
-/**
- * Runs redis-server and its tools (Debian packages redis-server and redis-tools).
- *
- * @module
- */
+// Runs redis-server and its tools (Debian packages redis-server and redis-tools).
 import { freeAddresses } from "../../ports.ts";
 import { runsLongTests } from "../../long.ts";
 import { respServer } from "../../../effects/kv/redis/server.ts";

@@ -1,8 +1,4 @@
-/**
- * Replies recorded from redis-server 7.0.15. Each scenario starts with an empty database.
- *
- * @module
- */
+// Replies recorded from redis-server 7.0.15. Each scenario starts with an empty database.
 
 /** Inline commands and their replies, in Latin-1, with CRLF shortened to LF and the final one omitted. */
 export interface Scenario {

@@ -1,8 +1,4 @@
-/**
- * Runs the recorded scenarios on RaftKV, and on redis-server if it is installed.
- *
- * @module
- */
+// Runs the recorded scenarios on RaftKV, and on redis-server if it is installed.
 import { assertEquals } from "@std/assert";
 import { type Scenario, SCENARIOS } from "./redis_scenarios.ts";
 import { startRedis, withProgram } from "./real_clients.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks docs/reference/redis.md against the code.
- *
- * @module
- */
+// Checks docs/reference/redis.md against the code.
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { allCommands } from "../../../effects/kv/redis/all_commands.ts";

@@ -1,8 +1,4 @@
-/**
- * Rejected databases and unsupported commands.
- *
- * @module
- */
+// Rejected databases and unsupported commands.
 import { assertEquals, assertMatch } from "@std/assert";
 import { TestClient } from "./test_client.ts";
 

@@ -1,8 +1,4 @@
-/**
- * RESP encoding.
- *
- * @module
- */
+// RESP encoding.
 import { assertEquals, assertStrictEquals } from "@std/assert";
 import { bulk, error, integer, line, list, NIL, OK, type RespReply, text } from "../../../effects/kv/engine/reply.ts";
 import { ReplyWriter } from "../../../effects/kv/redis/reply_writer.ts";

@@ -1,8 +1,4 @@
-/**
- * The request parser, with valid and invalid input split at any position.
- *
- * @module
- */
+// The request parser, with valid and invalid input split at any position.
 import { assert, assertEquals, assertGreater, assertLessOrEqual, assertStrictEquals, equal } from "@std/assert";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Lua scripts, sent through the server.
- *
- * @module
- */
+// Lua scripts, sent through the server.
 import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { longTest } from "../../long.ts";
 import { startRedis, withProgram } from "./real_clients.ts";

@@ -1,8 +1,4 @@
-/**
- * The server on real sockets.
- *
- * @module
- */
+// The server on real sockets.
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * A server on fake sockets.
- *
- * @module
- */
+// A server on fake sockets.
 import { Acceptor } from "../../../effects/kv/redis/acceptor.ts";
 import type { RespServerOptions } from "../../../effects/kv/redis/mod.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * A client wired directly to a request handler, without a socket.
- *
- * @module
- */
+// A client wired directly to a request handler, without a socket.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { setImmediate } from "node:timers";

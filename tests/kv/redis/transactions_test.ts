@@ -1,8 +1,4 @@
-/**
- * MULTI, EXEC and WATCH.
- *
- * @module
- */
+// MULTI, EXEC and WATCH.
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Scripts, transactions and cursors across nodes and across a rolling upgrade.
- *
- * @module
- */
+// Scripts, transactions and cursors across nodes and across a rolling upgrade.
 import { assertEquals, assertMatch } from "@std/assert";
 import { beforeAll, describe, it } from "@std/testing/bdd";
 import { fromLatin1 } from "../../../effects/kv/engine/words.ts";

@@ -1,8 +1,4 @@
-/**
- * Valid requests that would exhaust a node, against a process with the smallest memory budget.
- *
- * @module
- */
+// Valid requests that would exhaust a node, against a process with the smallest memory budget.
 import { assert, assertEquals } from "@std/assert";
 import { Redis } from "ioredis";
 import { fileURLToPath } from "node:url";

@@ -1,8 +1,4 @@
-/**
- * Store benchmarks: `deno run -A tests/kv/store/kv_bench.ts [ROWS] [VALUE_BYTES]`.
- *
- * @module
- */
+// Store benchmarks: `deno run -A tests/kv/store/kv_bench.ts [ROWS] [VALUE_BYTES]`.
 import * as E from "fp-ts/lib/Either.js";
 import {
   type KvCommand,

@@ -1,8 +1,4 @@
-/**
- * Helpers shared by the RaftKV tests.
- *
- * @module
- */
+// Helpers shared by the RaftKV tests.
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Simulated crashes of the memory store.
- *
- * @module
- */
+// Simulated crashes of the memory store.
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { kvStateMachine, type MemoryStore, memoryStore, StoreFailure } from "../../../effects/kv/mod.ts";
 import { bytes } from "../../bytes.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks memtables against a plain map.
- *
- * @module
- */
+// Checks memtables against a plain map.
 import { assert, assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/assert";
 import fc from "fast-check";
 import type { Bytes } from "../../../core/mod.ts";

@@ -1,9 +1,5 @@
-/**
- * Emulates the quirks of `node:sqlite` in Node 22.5: `get` returns a row of nulls for a missing row, `iterate` does not
- * exist, and an empty buffer is bound as NULL.
- *
- * @module
- */
+// Emulates the quirks of `node:sqlite` in Node 22.5: `get` returns a row of nulls for a missing row, `iterate` does not
+// exist, and an empty buffer is bound as NULL.
 import { DatabaseSync, type SQLInputValue, StatementSync } from "node:sqlite";
 import { assertEquals, assertThrows } from "@std/assert";
 import { ReadingConnection } from "../../../effects/kv/store/sqlite/reading_connection.ts";

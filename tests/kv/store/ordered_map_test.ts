@@ -1,8 +1,4 @@
-/**
- * Checks the ordered map and its copies against a sorted plain map.
- *
- * @module
- */
+// Checks the ordered map and its copies against a sorted plain map.
 import { assertEquals } from "@std/assert";
 import fc from "fast-check";
 import { OrderedMap } from "../../../effects/kv/store/ordered_map.ts";

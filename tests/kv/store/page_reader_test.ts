@@ -1,8 +1,4 @@
-/**
- * Snapshot pages must be sorted whatever order SQLite concatenates rows in.
- *
- * @module
- */
+// Snapshot pages must be sorted whatever order SQLite concatenates rows in.
 import { DatabaseSync } from "node:sqlite";
 import { assertEquals } from "@std/assert";
 import { isInOrder, type Page, pagesOf } from "../../../effects/kv/store/sqlite/page_reader.ts";

@@ -1,8 +1,4 @@
-/**
- * Encoding and decoding of the snapshot stream.
- *
- * @module
- */
+// Encoding and decoding of the snapshot stream.
 import { assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import type { Bytes } from "../../../core/mod.ts";

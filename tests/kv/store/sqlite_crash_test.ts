@@ -1,8 +1,4 @@
-/**
- * Crash recovery of the SQLite store.
- *
- * @module
- */
+// Crash recovery of the SQLite store.
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Bytes } from "../../../core/mod.ts";
 import { type KvCommand, kvStateMachine, type SqliteStore, StoreFailure } from "../../../effects/kv/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Restoring a snapshot into the SQLite store.
- *
- * @module
- */
+// Restoring a snapshot into the SQLite store.
 import { assertEquals, assertRejects } from "@std/assert";
 import type { Bytes } from "../../../core/mod.ts";
 import { kvStateMachine, memoryStore, StoreFailure } from "../../../effects/kv/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * File handling and failure modes of the SQLite store.
- *
- * @module
- */
+// File handling and failure modes of the SQLite store.
 import { assert, assertEquals, assertGreater, assertRejects, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

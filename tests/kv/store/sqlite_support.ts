@@ -1,8 +1,4 @@
-/**
- * SQLite stores in folders that are removed after a test.
- *
- * @module
- */
+// SQLite stores in folders that are removed after a test.
 import type { Bytes } from "../../../core/mod.ts";
 import { type SqliteStore, sqliteStore, type SqliteStoreOptions } from "../../../effects/kv/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";

@@ -1,8 +1,4 @@
-/**
- * The contract that both stores share, checked against a model.
- *
- * @module
- */
+// The contract that both stores share, checked against a model.
 import { assert, assertEquals, assertGreater, assertRejects, equal } from "@std/assert";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";

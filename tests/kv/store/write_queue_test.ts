@@ -1,8 +1,4 @@
-/**
- * Backpressure in the SQLite store's flush queue.
- *
- * @module
- */
+// Backpressure in the SQLite store's flush queue.
 import { assertEquals } from "@std/assert";
 import { Memtables } from "../../../effects/kv/store/sqlite/memtables.ts";
 import { WriteQueue } from "../../../effects/kv/store/sqlite/write_queue.ts";

@@ -1,10 +1,6 @@
-/**
- * Measures the CPU time, wall time and memory of `explain` on a long recording.
- *
- *     deno run -A tests/replay/findings/measure.ts [steps]
- *
- * @module
- */
+// Measures the CPU time, wall time and memory of `explain` on a long recording.
+//
+//     deno run -A tests/replay/findings/measure.ts [steps]
 import { ROOT } from "../../cli/replay/command_line.ts";
 import { steadyCluster } from "../recording/steady_cluster.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Records simulated clusters and diagnoses the recordings.
- *
- * @module
- */
+// Records simulated clusters and diagnoses the recordings.
 import { assertEquals } from "@std/assert";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";

@@ -1,8 +1,4 @@
-/**
- * Prints the reducer's messages as a Go program would log them.
- *
- * @module
- */
+// Prints the reducer's messages as a Go program would log them.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, Message, NodeId, Proposal } from "../../../core/mod.ts";
 

@@ -1,9 +1,5 @@
-/**
- * Recordings from each format version must stay readable. Those of 1.0 cannot be regenerated; `UPDATE=1 deno test -A
- * tests/replay/recording/golden_test.ts` writes those of the newest version.
- *
- * @module
- */
+// Recordings from each format version must stay readable. Those of 1.0 cannot be regenerated; `UPDATE=1 deno test -A
+// tests/replay/recording/golden_test.ts` writes those of the newest version.
 import { fileURLToPath } from "node:url";
 import { assertEquals, assertGreater } from "@std/assert";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";

@@ -1,8 +1,4 @@
-/**
- * A host whose disk and state machine finish at once, and which reports every step.
- *
- * @module
- */
+// A host whose disk and state machine finish at once, and which reports every step.
 import { type Message, type Node, type Outbox, step } from "../../../core/mod.ts";
 import { drainHost, type Host, idsOf, tell } from "../../../effects/runtime/host/host.ts";
 

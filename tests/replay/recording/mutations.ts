@@ -1,8 +1,4 @@
-/**
- * Enumerates single-field mutations of a value, each of which a hash must detect.
- *
- * @module
- */
+// Enumerates single-field mutations of a value, each of which a hash must detect.
 import * as O from "fp-ts/lib/Option.js";
 import { Log, NO_BYTES } from "../../../core/mod.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Generates reference runs of nodes, from each start to the next, and records them.
- *
- * @module
- */
+// Generates reference runs of nodes, from each start to the next, and records them.
 import fc from "fast-check";
 import { bootstrap, DEFAULT_OPTIONS, type Node, type NodeId, type Outbox, proposal } from "../../../core/mod.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";

@@ -1,11 +1,7 @@
-/**
- * What recording costs for each step, and how fast a recording is replayed: `deno run -A tests/replay/recording/recording_bench.ts`.
- *
- * Three nodes replicate payloads of 64 bytes, one at a time and 64 at once. Only the leader is recorded, on a disk that
- * forgets everything, so that the recorder alone is measured.
- *
- * @module
- */
+// What recording costs for each step, and how fast a recording is replayed: `deno run -A tests/replay/recording/recording_bench.ts`.
+//
+// Three nodes replicate payloads of 64 bytes, one at a time and 64 at once. Only the leader is recorded, on a disk that
+// forgets everything, so that the recorder alone is measured.
 import process from "node:process";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

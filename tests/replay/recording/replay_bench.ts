@@ -1,11 +1,7 @@
-/**
- * Measures the CPU time to read and replay recordings, compared with `JSON.parse` alone, and the time and memory of a
- * long timeline. Three nodes replicate 64-byte payloads and compact periodically.
- *
- * `deno run -A --v8-flags=--expose-gc tests/replay/recording/replay_bench.ts [STEPS]`
- *
- * @module
- */
+// Measures the CPU time to read and replay recordings, compared with `JSON.parse` alone, and the time and memory of a
+// long timeline. Three nodes replicate 64-byte payloads and compact periodically.
+//
+// `deno run -A --v8-flags=--expose-gc tests/replay/recording/replay_bench.ts [STEPS]`
 import process from "node:process";
 import * as E from "fp-ts/lib/Either.js";
 import type { Node } from "../../../core/mod.ts";

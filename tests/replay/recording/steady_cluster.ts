@@ -1,8 +1,4 @@
-/**
- * Deterministic recordings of any length, from a fault-free cluster of bare reducers. Used by benchmarks.
- *
- * @module
- */
+// Deterministic recordings of any length, from a fault-free cluster of bare reducers. Used by benchmarks.
 import { bootstrap, type Bytes, type Message, type NodeId, options, proposal } from "../../../core/mod.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";

@@ -1,10 +1,6 @@
-/**
- * Measures `replay` on a generated log: `deno run -A tests/replay/safety/measure.ts LINES [text|json|native]`.
- *
- * Three nodes replicate one command at a time, and the leader changes every 200 commands.
- *
- * @module
- */
+// Measures `replay` on a generated log: `deno run -A tests/replay/safety/measure.ts LINES [text|json|native]`.
+//
+// Three nodes replicate one command at a time, and the leader changes every 200 commands.
 import process from "node:process";
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, proposal } from "../../../core/mod.ts";
 import { main } from "../../../effects/cli.ts";

@@ -1,8 +1,4 @@
-/**
- * Recorded cluster runs with random faults.
- *
- * @module
- */
+// Recorded cluster runs with random faults.
 import fc from "fast-check";
 import type { Message, Node, NodeId } from "../../../core/mod.ts";
 import { type Reducer, type Run, runOf } from "../../../effects/replay/run/run.ts";

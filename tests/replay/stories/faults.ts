@@ -1,8 +1,4 @@
-/**
- * Reducers with one injected bug each, for the replay tools to find.
- *
- * @module
- */
+// Reducers with one injected bug each, for the replay tools to find.
 import * as O from "fp-ts/lib/Option.js";
 import {
   type Effect,

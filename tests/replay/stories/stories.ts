@@ -1,8 +1,4 @@
-/**
- * Short recorded scenarios with three nodes.
- *
- * @module
- */
+// Short recorded scenarios with three nodes.
 import type { NodeId } from "../../../core/mod.ts";
 import type { Run } from "../../../effects/replay/run/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";

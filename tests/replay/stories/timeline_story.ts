@@ -1,9 +1,5 @@
-/**
- * Random cluster runs with known step order and causality, and the recordings from which a timeline must reconstruct
- * both.
- *
- * @module
- */
+// Random cluster runs with known step order and causality, and the recordings from which a timeline must reconstruct
+// both.
 import fc from "fast-check";
 import type { Message, Node, NodeId, Outbox } from "../../../core/mod.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * Accessibility checks with axe.
- *
- * @module
- */
+// Accessibility checks with axe.
 import type { Page } from "playwright-core";
 
 /** The page's accessibility violations. */

@@ -1,8 +1,4 @@
-/**
- * A browser with the viewer in it, for tests.
- *
- * @module
- */
+// A browser with the viewer in it, for tests.
 import type { Browser, Page } from "playwright-core";
 import { findRecordings } from "../../../effects/replay/open/find_recordings.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";

@@ -1,8 +1,4 @@
-/**
- * Opens and operates the viewer with the demo run.
- *
- * @module
- */
+// Opens and operates the viewer with the demo run.
 import type { Page } from "playwright-core";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";

@@ -1,10 +1,6 @@
-/**
- * Measures the viewer in a real browser with a long recording, and prints JSON:
- *
- *     deno run -A tests/replay/viewer/measure.ts [steps]
- *
- * @module
- */
+// Measures the viewer in a real browser with a long recording, and prints JSON:
+//
+//     deno run -A tests/replay/viewer/measure.ts [steps]
 import type { CDPSession, Page } from "playwright-core";
 import { findRecordings } from "../../../effects/replay/open/find_recordings.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";

@@ -1,8 +1,4 @@
-/**
- * Recordings of simulated clusters.
- *
- * @module
- */
+// Recordings of simulated clusters.
 import { subject } from "../../../effects/testing/sim/batch/kv_subject.ts";
 import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";

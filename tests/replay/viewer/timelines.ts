@@ -1,8 +1,4 @@
-/**
- * Timelines for the tests of the viewer.
- *
- * @module
- */
+// Timelines for the tests of the viewer.
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts";
 import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";

@@ -1,8 +1,4 @@
-/**
- * The contract that the real and the in-memory disk share.
- *
- * @module
- */
+// The contract that the real and the in-memory disk share.
 import fs from "node:fs";
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * How a disk in memory crashes, fails and fills up.
- *
- * @module
- */
+// How a disk in memory crashes, fails and fills up.
 import { assert, assertArrayIncludes, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { type Disk, DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { type DiskOperation, type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";

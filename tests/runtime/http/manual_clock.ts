@@ -1,8 +1,4 @@
-/**
- * A synchronous fake clock.
- *
- * @module
- */
+// A synchronous fake clock.
 import type { Cancel, Clock } from "../../../effects/runtime/clock/clock.ts";
 
 /** Time advances only through `advance`. */

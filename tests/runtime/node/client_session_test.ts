@@ -1,8 +1,4 @@
-/**
- * Commands queued behind earlier ones in a session.
- *
- * @module
- */
+// Commands queued behind earlier ones in a session.
 import { assert, assertEquals, assertLess, assertObjectMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { left, right } from "../../either.ts";

@@ -1,8 +1,4 @@
-/**
- * Faults to inject into a test cluster.
- *
- * @module
- */
+// Faults to inject into a test cluster.
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { right } from "../../either.ts";
 import { Cluster, type Wishes } from "./cluster.ts";

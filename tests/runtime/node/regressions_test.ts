@@ -1,8 +1,4 @@
-/**
- * Minimal reproductions of bugs found by simulation.
- *
- * @module
- */
+// Minimal reproductions of bugs found by simulation.
 import { assert, assertEquals, assertGreaterOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * Runs the platform-specific code against models of the operating systems' rules.
- *
- * @module
- */
+// Runs the platform-specific code against models of the operating systems' rules.
 import childProcess from "node:child_process";
 import fs from "node:fs";
 import process from "node:process";

@@ -1,8 +1,4 @@
-/**
- * Runs a random storage workload and simulates a crash at every disk operation.
- *
- * @module
- */
+// Runs a random storage workload and simulates a crash at every disk operation.
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { Random } from "../../../effects/runtime/random/random.ts";
 import { right } from "../../either.ts";

@@ -1,8 +1,4 @@
-/**
- * Crashes at every disk operation, including during recovery. Synced data must survive and no data may be invented.
- *
- * @module
- */
+// Crashes at every disk operation, including during recovery. Synced data must survive and no data may be invented.
 import { assert, assertEquals } from "@std/assert";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { freshDisk, runWithCrashes } from "./crash.ts";

@@ -1,8 +1,4 @@
-/**
- * Corruption is reported with its location and is never mistaken for a torn write.
- *
- * @module
- */
+// Corruption is reported with its location and is never mistaken for a torn write.
 import { assert, assertEquals, assertGreaterOrEqual, assertObjectMatch, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

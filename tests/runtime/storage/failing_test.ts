@@ -1,8 +1,4 @@
-/**
- * Fail-stop: nothing is retried after an I/O error, and synced data is intact at the next start.
- *
- * @module
- */
+// Fail-stop: nothing is retried after an I/O error, and synced data is intact at the next start.
 import { assert, assertEquals, assertGreater, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { type DiskOperationType, type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";

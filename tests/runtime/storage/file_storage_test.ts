@@ -1,8 +1,4 @@
-/**
- * The basic contract of `fileStorage`.
- *
- * @module
- */
+// The basic contract of `fileStorage`.
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";

@@ -1,8 +1,4 @@
-/**
- * A full disk fails the storage cleanly, and all synced data is recovered once there is space.
- *
- * @module
- */
+// A full disk fails the storage cleanly, and all synced data is recovered once there is space.
 import { assert, assertEquals, assertGreaterOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";

@@ -1,8 +1,4 @@
-/**
- * Writes a byte-for-byte reproducible storage for format compatibility tests.
- *
- * @module
- */
+// Writes a byte-for-byte reproducible storage for format compatibility tests.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";

@@ -1,8 +1,4 @@
-/**
- * Released file formats stay readable, and unknown versions are rejected with a clear message.
- *
- * @module
- */
+// Released file formats stay readable, and unknown versions are rejected with a clear message.
 import { assertEquals, assertGreater, assertObjectMatch, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, ORIGIN } from "../../../core/entry.ts";

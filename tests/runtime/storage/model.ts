@@ -1,8 +1,4 @@
-/**
- * An immutable reference model of a storage.
- *
- * @module
- */
+// An immutable reference model of a storage.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, EntryId, NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Helpers that open storages and inspect their files.
- *
- * @module
- */
+// Helpers that open storages and inspect their files.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Builders for `Persist` effects, entries and snapshots.
- *
- * @module
- */
+// Builders for `Persist` effects, entries and snapshots.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, type Entry, entryAt, type EntryType, proposal } from "../../../core/entry.ts";
 import { NO_MEMBERS } from "../../../core/configuration.ts";

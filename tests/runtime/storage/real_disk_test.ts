@@ -1,8 +1,4 @@
-/**
- * `fileStorage` on the real file system.
- *
- * @module
- */
+// `fileStorage` on the real file system.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";

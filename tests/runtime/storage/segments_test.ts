@@ -1,8 +1,4 @@
-/**
- * Segment rotation, preallocation and deletion.
- *
- * @module
- */
+// Segment rotation, preallocation and deletion.
 import { assert, assertEquals, assertLess, assertLessOrEqual, assertNotEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";

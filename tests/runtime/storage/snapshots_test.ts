@@ -1,8 +1,4 @@
-/**
- * How snapshots are made, received, kept and removed.
- *
- * @module
- */
+// How snapshots are made, received, kept and removed.
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows, equal } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,9 +1,5 @@
-/**
- * Storage benchmarks: `deno bench -A tests/runtime/storage/storage_bench.ts`. They measure CPU time per group commit on
- * a no-op disk, commit latency on the real disk, and the time to open a log of a million entries.
- *
- * @module
- */
+// Storage benchmarks: `deno bench -A tests/runtime/storage/storage_bench.ts`. They measure CPU time per group commit on
+// a no-op disk, commit latency on the real disk, and the time to open a log of a million entries.
 import * as O from "fp-ts/lib/Option.js";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import type { Disk } from "../../../effects/runtime/disk/disk.ts";

@@ -1,11 +1,7 @@
-/**
- * A random storage workload that tracks its durability guarantees.
- *
- * The history lists the expected state after each operation. After a crash, the storage must hold one of the states
- * since the last sync.
- *
- * @module
- */
+// A random storage workload that tracks its durability guarantees.
+//
+// The history lists the expected state after each operation. After a crash, the storage must hold one of the states
+// since the last sync.
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

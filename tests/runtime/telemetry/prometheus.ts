@@ -1,8 +1,4 @@
-/**
- * A strict parser for the Prometheus text format (version 0.0.4). Throws on malformed input.
- *
- * @module
- */
+// A strict parser for the Prometheus text format (version 0.0.4). Throws on malformed input.
 
 export interface ParsedSample {
   readonly name: string;

@@ -1,8 +1,4 @@
-/**
- * A program that makes one traced HTTP write, using the globally registered provider.
- *
- * @module
- */
+// A program that makes one traced HTTP write, using the globally registered provider.
 import * as E from "fp-ts/lib/Either.js";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { httpServer } from "../../../effects/kv/http/mod.ts";

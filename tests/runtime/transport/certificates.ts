@@ -1,8 +1,4 @@
-/**
- * Generates test certificates with a minimal X.509 encoder (RFC 5280).
- *
- * @module
- */
+// Generates test certificates with a minimal X.509 encoder (RFC 5280).
 import { Buffer } from "node:buffer";
 import { constants, createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
 

@@ -1,8 +1,4 @@
-/**
- * Tests that every transport must pass.
- *
- * @module
- */
+// Tests that every transport must pass.
 import { assert, assertEquals, assertGreater, assertMatch, equal } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Runs the transport contract against every implementation.
- *
- * @module
- */
+// Runs the transport contract against every implementation.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { DEFAULT_LIMITS } from "../../../effects/runtime/transport/limits.ts";

@@ -1,8 +1,4 @@
-/**
- * Extracting DNS names from certificates.
- *
- * @module
- */
+// Extracting DNS names from certificates.
 import { Buffer } from "node:buffer";
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";

@@ -1,8 +1,4 @@
-/**
- * Nodes that all moved find each other at their former addresses.
- *
- * @module
- */
+// Nodes that all moved find each other at their former addresses.
 import { assertEquals, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Address } from "../../../effects/runtime/storage/storage.ts";

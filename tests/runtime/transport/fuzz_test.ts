@@ -1,8 +1,4 @@
-/**
- * A malformed frame closes its own connection, is counted, and affects no other connection.
- *
- * @module
- */
+// A malformed frame closes its own connection, is counted, and affects no other connection.
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

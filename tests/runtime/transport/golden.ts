@@ -1,8 +1,4 @@
-/**
- * Sample packets and their released encodings, which other releases depend on.
- *
- * @module
- */
+// Sample packets and their released encodings, which other releases depend on.
 import * as O from "fp-ts/lib/Option.js";
 import type { Packet } from "../../../effects/runtime/transport/tcp/packet.ts";
 import { samples } from "./samples.ts";

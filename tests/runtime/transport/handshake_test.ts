@@ -1,8 +1,4 @@
-/**
- * Handshakes, refusals and connection limits.
- *
- * @module
- */
+// Handshakes, refusals and connection limits.
 import {
   assert,
   assertEquals,

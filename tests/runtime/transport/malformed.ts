@@ -1,8 +1,4 @@
-/**
- * Bytes that no correct peer sends.
- *
- * @module
- */
+// Bytes that no correct peer sends.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Random } from "../../../effects/runtime/random/random.ts";
 import type { Packet } from "../../../effects/runtime/transport/tcp/packet.ts";

@@ -1,11 +1,7 @@
-/**
- * Benchmarks the transport between two processes: `deno run -A tests/runtime/transport/measure.ts [tls]`.
- *
- * Prints round-trip time, CPU time for single and batched messages, and throughput and memory for a 200 MB snapshot.
- * CPU time is for one process, which sends as much as it receives.
- *
- * @module
- */
+// Benchmarks the transport between two processes: `deno run -A tests/runtime/transport/measure.ts [tls]`.
+//
+// Prints round-trip time, CPU time for single and batched messages, and throughput and memory for a 200 MB snapshot.
+// CPU time is for one process, which sends as much as it receives.
 import process from "node:process";
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt, type NodeId, proposal } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Fault injection in the in-memory network, on a simulated clock.
- *
- * @module
- */
+// Fault injection in the in-memory network, on a simulated clock.
 import { assert, assertEquals, assertGreater, assertGreaterOrEqual, assertNotEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Cancel } from "../../../effects/runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * Batching, dropping and reconnecting for messages and requests, over in-memory pipes.
- *
- * @module
- */
+// Batching, dropping and reconnecting for messages and requests, over in-memory pipes.
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Packet encoding.
- *
- * @module
- */
+// Packet encoding.
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { readPacket } from "../../../effects/runtime/transport/tcp/packet.ts";

@@ -1,9 +1,5 @@
-/**
- * In-memory sockets. They run the TCP protocol on a simulated clock, and let a test stall a reader, break a connection
- * or script the other end.
- *
- * @module
- */
+// In-memory sockets. They run the TCP protocol on a simulated clock, and let a test stall a reader, break a connection
+// or script the other end.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

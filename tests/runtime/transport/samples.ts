@@ -1,8 +1,4 @@
-/**
- * One sample of every peer message except InstallSnapshot.
- *
- * @module
- */
+// One sample of every peer message except InstallSnapshot.
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt, type NodeId, proposal } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * Flow control, resumption and failure of snapshot transfers, over in-memory pipes.
- *
- * @module
- */
+// Flow control, resumption and failure of snapshot transfers, over in-memory pipes.
 import { assert, assertArrayIncludes, assertEquals, assertGreater } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * A scripted peer for protocol tests.
- *
- * @module
- */
+// A scripted peer for protocol tests.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Behavior specific to real sockets.
- *
- * @module
- */
+// Behavior specific to real sockets.
 import { connect as connectTcp } from "node:net";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";

@@ -1,8 +1,4 @@
-/**
- * Peer authentication with mutual TLS.
- *
- * @module
- */
+// Peer authentication with mutual TLS.
 import { connect, type ConnectionOptions } from "node:tls";
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";

@@ -1,8 +1,4 @@
-/**
- * Test networks with real sockets and certificate files.
- *
- * @module
- */
+// Test networks with real sockets and certificate files.
 import type { NodeId } from "../../../core/entry.ts";
 import {
   certificateName,

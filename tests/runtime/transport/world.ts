@@ -1,8 +1,4 @@
-/**
- * Test environments for transports, and nodes that record what they receive.
- *
- * @module
- */
+// Test environments for transports, and nodes that record what they receive.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

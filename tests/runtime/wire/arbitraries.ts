@@ -1,8 +1,4 @@
-/**
- * Generators of encodable values.
- *
- * @module
- */
+// Generators of encodable values.
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import {

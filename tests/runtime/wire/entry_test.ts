@@ -1,8 +1,4 @@
-/**
- * Entries, proposals, and the other parts that messages and records are made of.
- *
- * @module
- */
+// Entries, proposals, and the other parts that messages and records are made of.
 import { assertEquals, assertMatch } from "@std/assert";
 import fc from "fast-check";
 import {

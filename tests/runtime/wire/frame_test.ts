@@ -1,8 +1,4 @@
-/**
- * Complete, corrupt and fragmented frames.
- *
- * @module
- */
+// Complete, corrupt and fragmented frames.
 import { assert, assertEquals } from "@std/assert";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";

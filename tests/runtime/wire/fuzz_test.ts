@@ -1,9 +1,5 @@
-/**
- * Random or corrupt input either fails with a WireError or decodes to a value that encodes to the same bytes. No other
- * error is thrown, and lengths are checked before allocating.
- *
- * @module
- */
+// Random or corrupt input either fails with a WireError or decodes to a value that encodes to the same bytes. No other
+// error is thrown, and lengths are checked before allocating.
 import { assert, assertEquals, assertInstanceOf, equal } from "@std/assert";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";

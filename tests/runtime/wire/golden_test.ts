@@ -1,11 +1,7 @@
-/**
- * Golden files pin the encoding of each sample.
- *
- * After a deliberate format change with a new version, regenerate them with `UPDATE=1 deno test -A
- * tests/runtime/wire/golden_test.ts` and review `git diff --stat`.
- *
- * @module
- */
+// Golden files pin the encoding of each sample.
+//
+// After a deliberate format change with a new version, regenerate them with `UPDATE=1 deno test -A
+// tests/runtime/wire/golden_test.ts` and review `git diff --stat`.
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Effect, Entry, Message, Node, Outbox, Proposal } from "../../../core/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Encoding of every message type.
- *
- * @module
- */
+// Encoding of every message type.
 import { assert, assertEquals, assertInstanceOf, assertMatch } from "@std/assert";
 import fc from "fast-check";
 import type { Message, MessageType } from "../../../core/mod.ts";

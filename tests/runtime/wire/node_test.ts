@@ -1,8 +1,4 @@
-/**
- * Encoding of the reducer state.
- *
- * @module
- */
+// Encoding of the reducer state.
 import { assertEquals, assertMatch, assertNotStrictEquals } from "@std/assert";
 import fc from "fast-check";
 import {

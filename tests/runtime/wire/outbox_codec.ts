@@ -1,8 +1,4 @@
-/**
- * Encodes a whole outbox. The product encodes one effect at a time.
- *
- * @module
- */
+// Encodes a whole outbox. The product encodes one effect at a time.
 import type { Outbox } from "../../../core/outbox.ts";
 import { readList, writeList } from "../../../effects/runtime/wire/list.ts";
 import { readEffect, writeEffect } from "../../../effects/runtime/wire/outbox.ts";

@@ -1,8 +1,4 @@
-/**
- * Encoding of effects.
- *
- * @module
- */
+// Encoding of effects.
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import fc from "fast-check";
 import { type Effect, type Outbox, type RejectReason, type RoleName, step } from "../../../core/mod.ts";

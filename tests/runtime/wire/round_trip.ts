@@ -1,8 +1,4 @@
-/**
- * Assertions shared by the codec tests.
- *
- * @module
- */
+// Assertions shared by the codec tests.
 import { assert, assertEquals, assertInstanceOf } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { listInflights, type Node } from "../../../core/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Fixed samples for the golden files. The types ensure that every variant has one.
- *
- * @module
- */
+// Fixed samples for the golden files. The types ensure that every variant has one.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_FACTS } from "../../../core/facts.ts";
 import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";

@@ -1,8 +1,4 @@
-/**
- * Formats and their versions.
- *
- * @module
- */
+// Formats and their versions.
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import {

@@ -1,8 +1,4 @@
-/**
- * Benchmarks the codec on the most frequent messages. Run with `deno bench tests/runtime/wire/`.
- *
- * @module
- */
+// Benchmarks the codec on the most frequent messages. Run with `deno bench tests/runtime/wire/`.
 import * as O from "fp-ts/lib/Option.js";
 import { type Entry, entryAt, type PeerMessage, proposal } from "../../../core/mod.ts";
 import { beginFrame, decodePeerMessage, endFrame, writeMessage, Writer } from "../../../effects/runtime/wire/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Writer and Reader primitives.
- *
- * @module
- */
+// Writer and Reader primitives.
 import { assertEquals, assertMatch, assertNotStrictEquals, assertStrictEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";

@@ -1,13 +1,9 @@
-/**
- * A stand-in for `jsr:@std/assert`, so that the tests run where JSR cannot be reached.
- *
- * It has the signatures of the real package and judges alike, on top of `node:assert/strict`, which also draws the
- * diffs. It is stricter in two details: 0 and -0 differ, and so do `{}` and `Object.create(null)`. Like the real one it
- * cannot look into `#private` fields: of class instances it compares the class and the visible members. With
- * `deno task test:std` the real package is used.
- *
- * @module
- */
+// A stand-in for `jsr:@std/assert`, so that the tests run where JSR cannot be reached.
+//
+// It has the signatures of the real package and judges alike, on top of `node:assert/strict`, which also draws the
+// diffs. It is stricter in two details: 0 and -0 differ, and so do `{}` and `Object.create(null)`. Like the real one it
+// cannot look into `#private` fields: of class instances it compares the class and the visible members. With
+// `deno task test:std` the real package is used.
 import "../../guard.ts";
 import nodeAssert from "node:assert/strict";
 import { inspect, isDeepStrictEqual } from "node:util";

@@ -1,8 +1,5 @@
-/**
- * An offline stand-in for the part of `jsr:@std/testing/mock` that the tests use.
- *
- * @module
- */
+// An offline stand-in for the part of `jsr:@std/testing/mock` that the tests use.
+
 // deno-lint-ignore-file no-explicit-any
 import { assertEquals } from "../assert/mod.ts";
 

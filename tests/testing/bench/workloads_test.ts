@@ -1,8 +1,4 @@
-/**
- * The workloads produce the same checksums as etcd-io/raft and raft-rs.
- *
- * @module
- */
+// The workloads produce the same checksums as etcd-io/raft and raft-rs.
 import { assertEquals } from "@std/assert";
 import { bundledWorkloads } from "../../../effects/testing/bench/bundled.ts";
 import { measure, type Stopwatch } from "../../../effects/testing/bench/workloads.ts";

@@ -1,8 +1,4 @@
-/**
- * Buggy reducers that the model checker must catch.
- *
- * @module
- */
+// Buggy reducers that the model checker must catch.
 import * as O from "fp-ts/lib/Option.js";
 import { type Effect, type Message, type Node, start, type Step, step } from "../../../core/mod.ts";
 import type { ExploreOptions } from "../../../effects/testing/explore/mod.ts";

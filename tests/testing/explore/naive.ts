@@ -1,8 +1,4 @@
-/**
- * A reference model checker without interning, memoization or reductions, used to verify the real one's state counts.
- *
- * @module
- */
+// A reference model checker without interning, memoization or reductions, used to verify the real one's state counts.
 import { type PeerMessage, proposal } from "../../../core/mod.ts";
 import { type Bounds, type Limits, limitsOf } from "../../../effects/testing/explore/bounds.ts";
 import { EMPTY_HISTORY, type Ghost, ghostKey, updateHistory } from "../../../effects/testing/explore/ghost.ts";

@@ -1,8 +1,4 @@
-/**
- * Recording, encoding and decoding histories.
- *
- * @module
- */
+// Recording, encoding and decoding histories.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";

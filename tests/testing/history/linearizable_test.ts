@@ -1,8 +1,4 @@
-/**
- * The linearizability checker agrees with a brute-force oracle on small histories and scales to large ones.
- *
- * @module
- */
+// The linearizability checker agrees with a brute-force oracle on small histories and scales to large ones.
 import { assert, assertEquals, assertExists, assertLess, assertNotEquals, assertStringIncludes } from "@std/assert";
 import fc from "fast-check";
 import {

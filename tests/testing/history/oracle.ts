@@ -1,8 +1,4 @@
-/**
- * Linearizability by its definition: tries every order. For small histories only.
- *
- * @module
- */
+// Linearizability by its definition: tries every order. For small histories only.
 import type { Operation } from "../../../effects/testing/history/mod.ts";
 import { Store } from "./store.ts";
 

@@ -1,8 +1,4 @@
-/**
- * A sequential store, implemented independently of the checker's model.
- *
- * @module
- */
+// A sequential store, implemented independently of the checker's model.
 import type { OperationRequest } from "../../../effects/testing/history/mod.ts";
 
 export class Store {

@@ -1,8 +1,4 @@
-/**
- * Subsumption in the visited set of the linearizability search.
- *
- * @module
- */
+// Subsumption in the visited set of the linearizability search.
 import { assertEquals } from "@std/assert";
 import { VisitedSet } from "../../../effects/testing/history/search.ts";
 

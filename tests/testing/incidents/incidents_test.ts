@@ -1,8 +1,4 @@
-/**
- * The report checker recognizes every cause and detects omissions and false claims.
- *
- * @module
- */
+// The report checker recognizes every cause and detects omissions and false claims.
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { exitCode } from "../../../effects/cli/exit_code.ts";

@@ -1,13 +1,9 @@
-/**
- * Measures the cost of the checks: five nodes replicate with and without them. Entries are copied in transit, as
- * encoding and decoding would copy them.
- *
- * ```sh
- * deno run tests/testing/invariants/checks_bench.ts
- * ```
- *
- * @module
- */
+// Measures the cost of the checks: five nodes replicate with and without them. Entries are copied in transit, as
+// encoding and decoding would copy them.
+//
+// ```sh
+// deno run tests/testing/invariants/checks_bench.ts
+// ```
 import * as E from "fp-ts/lib/Either.js";
 import {
   bootstrap,

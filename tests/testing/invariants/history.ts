@@ -1,8 +1,4 @@
-/**
- * Builds synthetic histories, including impossible ones, to test the checks themselves.
- *
- * @module
- */
+// Builds synthetic histories, including impossible ones, to test the checks themselves.
 import { assertEquals, AssertionError } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import {

@@ -1,8 +1,4 @@
-/**
- * A temporary copy of the source tree that can be patched.
- *
- * @module
- */
+// A temporary copy of the source tree that can be patched.
 import type { Patch } from "./mutant.ts";
 
 const ROOT = new URL("../../../", import.meta.url);

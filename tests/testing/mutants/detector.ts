@@ -1,8 +1,4 @@
-/**
- * The simulator or model checker configuration that should catch a mutant.
- *
- * @module
- */
+// The simulator or model checker configuration that should catch a mutant.
 import type { Bounds } from "../../../effects/testing/explore/bounds.ts";
 import type { Faults } from "../../../effects/testing/trials/faults.ts";
 import type { PlanOptions } from "../../../effects/testing/sim/plan/make_plan.ts";

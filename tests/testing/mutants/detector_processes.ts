@@ -1,8 +1,4 @@
-/**
- * Runs detectors in child processes on a patched copy of the source.
- *
- * @module
- */
+// Runs detectors in child processes on a patched copy of the source.
 import type { SourceCopy } from "./copy.ts";
 import type { Detector, Found } from "./detector.ts";
 import { type Mutant, patchesOf } from "./mutant.ts";

@@ -1,8 +1,4 @@
-/**
- * Shared detectors, each as small as its mutants allow.
- *
- * @module
- */
+// Shared detectors, each as small as its mutants allow.
 import { PRESETS } from "../../../effects/testing/explore/presets.ts";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { PlannedEvent } from "../../../effects/testing/trials/events.ts";

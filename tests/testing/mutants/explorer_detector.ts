@@ -1,8 +1,4 @@
-/**
- * Runs a model checker detector.
- *
- * @module
- */
+// Runs a model checker detector.
 import { explore } from "../../../effects/testing/explore/explore.ts";
 import type { Exploration, Found } from "./detector.ts";
 

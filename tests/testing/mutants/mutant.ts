@@ -1,8 +1,4 @@
-/**
- * A mutant is a deliberate bug, written as a small source patch, that some check must catch.
- *
- * @module
- */
+// A mutant is a deliberate bug, written as a small source patch, that some check must catch.
 import type { Detector } from "./detector.ts";
 
 /** A text replacement in one source file. */

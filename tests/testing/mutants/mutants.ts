@@ -1,8 +1,4 @@
-/**
- * All mutants.
- *
- * @module
- */
+// All mutants.
 import { CLIENTS } from "./list/clients.ts";
 import { DISCOVERY } from "./list/discovery.ts";
 import { DURABILITY } from "./list/durability.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks that the mutants' patches still match the source.
- *
- * @module
- */
+// Checks that the mutants' patches still match the source.
 import { assert, assertEquals, assertGreaterOrEqual, assertThrows } from "@std/assert";
 import { testsThatNeed } from "../../permissions.ts";
 import { applied } from "./copy.ts";

@@ -1,8 +1,4 @@
-/**
- * The simulator or the model checker catches every mutant of the reducer.
- *
- * @module
- */
+// The simulator or the model checker catches every mutant of the reducer.
 import { registerTests } from "./register.ts";
 
 registerTests("protocol");

@@ -1,8 +1,4 @@
-/**
- * Registers one test per mutant, and a control test without mutants.
- *
- * @module
- */
+// Registers one test per mutant, and a control test without mutants.
 import { assert, assertEquals } from "@std/assert";
 import { isGranted, testsThatNeed } from "../../permissions.ts";
 import { SourceCopy } from "./copy.ts";

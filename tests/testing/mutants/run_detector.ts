@@ -1,8 +1,4 @@
-/**
- * Runs a detector on the source tree that contains this file and prints the result as JSON.
- *
- * @module
- */
+// Runs a detector on the source tree that contains this file and prints the result as JSON.
 import type { Detector, Found } from "./detector.ts";
 
 const detector: Detector = JSON.parse(Deno.args[0] ?? "{}");

@@ -1,8 +1,4 @@
-/**
- * The simulator catches every mutant of the shell.
- *
- * @module
- */
+// The simulator catches every mutant of the shell.
 import { assertEquals } from "@std/assert";
 import { longTest } from "../../long.ts";
 import { MEMBERS_ON_A_BAD_NETWORK } from "./detectors.ts";

@@ -1,8 +1,4 @@
-/**
- * Runs a simulator detector.
- *
- * @module
- */
+// Runs a simulator detector.
 import { redisSubject } from "../../../effects/testing/sim/batch/kv_subject.ts";
 import { clientWorkload } from "../../../effects/testing/sim/clients/workload.ts";
 import { subject as deployments } from "../../../effects/testing/sim/deployment/run_deployment.ts";

@@ -1,9 +1,5 @@
-/**
- * Adding a peer message takes edits in six files, and the compiler points to each. This test makes them in a copy of
- * the source and doubles as a recipe.
- *
- * @module
- */
+// Adding a peer message takes edits in six files, and the compiler points to each. This test makes them in a copy of
+// the source and doubles as a recipe.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { longTest } from "../../long.ts";
 import { SourceCopy } from "../mutants/copy.ts";

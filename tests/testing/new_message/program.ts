@@ -1,8 +1,4 @@
-/**
- * Steps a follower with the JSON message in the first argument, and prints its encoding, replay result and explanation.
- *
- * @module
- */
+// Steps a follower with the JSON message in the first argument, and prints its encoding, replay result and explanation.
 import * as E from "fp-ts/lib/Either.js";
 import { bootstrap, DEFAULT_OPTIONS, type Message, step } from "../../../core/mod.ts";
 import { buildTimeline, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";

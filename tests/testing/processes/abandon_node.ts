@@ -1,8 +1,4 @@
-/**
- * Starts a fake node, prints its address and waits to be killed.
- *
- * @module
- */
+// Starts a fake node, prints its address and waits to be killed.
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { fakeCluster } from "./fake.ts";
 

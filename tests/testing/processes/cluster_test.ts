@@ -1,8 +1,4 @@
-/**
- * Starting, stopping, pausing and killing node processes.
- *
- * @module
- */
+// Starting, stopping, pausing and killing node processes.
 import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Clusters of fake node processes.
- *
- * @module
- */
+// Clusters of fake node processes.
 import { fileURLToPath } from "node:url";
 import type { ProcessClusterOptions } from "../../../effects/testing/processes/cluster.ts";
 

@@ -1,11 +1,7 @@
-/**
- * A fake node that accepts the arguments of `serve` and speaks minimal RESP.
- *
- * The nodes share one locked command file instead of replicating, and the holder of a second lock is the leader.
- * `--bug` plants a consistency bug.
- *
- * @module
- */
+// A fake node that accepts the arguments of `serve` and speaks minimal RESP.
+//
+// The nodes share one locked command file instead of replicating, and the holder of a second lock is the leader.
+// `--bug` plants a consistency bug.
 import { type Request as Command, Store } from "./fake_store.ts";
 
 const args = new Map<string, string>();

@@ -1,8 +1,4 @@
-/**
- * The store that fake nodes share: a file of write commands, accessed under a lock.
- *
- * @module
- */
+// The store that fake nodes share: a file of write commands, accessed under a lock.
 
 export interface Request {
   readonly name: string;

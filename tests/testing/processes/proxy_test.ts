@@ -1,8 +1,4 @@
-/**
- * The proxies between nodes forward, drop and delay bytes per direction.
- *
- * @module
- */
+// The proxies between nodes forward, drop and delay bytes per direction.
 import { assertEquals, assertExists, assertThrows } from "@std/assert";
 import { type Cancel, type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { identifySender, ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";

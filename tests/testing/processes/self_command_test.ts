@@ -1,8 +1,4 @@
-/**
- * The CLI can start itself however it was distributed.
- *
- * @module
- */
+// The CLI can start itself however it was distributed.
 import { assertEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { bundle } from "../../../effects/replay/viewer/bundle.ts";

@@ -1,8 +1,4 @@
-/**
- * A simulated RaftKV cluster that a test drives step by step, with all of the simulator's checks active.
- *
- * @module
- */
+// A simulated RaftKV cluster that a test drives step by step, with all of the simulator's checks active.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * A client like the one in TinyKV's tests: it retries until it succeeds, preferring the leader.
- *
- * @module
- */
+// A client like the one in TinyKV's tests: it retries until it succeeds, preferring the leader.
 import { assert } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";

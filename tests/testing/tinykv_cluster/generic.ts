@@ -1,8 +1,4 @@
-/**
- * TinyKV's GenericTest: clients write their own keys through rounds of faults, then verify them.
- *
- * @module
- */
+// TinyKV's GenericTest: clients write their own keys through rounds of faults, then verify them.
 import { assert, assertEquals } from "@std/assert";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
 import type { SimulatedCluster } from "../sim/simulated_cluster.ts";

@@ -1,8 +1,4 @@
-/**
- * TinyKV's cluster tests of part 2B, on simulated time.
- *
- * @module
- */
+// TinyKV's cluster tests of part 2B, on simulated time.
 import { Client } from "./client.ts";
 import { testGeneric } from "./generic.ts";
 import { onePartition } from "./scripts.ts";

@@ -1,8 +1,4 @@
-/**
- * TinyKV's cluster tests of part 2C (compaction and snapshots), on simulated time.
- *
- * @module
- */
+// TinyKV's cluster tests of part 2C (compaction and snapshots), on simulated time.
 import { assert } from "@std/assert";
 import { Client } from "./client.ts";
 import { testGeneric } from "./generic.ts";

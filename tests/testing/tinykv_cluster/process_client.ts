@@ -1,8 +1,4 @@
-/**
- * An HTTP client for real processes that retries until it succeeds, like the one in TinyKV's tests.
- *
- * @module
- */
+// An HTTP client for real processes that retries until it succeeds, like the one in TinyKV's tests.
 import { assert } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

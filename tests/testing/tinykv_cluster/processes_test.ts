@@ -1,8 +1,4 @@
-/**
- * The two scripted cluster tests of TinyKV, on real processes with proxies between them, with TinyKV's timeouts.
- *
- * @module
- */
+// The two scripted cluster tests of TinyKV, on real processes with proxies between them, with TinyKV's timeouts.
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";

@@ -1,8 +1,4 @@
-/**
- * The two scripted cluster tests of TinyKV. They run on simulated nodes and on real processes.
- *
- * @module
- */
+// The two scripted cluster tests of TinyKV. They run on simulated nodes and on real processes.
 import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,12 +1,8 @@
-/**
- * The numbers of TinyKV's cluster tests, and clusters that have them.
- *
- * TinyKV ticks every 50 ms, with a heartbeat every 2 ticks and an election timeout of 10 to 19. The shell has a heartbeat
- * every tick, so a tick is 100 ms here: the same election timeout (500 ms and up to as much again) and the same heartbeats,
- * but timeouts are drawn from 5 values and not from 10, so that elections collide more often.
- *
- * @module
- */
+// The numbers of TinyKV's cluster tests, and clusters that have them.
+//
+// TinyKV ticks every 50 ms, with a heartbeat every 2 ticks and an election timeout of 10 to 19. The shell has a heartbeat
+// every tick, so a tick is 100 ms here: the same election timeout (500 ms and up to as much again) and the same heartbeats,
+// but timeouts are drawn from 5 values and not from 10, so that elections collide more often.
 import { assert } from "@std/assert";
 import type { RunOutcome } from "../../../effects/testing/sim/observe/outcome.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";

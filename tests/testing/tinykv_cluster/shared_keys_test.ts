@@ -1,9 +1,5 @@
-/**
- * Scenarios that TinyKV's cluster tests omit: shared keys, crashes during requests, duplicated and delayed messages,
- * leases, sessions and leadership transfers.
- *
- * @module
- */
+// Scenarios that TinyKV's cluster tests omit: shared keys, crashes during requests, duplicated and delayed messages,
+// leases, sessions and leadership transfers.
 import { assert } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Measures failover time, from killing the leader to the first acknowledged write.
- *
- * @module
- */
+// Measures failover time, from killing the leader to the first acknowledged write.
 import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

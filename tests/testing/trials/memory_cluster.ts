@@ -1,9 +1,5 @@
-/**
- * A fake cluster on simulated time whose nodes share one log. Bugs can be planted in it for trials to find
- * deterministically.
- *
- * @module
- */
+// A fake cluster on simulated time whose nodes share one log. Bugs can be planted in it for trials to find
+// deterministically.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

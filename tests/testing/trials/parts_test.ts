@@ -1,8 +1,4 @@
-/**
- * The parts of `torture`: request generation, reply parsing, durability checks and options.
- *
- * @module
- */
+// The parts of `torture`: request generation, reply parsing, durability checks and options.
 import { assert, assertEquals, assertGreater, assertStringIncludes, assertThrows } from "@std/assert";
 import type { TortureOptions } from "../../../effects/cli/testing/torture_options.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";

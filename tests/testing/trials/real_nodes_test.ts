@@ -1,8 +1,4 @@
-/**
- * Runs `torture` on real nodes for a few seconds. `deno task torture` runs it for longer.
- *
- * @module
- */
+// Runs `torture` on real nodes for a few seconds. `deno task torture` runs it for longer.
 import { assertEquals } from "@std/assert";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";

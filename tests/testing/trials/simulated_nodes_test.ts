@@ -1,8 +1,4 @@
-/**
- * The `torture` trial, run deterministically on simulated nodes.
- *
- * @module
- */
+// The `torture` trial, run deterministically on simulated nodes.
 import { assertEquals, assertGreater } from "@std/assert";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";

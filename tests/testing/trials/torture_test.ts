@@ -1,9 +1,5 @@
-/**
- * `torture` detects planted bugs and passes correct clusters. Most tests use simulated time, so machine load does not
- * affect them.
- *
- * @module
- */
+// `torture` detects planted bugs and passes correct clusters. Most tests use simulated time, so machine load does not
+// affect them.
 import { assertEquals, assertExists, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

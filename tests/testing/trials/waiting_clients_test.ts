@@ -1,8 +1,4 @@
-/**
- * Client-visible downtime after a single leader fault that leaves a majority.
- *
- * @module
- */
+// Client-visible downtime after a single leader fault that leaves a majority.
 import { assertLess } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/mod.ts";

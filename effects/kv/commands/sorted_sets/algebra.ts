@@ -1,8 +1,4 @@
-/**
- * Sorted sets: unions, intersections and differences. A plain set counts as having the score 1.
- *
- * @module
- */
+// Sorted sets: unions, intersections and differences. A plain set counts as having the score 1.
 import { compareBytes } from "../../../runtime/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";
 import { command } from "../../engine/definition.ts";

@@ -1,8 +1,4 @@
-/**
- * Sorted sets: adding, looking up and popping members.
- *
- * @module
- */
+// Sorted sets: adding, looking up and popping members.
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes } from "../../../runtime/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";

@@ -1,8 +1,4 @@
-/**
- * Sorted sets: ranges by rank, score and member.
- *
- * @module
- */
+// Sorted sets: ranges by rank, score and member.
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes, concatBytes } from "../../../runtime/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";

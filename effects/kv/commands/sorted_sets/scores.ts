@@ -1,8 +1,4 @@
-/**
- * The layout of a sorted set. Its first tree maps members to scores, and its second is keyed by `score · member`.
- *
- * @module
- */
+// The layout of a sorted set. Its first tree maps members to scores, and its second is keyed by `score · member`.
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { Collection, Context } from "../../engine/context.ts";
 import { bulk, double, integer, list, pairList, type RespReply } from "../../engine/reply.ts";

@@ -1,11 +1,7 @@
-/**
- * `/backup`: an online snapshot that includes every write acknowledged before the request.
- *
- * `Content-Length` and the file's checksums expose a truncated download. `timeoutMs` limits the creation of the
- * snapshot, not the transfer.
- *
- * @module
- */
+// `/backup`: an online snapshot that includes every write acknowledged before the request.
+//
+// `Content-Length` and the file's checksums expose a truncated download. `timeoutMs` limits the creation of the
+// snapshot, not the transfer.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

@@ -1,9 +1,5 @@
-/**
- * The cluster overview: `/cluster` as JSON and `/` as a page. The node collects its peers' reports itself, so a client
- * needs to reach only one node.
- *
- * @module
- */
+// The cluster overview: `/cluster` as JSON and `/` as a page. The node collects its peers' reports itself, so a client
+// needs to reach only one node.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,9 +1,5 @@
-/**
- * `/diagnosis`: this node's recent observations and the findings that follow from them alone. `raftfold doctor`
- * combines the observations of all nodes.
- *
- * @module
- */
+// `/diagnosis`: this node's recent observations and the findings that follow from them alone. `raftfold doctor`
+// combines the observations of all nodes.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { statfsSync } from "node:fs";

@@ -1,8 +1,4 @@
-/**
- * `/kv/{key}`: a value in the default column family, as a JSON string.
- *
- * @module
- */
+// `/kv/{key}`: a value in the default column family, as a JSON string.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

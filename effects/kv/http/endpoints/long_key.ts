@@ -1,11 +1,7 @@
-/**
- * `POST /raw/{cf}?action=get|delete|list`: takes the key from the body, for keys that are too long for a URL.
- *
- * The content type must be `application/octet-stream`. A cross-origin page cannot send it without a preflight, which
- * prevents CSRF.
- *
- * @module
- */
+// `POST /raw/{cf}?action=get|delete|list`: takes the key from the body, for keys that are too long for a URL.
+//
+// The content type must be `application/octet-stream`. A cross-origin page cannot send it without a preflight, which
+// prevents CSRF.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

@@ -1,9 +1,5 @@
-/**
- * Administration: membership changes, leadership transfer and resetting the log time. Each responds when the change is
- * complete. After a timeout, the change may still complete.
- *
- * @module
- */
+// Administration: membership changes, leadership transfer and resetting the log time. Each responds when the change is
+// complete. After a timeout, the change may still complete.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

@@ -1,8 +1,4 @@
-/**
- * `/metrics` in the Prometheus text format. docs/reference/metrics.md lists the metrics.
- *
- * @module
- */
+// `/metrics` in the Prometheus text format. docs/reference/metrics.md lists the metrics.
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { textReply } from "../../../runtime/http/reply.ts";
 import { METRICS_CONTENT_TYPE, metricsText } from "../../../runtime/telemetry/metric.ts";

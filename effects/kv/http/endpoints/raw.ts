@@ -1,11 +1,7 @@
-/**
- * `/raw/{cf}/{key}`: reads, writes and deletes a binary value.
- *
- * The key is the percent-decoded rest of the path and may be empty. The keys `.` and `..` need `encoding=base64`,
- * because clients normalize them away.
- *
- * @module
- */
+// `/raw/{cf}/{key}`: reads, writes and deletes a binary value.
+//
+// The key is the percent-decoded rest of the path and may be empty. The keys `.` and `..` need `encoding=base64`,
+// because clients normalize them away.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,9 +1,5 @@
-/**
- * `GET /raw/{cf}?start=&limit=`: lists pairs in byte order of their keys. Passing the response's `next` as `start`
- * fetches the next page.
- *
- * @module
- */
+// `GET /raw/{cf}?start=&limit=`: lists pairs in byte order of their keys. Passing the response's `next` as `start`
+// fetches the next page.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

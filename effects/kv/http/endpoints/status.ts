@@ -1,8 +1,4 @@
-/**
- * This node's own state: `/status`, `GET /members`, and the probes `/health`, `/ready` and `/leader`.
- *
- * @module
- */
+// This node's own state: `/status`, `GET /members`, and the probes `/health`, `/ready` and `/leader`.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";

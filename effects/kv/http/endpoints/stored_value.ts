@@ -1,8 +1,4 @@
-/**
- * Conditional reads, writes and deletes of one value, shared by `/raw` and `/kv`.
- *
- * @module
- */
+// Conditional reads, writes and deletes of one value, shared by `/raw` and `/kv`.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

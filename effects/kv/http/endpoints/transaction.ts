@@ -1,18 +1,14 @@
-/**
- * `POST /transaction`: atomic, isolated operations on keys in the default column family.
- *
- * ```json
- * {
- *   "if": [{ "key": "stock", "value": "3" }, { "key": "order:7", "exists": false }],
- *   "do": [{ "increment": { "key": "stock", "by": -1 } }, { "put": { "key": "order:7", "value": "Ann", "ttl": 3600 } }]
- * }
- * ```
- *
- * Responds with one result per operation. A failed condition is 412 and an invalid operation 409; the error's `member`
- * field identifies it.
- *
- * @module
- */
+// `POST /transaction`: atomic, isolated operations on keys in the default column family.
+//
+// ```json
+// {
+//   "if": [{ "key": "stock", "value": "3" }, { "key": "order:7", "exists": false }],
+//   "do": [{ "increment": { "key": "stock", "by": -1 } }, { "put": { "key": "order:7", "value": "Ann", "ttl": 3600 } }]
+// }
+// ```
+//
+// Responds with one result per operation. A failed condition is 412 and an invalid operation 409; the error's `member`
+// field identifies it.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

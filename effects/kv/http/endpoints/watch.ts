@@ -1,11 +1,7 @@
-/**
- * `/watch`: changes to keys as server-sent events.
- *
- * If a log entry changes several keys, every event but the last has a part in its id (`17.1`, `17.2`, `17`), so that a
- * client can resume in the middle of the entry.
- *
- * @module
- */
+// `/watch`: changes to keys as server-sent events.
+//
+// If a log entry changes several keys, every event but the last has a part in its id (`17.1`, `17.2`, `17`), so that a
+// client can resume in the middle of the entry.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

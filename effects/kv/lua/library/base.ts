@@ -1,8 +1,4 @@
-/**
- * Lua's global functions.
- *
- * @module
- */
+// Lua's global functions.
 import {
   BadArgument,
   isTruthy,

@@ -1,8 +1,4 @@
-/**
- * Redis' `cjson` library. It works on bytes, so `JSON.parse` cannot stand in for it.
- *
- * @module
- */
+// Redis' `cjson` library. It works on bytes, so `JSON.parse` cannot stand in for it.
 import { formatDouble, parseDouble } from "../../engine/doubles.ts";
 import { asLatin1 } from "../../engine/words.ts";
 import {

@@ -1,8 +1,4 @@
-/**
- * Redis' `cmsgpack` library.
- *
- * @module
- */
+// Redis' `cmsgpack` library.
 import {
   BadArgument,
   keyError,

@@ -1,8 +1,4 @@
-/**
- * Lua's `math` library and Redis' `bit` library.
- *
- * @module
- */
+// Lua's `math` library and Redis' `bit` library.
 import { decompose, ldexp } from "../../engine/doubles.ts";
 import { type Arguments, BadArgument, type Library, LuaError, type Native } from "../arguments.ts";
 import { atan2, FUNCTIONS, pow } from "../portable_math.ts";

@@ -1,8 +1,4 @@
-/**
- * Lua 5.1 patterns. Every step of backtracking is metered.
- *
- * @module
- */
+// Lua 5.1 patterns. Every step of backtracking is metered.
 import { LuaError } from "../arguments.ts";
 import { meter } from "../meter.ts";
 import type { Value } from "../table.ts";

@@ -1,8 +1,4 @@
-/**
- * The `redis` library.
- *
- * @module
- */
+// The `redis` library.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { LogLevel } from "../../../runtime/logging/logger.ts";

@@ -1,8 +1,4 @@
-/**
- * Lua's `string` library.
- *
- * @module
- */
+// Lua's `string` library.
 import { formatDouble } from "../../engine/doubles.ts";
 import { asLatin1, fromLatin1, toLower } from "../../engine/words.ts";
 import {

@@ -1,8 +1,4 @@
-/**
- * Redis' `struct` library, with the sizes and byte order of x86-64.
- *
- * @module
- */
+// Redis' `struct` library, with the sizes and byte order of x86-64.
 import { asLatin1, fromLatin1 } from "../../engine/words.ts";
 import {
   BadArgument,

@@ -1,8 +1,4 @@
-/**
- * Lua's `table` library.
- *
- * @module
- */
+// Lua's `table` library.
 import { isTruthy, type Library, LuaError, type Task, TextBuilder, toText, typeOf } from "../arguments.ts";
 import { meter } from "../meter.ts";
 import { Table, type Value } from "../table.ts";

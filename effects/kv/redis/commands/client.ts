@@ -1,8 +1,4 @@
-/**
- * The CLIENT command.
- *
- * @module
- */
+// The CLIENT command.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Argument } from "../../engine/command_table.ts";

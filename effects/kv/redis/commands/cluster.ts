@@ -1,14 +1,10 @@
-/**
- * The CLUSTER command, which lets Redis Cluster clients discover all nodes and fail over between them.
- *
- * RaftKV appears as one shard whose master is the leader, or the queried node if no leader is known. Every node serves
- * every key, so there are no redirects.
- *
- * CLUSTER NODES is omitted on purpose. StackExchange.Redis always sends it, and refuses cross-slot commands if it
- * succeeds.
- *
- * @module
- */
+// The CLUSTER command, which lets Redis Cluster clients discover all nodes and fail over between them.
+//
+// RaftKV appears as one shard whose master is the leader, or the queried node if no leader is known. Every node serves
+// every key, so there are no redirects.
+//
+// CLUSTER NODES is omitted on purpose. StackExchange.Redis always sends it, and refuses cross-slot commands if it
+// succeeds.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Status } from "../../../runtime/node/raft_node.ts";

@@ -1,8 +1,4 @@
-/**
- * The COMMAND command.
- *
- * @module
- */
+// The COMMAND command.
 import * as O from "fp-ts/lib/Option.js";
 import { type Argument, type CommandTable, fitsArity, type FoundCommand, keysIn } from "../../engine/command_table.ts";
 import { bulk, error, integer, line, list, map, NIL, type RespReply, set, text } from "../../engine/reply.ts";

@@ -1,8 +1,4 @@
-/**
- * CONFIG GET, and CONFIG SET for the cluster's request limits.
- *
- * @module
- */
+// CONFIG GET, and CONFIG SET for the cluster's request limits.
 import type { Bytes } from "../../../../core/entry.ts";
 import { keyword } from "../../commands/parse.ts";
 import { MIN_SETTINGS } from "../../commands/server.ts";

@@ -1,8 +1,4 @@
-/**
- * Commands that manage the connection.
- *
- * @module
- */
+// Commands that manage the connection.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { rightsOf } from "../../../runtime/http/token.ts";

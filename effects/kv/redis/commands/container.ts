@@ -1,8 +1,4 @@
-/**
- * Helpers for defining commands with subcommands.
- *
- * @module
- */
+// Helpers for defining commands with subcommands.
 import type { Argument } from "../../engine/command_table.ts";
 import { wrongArity } from "../../engine/errors.ts";
 import { line, list } from "../../engine/reply.ts";

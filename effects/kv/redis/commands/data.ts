@@ -1,8 +1,4 @@
-/**
- * Serves the commands that run in the state machine, which are defined in `kv/commands`.
- *
- * @module
- */
+// Serves the commands that run in the state machine, which are defined in `kv/commands`.
 import * as E from "fp-ts/lib/Either.js";
 import { NOT_BUSY } from "../../commands/scripts.ts";
 import type { DataCommand } from "../../engine/context.ts";

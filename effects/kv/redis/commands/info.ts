@@ -1,8 +1,4 @@
-/**
- * INFO and TIME.
- *
- * @module
- */
+// INFO and TIME.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";

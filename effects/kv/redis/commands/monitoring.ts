@@ -1,9 +1,5 @@
-/**
- * The commands that exporters and GUIs send when they connect. They report the truth: there is one user and no module,
- * and the slow log and the latency monitor are disabled, as `CONFIG GET` also says.
- *
- * @module
- */
+// The commands that exporters and GUIs send when they connect. They report the truth: there is one user and no module,
+// and the slow log and the latency monitor are disabled, as `CONFIG GET` also says.
 import { list, map, OK, type RespReply, text, ZERO } from "../../engine/reply.ts";
 import { answer } from "../action.ts";
 import type { CommandSpec } from "../context.ts";

@@ -1,8 +1,4 @@
-/**
- * Subscription commands and PUBSUB. There are no shards, so `SPUBLISH` and `PUBLISH` reach the same clients.
- *
- * @module
- */
+// Subscription commands and PUBSUB. There are no shards, so `SPUBLISH` and `PUBLISH` reach the same clients.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { matchesGlob } from "../../engine/glob.ts";

@@ -1,8 +1,4 @@
-/**
- * The RAFT command, for cluster administration.
- *
- * @module
- */
+// The RAFT command, for cluster administration.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * The ROLE command, which presents the leader as the master.
- *
- * @module
- */
+// The ROLE command, which presents the leader as the master.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * MULTI, EXEC, DISCARD, WATCH and UNWATCH.
- *
- * @module
- */
+// MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_BYTES } from "../../../../core/entry.ts";
 import type { Call } from "../../engine/call.ts";

@@ -1,8 +1,4 @@
-/**
- * The WAIT command.
- *
- * @module
- */
+// The WAIT command.
 import * as O from "fp-ts/lib/Option.js";
 import { wait } from "../../../runtime/clock/clock.ts";
 import type { Status } from "../../../runtime/node/raft_node.ts";

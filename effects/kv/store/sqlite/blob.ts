@@ -1,8 +1,4 @@
-/**
- * Helpers for the byte arrays that pass through SQLite.
- *
- * @module
- */
+// Helpers for the byte arrays that pass through SQLite.
 import type { Bytes } from "../../../../core/entry.ts";
 
 const EMPTY: Bytes = new Uint8Array(1).subarray(1);

@@ -1,11 +1,7 @@
-/**
- * File naming for a SQLite store. SQLite does its own I/O, so the `Disk` abstraction is not used here.
- *
- * The directory holds one database, `pairs-N.db`. A restore writes `pairs-N+1.db.part` and commits it by renaming. If a
- * crash leaves several databases, the highest number wins.
- *
- * @module
- */
+// File naming for a SQLite store. SQLite does its own I/O, so the `Disk` abstraction is not used here.
+//
+// The directory holds one database, `pairs-N.db`. A restore writes `pairs-N+1.db.part` and commits it by renaming. If a
+// crash leaves several databases, the highest number wins.
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import { fsyncDirectory, fsyncFile } from "../../../runtime/platform/fsync.ts";

@@ -1,8 +1,4 @@
-/**
- * Locks a store's directory. A second process would delete the files of a restore in progress as leftovers.
- *
- * @module
- */
+// Locks a store's directory. A second process would delete the files of a restore in progress as leftovers.
 import { DatabaseSync } from "node:sqlite";
 import { describeFileError } from "../../../runtime/input/file_error.ts";
 import { reasonOf } from "../../../runtime/problem.ts";

@@ -1,15 +1,11 @@
-/**
- * Buffers the latest value or tombstone of each written key. Flushing many keys in order touches each database page
- * only once. Records are packed into byte blocks, which creates no garbage and lets the worker read them directly:
- *
- * ```text
- * record  family (1) · length of the key (4) · room for a value (4) · length of the value (4) · key · room
- * ```
- *
- * `room` is the capacity reserved for the value, which allows overwriting it in place.
- *
- * @module
- */
+// Buffers the latest value or tombstone of each written key. Flushing many keys in order touches each database page
+// only once. Records are packed into byte blocks, which creates no garbage and lets the worker read them directly:
+//
+// ```text
+// record  family (1) · length of the key (4) · room for a value (4) · length of the value (4) · key · room
+// ```
+//
+// `room` is the capacity reserved for the value, which allows overwriting it in place.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { Slab } from "../../../runtime/wire/slab.ts";

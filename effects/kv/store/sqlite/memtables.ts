@@ -1,9 +1,5 @@
-/**
- * The active memtable, the frozen ones that are being flushed, and the last flushed one, which is kept as a read cache
- * because recent writes are likely to be read.
- *
- * @module
- */
+// The active memtable, the frozen ones that are being flushed, and the last flushed one, which is kept as a read cache
+// because recent writes are likely to be read.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { hashKey, Memtable } from "./memtable.ts";

@@ -1,9 +1,5 @@
-/**
- * Reads and verifies a whole database, for snapshots. SQLite concatenates each page of rows, because a call and an
- * allocation per row would cost more than reading it.
- *
- * @module
- */
+// Reads and verifies a whole database, for snapshots. SQLite concatenates each page of rows, because a call and an
+// allocation per row would cost more than reading it.
 import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { compareBytes } from "../../../runtime/bytes.ts";

@@ -1,8 +1,4 @@
-/**
- * Verified point reads and scans on one table.
- *
- * @module
- */
+// Verified point reads and scans on one table.
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes, equalBytes } from "../../../runtime/bytes.ts";

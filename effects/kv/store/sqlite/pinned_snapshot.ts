@@ -1,8 +1,4 @@
-/**
- * Reads a consistent snapshot of the database while writes continue.
- *
- * @module
- */
+// Reads a consistent snapshot of the database while writes continue.
 import type { DatabaseSync } from "node:sqlite";
 import { SnapshotEncoder } from "../snapshot_encoder.ts";
 import { pagesOf } from "./page_reader.ts";

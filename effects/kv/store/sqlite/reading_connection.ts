@@ -1,8 +1,4 @@
-/**
- * The main thread's read-only connection.
- *
- * @module
- */
+// The main thread's read-only connection.
 import type { DatabaseSync } from "node:sqlite";
 import { PairReader } from "./pair_reader.ts";
 import { connect } from "./schema.ts";

@@ -1,9 +1,5 @@
-/**
- * The schema of a SQLite store: one table per family, one for system records, and `facts`, which holds the format
- * version, the applied index and the row counts. Version 2 added checksums and incremental vacuum.
- *
- * @module
- */
+// The schema of a SQLite store: one table per family, one for system records, and `facts`, which holds the format
+// version, the applied index and the row counts. Version 2 added checksums and incremental vacuum.
 import { DatabaseSync } from "node:sqlite";
 import { NO_BYTES } from "../../../../core/entry.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/state_machine.ts";

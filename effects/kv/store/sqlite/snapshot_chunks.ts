@@ -1,8 +1,4 @@
-/**
- * Streams a snapshot from the SQLite worker to the main thread.
- *
- * @module
- */
+// Streams a snapshot from the SQLite worker to the main thread.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { WorkerClient } from "./worker_client.ts";
 

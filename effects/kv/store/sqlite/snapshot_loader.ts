@@ -1,8 +1,4 @@
-/**
- * Builds a new database from a snapshot. It is written under a temporary name, so a crash leaves the old one in place.
- *
- * @module
- */
+// Builds a new database from a snapshot. It is written under a temporary name, so a crash leaves the old one in place.
 import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Restored } from "../../../runtime/node/state_machine.ts";

@@ -1,8 +1,4 @@
-/**
- * Sorts a memtable's records by key, so that a flush touches each database page once.
- *
- * @module
- */
+// Sorts a memtable's records by key, so that a flush touches each database page once.
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes, concatBytes } from "../../../runtime/bytes.ts";
 import { STORED_FAMILIES } from "../pair.ts";

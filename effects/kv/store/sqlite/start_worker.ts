@@ -1,8 +1,4 @@
-/**
- * Starts the SQLite worker from a file, a registry or a bundle.
- *
- * @module
- */
+// Starts the SQLite worker from a file, a registry or a bundle.
 import { existsSync } from "node:fs";
 import process from "node:process";
 import { type Transferable, Worker } from "node:worker_threads";

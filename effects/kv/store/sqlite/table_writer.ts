@@ -1,8 +1,4 @@
-/**
- * Writes rows with multi-row statements, because a call into SQLite costs more than a row.
- *
- * @module
- */
+// Writes rows with multi-row statements, because a call into SQLite costs more than a row.
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
 import { blob } from "./blob.ts";

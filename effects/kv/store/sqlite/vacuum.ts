@@ -1,8 +1,4 @@
-/**
- * Returns disk space to the file system after deletes, in small background steps.
- *
- * @module
- */
+// Returns disk space to the file system after deletes, in small background steps.
 import type { Cancel, Clock } from "../../../runtime/clock/clock.ts";
 import type { DatabaseStatus } from "./worker_messages.ts";
 

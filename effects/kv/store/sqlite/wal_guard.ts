@@ -1,21 +1,17 @@
-/**
- * Detects damage to SQLite's write-ahead log (WAL), which SQLite itself takes for a torn write.
- *
- * Recovery silently ends at the first bad frame. If a checkpoint has already copied later frames to the database, the
- * remaining ones hide some of the newer pages but not others. Every row still has a valid checksum, but the applied
- * index no longer matches the rows, and writes would be applied twice.
- *
- * So each checkpoint is announced in a small file beside the database, the mark, which recovery compares with the WAL:
- *
- * | the mark's checkpoint | the WAL has all its frames | the WAL lacks some                             |
- * | --------------------- | -------------------------- | ---------------------------------------------- |
- * | completed             | use the WAL                | set the WAL aside: the database is consistent  |
- * | was interrupted       | use the WAL                | the database is corrupt                        |
- *
- * The WAL's format is described at https://sqlite.org/fileformat2.html#walformat.
- *
- * @module
- */
+// Detects damage to SQLite's write-ahead log (WAL), which SQLite itself takes for a torn write.
+//
+// Recovery silently ends at the first bad frame. If a checkpoint has already copied later frames to the database, the
+// remaining ones hide some of the newer pages but not others. Every row still has a valid checksum, but the applied
+// index no longer matches the rows, and writes would be applied twice.
+//
+// So each checkpoint is announced in a small file beside the database, the mark, which recovery compares with the WAL:
+//
+// | the mark's checkpoint | the WAL has all its frames | the WAL lacks some                             |
+// | --------------------- | -------------------------- | ---------------------------------------------- |
+// | completed             | use the WAL                | set the WAL aside: the database is consistent  |
+// | was interrupted       | use the WAL                | the database is corrupt                        |
+//
+// The WAL's format is described at https://sqlite.org/fileformat2.html#walformat.
 import fs from "node:fs";
 import { dirname } from "node:path";
 import { StateCorruption } from "../../../runtime/node/state_machine.ts";

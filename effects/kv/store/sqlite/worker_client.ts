@@ -1,8 +1,4 @@
-/**
- * The main thread's handle on the SQLite worker.
- *
- * @module
- */
+// The main thread's handle on the SQLite worker.
 import { StateCorruption } from "../../../runtime/node/state_machine.ts";
 import { StoreFailure } from "../store.ts";
 import { startWorker } from "./start_worker.ts";

@@ -1,8 +1,4 @@
-/**
- * The protocol between the main thread and the SQLite worker. Each request gets one reply, in order.
- *
- * @module
- */
+// The protocol between the main thread and the SQLite worker. Each request gets one reply, in order.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Restored, SystemRecord } from "../../../runtime/node/state_machine.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Flushes memtables in order and runs jobs between the flushes.
- *
- * @module
- */
+// Flushes memtables in order and runs jobs between the flushes.
 import { StoreFailure } from "../store.ts";
 import type { Memtable } from "./memtable.ts";
 import type { Memtables } from "./memtables.ts";

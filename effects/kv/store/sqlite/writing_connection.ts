@@ -1,11 +1,7 @@
-/**
- * The only connection that writes to a store's database.
- *
- * Each flush is one transaction. In WAL mode with `synchronous = NORMAL`, a transaction is atomic at once but durable
- * only after a checkpoint.
- *
- * @module
- */
+// The only connection that writes to a store's database.
+//
+// Each flush is one transaction. In WAL mode with `synchronous = NORMAL`, a transaction is atomic at once but durable
+// only after a checkpoint.
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/state_machine.ts";

@@ -1,8 +1,4 @@
-/**
- * The page's layout: a header, and either the playground or the replay of a recording.
- *
- * @module
- */
+// The page's layout: a header, and either the playground or the replay of a recording.
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { hasTimestamps } from "./axis.ts";

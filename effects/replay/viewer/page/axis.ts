@@ -1,8 +1,4 @@
-/**
- * The horizontal axis, which positions steps by time or by step number.
- *
- * @module
- */
+// The horizontal axis, which positions steps by time or by step number.
 import { countUpTo } from "../../timeline/binary_search.ts";
 import type { Branch } from "../protocol.ts";
 

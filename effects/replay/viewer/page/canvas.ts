@@ -1,8 +1,4 @@
-/**
- * A canvas that follows its CSS size and the device pixel ratio.
- *
- * @module
- */
+// A canvas that follows its CSS size and the device pixel ratio.
 import { useEffect, useRef } from "preact/hooks";
 import type { RefObject } from "preact";
 import { effect } from "@preact/signals";

@@ -1,8 +1,4 @@
-/**
- * The page's connection to its worker.
- *
- * @module
- */
+// The page's connection to its worker.
 import type { FromWorker, Request, WorkerEvent, WorkerResponse } from "../protocol.ts";
 
 class Client {

@@ -1,8 +1,4 @@
-/**
- * Draws role and marker shapes on a canvas.
- *
- * @module
- */
+// Draws role and marker shapes on a canvas.
 import { ABSENT } from "./role_spans.ts";
 import type { LaneCanvas } from "./lane_canvas.ts";
 

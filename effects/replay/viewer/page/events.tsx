@@ -1,8 +1,4 @@
-/**
- * The filterable event list. It is virtualized: only visible rows are rendered.
- *
- * @module
- */
+// The filterable event list. It is virtualized: only visible rows are rendered.
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { computed, signal } from "@preact/signals";

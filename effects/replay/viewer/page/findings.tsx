@@ -1,8 +1,4 @@
-/**
- * The list of findings. Each links to its position in the timeline.
- *
- * @module
- */
+// The list of findings. Each links to its position in the timeline.
 import type { JSX } from "preact";
 import { describeFinding } from "../../../runtime/findings/describe_finding.ts";
 import { branch, selectedFinding } from "./store.ts";

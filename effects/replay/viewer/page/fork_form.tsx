@@ -1,8 +1,4 @@
-/**
- * The form that forks the timeline by dropping the selected message or inserting one.
- *
- * @module
- */
+// The form that forks the timeline by dropping the selected message or inserting one.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { fork } from "./requests.ts";

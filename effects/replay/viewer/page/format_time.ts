@@ -1,8 +1,4 @@
-/**
- * Formats times as UTC, or as seconds since the first step if the recording has no wall-clock time.
- *
- * @module
- */
+// Formats times as UTC, or as seconds since the first step if the recording has no wall-clock time.
 
 /** Larger values are treated as Unix time in milliseconds. */
 const MIN_UNIX_MS = 1e11;

@@ -1,8 +1,4 @@
-/**
- * Pointer gestures on the lanes: click to select, drag to pan and pinch to zoom.
- *
- * @module
- */
+// Pointer gestures on the lanes: click to select, drag to pan and pinch to zoom.
 import { xToPosition } from "./lane_canvas.ts";
 import { axis, view } from "./store.ts";
 import { panView, zoomView } from "./view.ts";

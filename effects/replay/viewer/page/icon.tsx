@@ -1,8 +1,4 @@
-/**
- * Button icons, drawn as SVG because fonts may lack the glyphs.
- *
- * @module
- */
+// Button icons, drawn as SVG because fonts may lack the glyphs.
 import type { JSX } from "preact";
 
 const PATHS = {

@@ -1,8 +1,4 @@
-/**
- * Keyboard shortcuts for the timeline.
- *
- * @module
- */
+// Keyboard shortcuts for the timeline.
 import { play } from "./player.ts";
 import { axis, selected, view } from "./store.ts";
 import { goToEnd, goToStep, jumpToStep, nextEvent, nextStepOfNode, zoom, ZOOM_IN, ZOOM_OUT } from "./navigation.ts";

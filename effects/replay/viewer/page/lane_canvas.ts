@@ -1,8 +1,4 @@
-/**
- * Maps steps and nodes to canvas coordinates.
- *
- * @module
- */
+// Maps steps and nodes to canvas coordinates.
 import { MARKS, type TimelineColumns } from "../../timeline/timeline.ts";
 import { type Axis, stepAt, stepPosition } from "./axis.ts";
 import type { Palette } from "./palette.ts";

@@ -1,8 +1,4 @@
-/**
- * Highlights the time range of each finding on the affected lanes.
- *
- * @module
- */
+// Highlights the time range of each finding on the affected lanes.
 import type { LaneCanvas } from "./lane_canvas.ts";
 
 /** A finding's extent on the lanes. */

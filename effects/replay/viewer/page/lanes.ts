@@ -1,9 +1,5 @@
-/**
- * Draws one lane per node, with steps as dots and messages as arrows. The selection has its own canvas, so that
- * stepping does not redraw the lanes.
- *
- * @module
- */
+// Draws one lane per node, with steps as dots and messages as arrows. The selection has its own canvas, so that
+// stepping does not redraw the lanes.
 import { MARKS } from "../../timeline/timeline.ts";
 import type { SentMessageView } from "../step_details.ts";
 import { stepPosition } from "./axis.ts";

@@ -1,8 +1,4 @@
-/**
- * The legend of the lanes' shapes, colours and lines.
- *
- * @module
- */
+// The legend of the lanes' shapes, colours and lines.
 import type { JSX } from "preact";
 import { RoleIcon } from "./role_icon.tsx";
 

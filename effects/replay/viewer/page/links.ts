@@ -1,8 +1,4 @@
-/**
- * Keeps the URL fragment and the selected step in sync.
- *
- * @module
- */
+// Keeps the URL fragment and the selected step in sync.
 import { formatFragment, parseFragment, type StepFragment } from "./url_fragment.ts";
 import { client } from "./client.ts";
 import {

@@ -1,8 +1,4 @@
-/**
- * Fetches the selected step's details from the worker.
- *
- * @module
- */
+// Fetches the selected step's details from the worker.
 import { client } from "./client.ts";
 import { branch, branchIndex, length, selected, selectedDetails } from "./store.ts";
 

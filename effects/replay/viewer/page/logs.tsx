@@ -1,8 +1,4 @@
-/**
- * The logs side by side, as in Figure 7 of the paper: a row for each node, a column for each index, the terms in the cells.
- *
- * @module
- */
+// The logs side by side, as in Figure 7 of the paper: a row for each node, a column for each index, the terms in the cells.
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { NodeView, StepDetails } from "../step_details.ts";

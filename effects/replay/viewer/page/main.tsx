@@ -1,8 +1,4 @@
-/**
- * The page's entry point: routing by URL fragment, and dropped files.
- *
- * @module
- */
+// The page's entry point: routing by URL fragment, and dropped files.
 import { effect } from "@preact/signals";
 import { render } from "preact";
 import { PRESETS } from "../playground/presets.ts";

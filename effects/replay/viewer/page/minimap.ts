@@ -1,8 +1,4 @@
-/**
- * Draws the overview: one row per node, and a frame around the visible range.
- *
- * @module
- */
+// Draws the overview: one row per node, and a frame around the visible range.
 import { MARKS } from "../../timeline/timeline.ts";
 import { type Axis, stepPosition } from "./axis.ts";
 import type { Palette } from "./palette.ts";

@@ -1,8 +1,4 @@
-/**
- * The overview of the whole timeline, which doubles as a slider.
- *
- * @module
- */
+// The overview of the whole timeline, which doubles as a slider.
 import type { JSX } from "preact";
 import { stepAt, stepPosition } from "./axis.ts";
 import { useCanvas } from "./canvas.ts";

@@ -1,8 +1,4 @@
-/**
- * Navigation and zooming in the timeline.
- *
- * @module
- */
+// Navigation and zooming in the timeline.
 import { batch } from "@preact/signals";
 import { nodesOf } from "../../../runtime/findings/affected_nodes.ts";
 import type { Finding } from "../../../runtime/findings/finding.ts";

@@ -1,8 +1,4 @@
-/**
- * The table of node states, with the selected step's changes highlighted.
- *
- * @module
- */
+// The table of node states, with the selected step's changes highlighted.
 import type { JSX } from "preact";
 import type { NodeView } from "../step_details.ts";
 import { displayedRole, RoleIcon, roleName } from "./role_icon.tsx";

@@ -1,8 +1,4 @@
-/**
- * Loads the recordings, selects the initial step and handles later updates from the worker.
- *
- * @module
- */
+// Loads the recordings, selects the initial step and handles later updates from the worker.
 import { batch } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
 import type { Branch, WorkerEvent } from "../protocol.ts";

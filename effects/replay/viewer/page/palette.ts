@@ -1,9 +1,5 @@
-/**
- * Reads the theme's colours from the style sheet, for drawing on canvases. Shapes and dashes carry the same
- * information, so nothing depends on colour alone.
- *
- * @module
- */
+// Reads the theme's colours from the style sheet, for drawing on canvases. Shapes and dashes carry the same
+// information, so nothing depends on colour alone.
 
 /** Colours for drawing. */
 export interface Palette {

@@ -1,8 +1,4 @@
-/**
- * Plays the timeline back at a speed proportional to the visible range.
- *
- * @module
- */
+// Plays the timeline back at a speed proportional to the visible range.
 import { batch } from "@preact/signals";
 import { stepAt, stepPosition } from "./axis.ts";
 import { axis, length, playbackPosition, selected, view } from "./store.ts";

@@ -1,8 +1,4 @@
-/**
- * Search and fork requests to the worker.
- *
- * @module
- */
+// Search and fork requests to the worker.
 import { batch } from "@preact/signals";
 import type { ForkRequest } from "../protocol.ts";
 import { client } from "./client.ts";

@@ -1,8 +1,4 @@
-/**
- * The icon for a role, matching its shape in the lanes.
- *
- * @module
- */
+// The icon for a role, matching its shape in the lanes.
 import type { JSX } from "preact";
 import type { NodeView } from "../step_details.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Splits each node's lane into spans of constant role, and finds the periods in which it stalled.
- *
- * @module
- */
+// Splits each node's lane into spans of constant role, and finds the periods in which it stalled.
 import { lastUpTo } from "../../timeline/binary_search.ts";
 import type { Branch } from "../protocol.ts";
 

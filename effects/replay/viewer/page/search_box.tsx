@@ -1,8 +1,4 @@
-/**
- * The search form.
- *
- * @module
- */
+// The search form.
 import type { JSX } from "preact";
 import { Icon } from "./icon.tsx";
 import { find } from "./requests.ts";

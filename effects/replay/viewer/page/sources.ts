@@ -1,8 +1,4 @@
-/**
- * Reads served recordings and local files as sources for a timeline.
- *
- * @module
- */
+// Reads served recordings and local files as sources for a timeline.
 import type { Bytes } from "../../../../core/entry.ts";
 import { isGzip } from "../../../runtime/input/gzip.ts";
 import { isBlank, TextLines, type TextLinesOptions } from "../../../runtime/input/text_lines.ts";

@@ -1,8 +1,4 @@
-/**
- * The lanes' canvases and their pointer handlers.
- *
- * @module
- */
+// The lanes' canvases and their pointer handlers.
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { signal } from "@preact/signals";

@@ -1,8 +1,4 @@
-/**
- * The details of the selected step: input, state changes, effects and message outcomes.
- *
- * @module
- */
+// The details of the selected step: input, state changes, effects and message outcomes.
 import type { ComponentChildren, JSX } from "preact";
 import { WHY_IGNORED } from "../../timeline/describe.ts";
 import type { Fate } from "../../timeline/timeline.ts";

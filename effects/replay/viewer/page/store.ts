@@ -1,8 +1,4 @@
-/**
- * The page's state, as signals.
- *
- * @module
- */
+// The page's state, as signals.
 import { computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
 import type { StepDetails } from "../step_details.ts";

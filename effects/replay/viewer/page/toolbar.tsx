@@ -1,8 +1,4 @@
-/**
- * The toolbar below the lanes: navigation, zoom and branch selection.
- *
- * @module
- */
+// The toolbar below the lanes: navigation, zoom and branch selection.
 import type { JSX } from "preact";
 import { hasTimestamps } from "./axis.ts";
 import { IconButton } from "./icon.tsx";

@@ -1,8 +1,4 @@
-/**
- * The tooltip for the step under the pointer.
- *
- * @module
- */
+// The tooltip for the step under the pointer.
 import type { JSX } from "preact";
 import { MARKS } from "../../timeline/timeline.ts";
 import { MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";

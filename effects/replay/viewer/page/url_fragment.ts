@@ -1,9 +1,5 @@
-/**
- * URL fragments that link to a step. `#step=3806&at=4.1.812` is step 3806 of the timeline, which is step 812 in run 1
- * of node 4. The optional `at` stays valid when old segments are deleted and the timeline is renumbered.
- *
- * @module
- */
+// URL fragments that link to a step. `#step=3806&at=4.1.812` is step 3806 of the timeline, which is step 812 in run 1
+// of node 4. The optional `at` stays valid when old segments are deleted and the timeline is renumbered.
 import type { NodeId } from "../../../../core/entry.ts";
 
 /** A parsed link to a step. */

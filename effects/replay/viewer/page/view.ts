@@ -1,8 +1,4 @@
-/**
- * The visible range of the axis.
- *
- * @module
- */
+// The visible range of the axis.
 import { type Axis, stepPosition } from "./axis.ts";
 
 /** A range in axis units. */

@@ -1,8 +1,4 @@
-/**
- * The safety report of a message log. Each violation and each line of evidence links to its step.
- *
- * @module
- */
+// The safety report of a message log. Each violation and each line of evidence links to its step.
 import type { JSX } from "preact";
 import type { LogViolation } from "../../message_log/report.ts";
 import { many } from "../../timeline/describe.ts";

@@ -1,8 +1,4 @@
-/**
- * The page's worker. It loads recordings, runs the reducer and responds to the page's requests.
- *
- * @module
- */
+// The page's worker. It loads recordings, runs the reducer and responds to the page's requests.
 import * as E from "fp-ts/lib/Either.js";
 import type { Message } from "../../../../core/message.ts";
 import { forkTimeline } from "../../fork/fork_timeline.ts";

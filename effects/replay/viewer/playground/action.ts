@@ -1,8 +1,4 @@
-/**
- * Playground actions. Each is a `TestCluster` method call as data, so that a run can be saved as a test.
- *
- * @module
- */
+// Playground actions. Each is a `TestCluster` method call as data, so that a run can be saved as a test.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { TestCluster } from "../../cluster/test_cluster.ts";
 

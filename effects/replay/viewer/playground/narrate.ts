@@ -1,8 +1,4 @@
-/**
- * Explains the events of a playground run to someone who is learning Raft.
- *
- * @module
- */
+// Explains the events of a playground run to someone who is learning Raft.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Append, PeerMessage, RequestVote } from "../../../../core/message.ts";

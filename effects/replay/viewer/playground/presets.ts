@@ -1,8 +1,4 @@
-/**
- * The playground's scenarios. A script only injects faults and requests; the reducer decides every outcome.
- *
- * @module
- */
+// The playground's scenarios. A script only injects faults and requests; the reducer decides every outcome.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { TestCluster } from "../../cluster/test_cluster.ts";
 import type { Action } from "./action.ts";

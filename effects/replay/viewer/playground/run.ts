@@ -1,8 +1,4 @@
-/**
- * A playground run: the sequence of test cluster values that a list of actions produces.
- *
- * @module
- */
+// A playground run: the sequence of test cluster values that a list of actions produces.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { TestClusterOptions } from "../../cluster/state.ts";
 import { createCluster, type TestCluster } from "../../cluster/test_cluster.ts";

@@ -1,8 +1,4 @@
-/**
- * Everything about a log except its entries. It starts every segment and is copied to the sync mark.
- *
- * @module
- */
+// Everything about a log except its entries. It starts every segment and is copied to the sync mark.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Appends to the log. Writes between two syncs are buffered into one record, which is written when the sync starts.
- *
- * @module
- */
+// Appends to the log. Writes between two syncs are buffered into one record, which is written when the sync starts.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";

@@ -1,17 +1,13 @@
-/**
- * Log records. A record holds everything written between two fsyncs and is atomic.
- *
- * ```text
- * record  frame (see wire/frame.ts) of: parts · zeros · seal (20); its length is a multiple of 8
- * seal    checksum of the record before (4) · position of this record (8) · synced (8)
- * ```
- *
- * A log position is a byte offset across all segments. `synced` is the position known to be durable when the record was
- * written, which lets recovery distinguish corruption from a torn write. The checksum chain prevents leftovers of a
- * truncated tail from being read as a continuation of the log.
- *
- * @module
- */
+// Log records. A record holds everything written between two fsyncs and is atomic.
+//
+// ```text
+// record  frame (see wire/frame.ts) of: parts · zeros · seal (20); its length is a multiple of 8
+// seal    checksum of the record before (4) · position of this record (8) · synced (8)
+// ```
+//
+// A log position is a byte offset across all segments. `synced` is the position known to be durable when the record was
+// written, which lets recovery distinguish corruption from a torn write. The checksum chain prevents leftovers of a
+// truncated tail from being read as a continuation of the log.
 import type { Bytes } from "../../../../core/entry.ts";
 import { announcedLength, beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../wire/frame.ts";
 import { Reader } from "../../wire/reader.ts";

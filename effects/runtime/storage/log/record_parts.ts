@@ -1,11 +1,7 @@
-/**
- * Encodes the parts of a log record. Each part is a type byte followed by its content.
- *
- * An entry replaces the log from its index onwards (§5.3). For other parts, the last one wins. An unknown type is an
- * error, because skipping it could lose state.
- *
- * @module
- */
+// Encodes the parts of a log record. Each part is a type byte followed by its content.
+//
+// An entry replaces the log from its index onwards (§5.3). For other parts, the last one wins. An unknown type is an
+// error, because skipping it could lose state.
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Entry, type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";
 import type { HardState } from "../../../../core/outbox.ts";

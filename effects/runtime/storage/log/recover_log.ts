@@ -1,11 +1,7 @@
-/**
- * Recovers the log and distinguishes a torn write from corruption.
- *
- * The log ends at the first invalid record. Unsynced data after that point may survive a crash in any state and is
- * discarded. If the invalid record is known to have been synced, it is corrupt: recovery fails and changes nothing.
- *
- * @module
- */
+// Recovers the log and distinguishes a torn write from corruption.
+//
+// The log ends at the first invalid record. Unsynced data after that point may survive a crash in any state and is
+// discarded. If the invalid record is known to have been synced, it is corrupt: recovery fails and changes nothing.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,11 +1,7 @@
-/**
- * Rebuilds the log from its records.
- *
- * Compacted segments are deleted, so the first remaining segment may start in the middle of the log. Replay starts from
- * that segment's base and expects a later compaction record to account for the missing entries.
- *
- * @module
- */
+// Rebuilds the log from its records.
+//
+// Compacted segments are deleted, so the first remaining segment may start in the middle of the log. Replay starts from
+// that segment's base and expects a later compaction record to account for the missing entries.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Entry, type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";

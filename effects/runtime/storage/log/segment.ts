@@ -1,16 +1,12 @@
-/**
- * The layout of a log segment file, and how its records are read.
- *
- * ```text
- * segment  header (64) · base record · records · zeros
- * header   file header with: sequence number (4) · checksum of the last record before (4) · fingerprint of the owner (4) ·
- *          position of the first byte (8) · size (8) · zeros
- * ```
- *
- * `size` is the preallocated size, so a shorter file must have been truncated externally.
- *
- * @module
- */
+// The layout of a log segment file, and how its records are read.
+//
+// ```text
+// segment  header (64) · base record · records · zeros
+// header   file header with: sequence number (4) · checksum of the last record before (4) · fingerprint of the owner (4) ·
+//          position of the first byte (8) · size (8) · zeros
+// ```
+//
+// `size` is the preallocated size, so a shorter file must have been truncated externally.
 import type { Bytes } from "../../../../core/entry.ts";
 import { Reader } from "../../wire/reader.ts";
 import { FORMATS, type Version } from "../../wire/version.ts";

@@ -1,8 +1,4 @@
-/**
- * Manages the log's files: appends to the current segment, preallocates the next and deletes compacted ones.
- *
- * @module
- */
+// Manages the log's files: appends to the current segment, preallocates the next and deletes compacted ones.
 import type { DiskFile } from "../../disk/disk.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "../folder.ts";

@@ -1,15 +1,11 @@
-/**
- * The sync mark is a small file that is overwritten after each fsync of the log, before the write is acknowledged. It
- * holds the synced position and a copy of the metadata.
- *
- * Without it, a corrupt last record would look like a torn write. With it, recovery also knows which entries and which
- * vote were lost, as in protocol-aware recovery.
- *
- * The mark is fsynced only on close, so it adds no disk latency. A power failure can leave it stale or invalid, but
- * never ahead of the log.
- *
- * @module
- */
+// The sync mark is a small file that is overwritten after each fsync of the log, before the write is acknowledged. It
+// holds the synced position and a copy of the metadata.
+//
+// Without it, a corrupt last record would look like a torn write. With it, recovery also knows which entries and which
+// vote were lost, as in protocol-aware recovery.
+//
+// The mark is fsynced only on close, so it adds no disk latency. A power failure can leave it stale or invalid, but
+// never ahead of the log.
 import type { Bytes } from "../../../../core/entry.ts";
 import { contentOf } from "../../disk/content_of.ts";
 import type { DiskFile } from "../../disk/disk.ts";

@@ -1,8 +1,4 @@
-/**
- * Lists the snapshots in a data directory and validates them against the log.
- *
- * @module
- */
+// Lists the snapshots in a data directory and validates them against the log.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,17 +1,13 @@
-/**
- * The layout of a snapshot file.
- *
- * ```text
- * file     file header with the snapshot (see wire/snapshot.ts), without data · chunks · end
- * chunk    frame of: 1 · the bytes
- * end      frame of: 2 · number of chunks (8) · their bytes (8) · checksum of the checksums of their frames (4)
- * ```
- *
- * The end frame has a fixed size, so a file can be validated quickly from its header and end. Chunks are verified when
- * they are read.
- *
- * @module
- */
+// The layout of a snapshot file.
+//
+// ```text
+// file     file header with the snapshot (see wire/snapshot.ts), without data · chunks · end
+// chunk    frame of: 1 · the bytes
+// end      frame of: 2 · number of chunks (8) · their bytes (8) · checksum of the checksums of their frames (4)
+// ```
+//
+// The end frame has a fixed size, so a file can be validated quickly from its header and end. Chunks are verified when
+// they are read.
 import { crc32 } from "node:zlib";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";

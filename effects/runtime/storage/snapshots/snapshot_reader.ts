@@ -1,8 +1,4 @@
-/**
- * Reads and verifies snapshot files.
- *
- * @module
- */
+// Reads and verifies snapshot files.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../../core/entry.ts";

@@ -1,11 +1,7 @@
-/**
- * Tracks the snapshots in a data directory.
- *
- * A local snapshot is usable for recovery at once, a received one only after the log has installed it. The latest
- * usable snapshot is never deleted, because the entries it covers may be compacted.
- *
- * @module
- */
+// Tracks the snapshots in a data directory.
+//
+// A local snapshot is usable for recovery at once, a received one only after the log has installed it. The latest
+// usable snapshot is never deleted, because the entries it covers may be compacted.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type EntryId, NO_BYTES, type NodeId, ORIGIN } from "../../../../core/entry.ts";

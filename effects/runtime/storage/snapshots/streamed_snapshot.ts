@@ -1,10 +1,6 @@
-/**
- * A snapshot file that is never stored, for a volume without room for a second copy of the state.
- *
- * A receiver needs the size in advance, so the state is read twice: once to measure it, and once to send it.
- *
- * @module
- */
+// A snapshot file that is never stored, for a volume without room for a second copy of the state.
+//
+// A receiver needs the size in advance, so the state is read twice: once to measure it, and once to send it.
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { Writer } from "../../wire/writer.ts";

@@ -1,8 +1,4 @@
-/**
- * An outbound connection to one peer on an in-memory network.
- *
- * @module
- */
+// An outbound connection to one peer on an in-memory network.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

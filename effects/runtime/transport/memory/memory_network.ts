@@ -1,11 +1,7 @@
-/**
- * An in-process network for tests and simulations. It drops, duplicates, delays and reorders messages using an injected
- * clock and random source, so a seed reproduces a run.
- *
- * Messages are encoded and decoded as on a real network, so nodes share no objects.
- *
- * @module
- */
+// An in-process network for tests and simulations. It drops, duplicates, delays and reorders messages using an injected
+// clock and random source, so a seed reproduces a run.
+//
+// Messages are encoded and decoded as on a real network, so nodes share no objects.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * The interfaces between an in-memory network, its transports and their links.
- *
- * @module
- */
+// The interfaces between an in-memory network, its transports and their links.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * One node's open transport on an in-memory network.
- *
- * @module
- */
+// One node's open transport on an in-memory network.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Latency and fault settings for the links of an in-memory network.
- *
- * @module
- */
+// Latency and fault settings for the links of an in-memory network.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 

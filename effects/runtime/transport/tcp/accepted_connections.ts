@@ -1,8 +1,4 @@
-/**
- * Tracks inbound connections, limits their number and replaces duplicates.
- *
- * @module
- */
+// Tracks inbound connections, limits their number and replaces duplicates.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";

@@ -1,8 +1,4 @@
-/**
- * Converts between a connection's byte stream and packets, independently of the socket type.
- *
- * @module
- */
+// Converts between a connection's byte stream and packets, independently of the socket type.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

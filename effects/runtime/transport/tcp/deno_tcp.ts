@@ -1,8 +1,4 @@
-/**
- * Plain TCP on Deno's native sockets, which use a third less CPU time than its `node:net`.
- *
- * @module
- */
+// Plain TCP on Deno's native sockets, which use a third less CPU time than its `node:net`.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

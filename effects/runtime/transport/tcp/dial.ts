@@ -1,9 +1,5 @@
-/**
- * Resolves host names and connects to one of their addresses. Resolving is a separate step, because a slow name server
- * must not use up the handshake timeout, and because discovery needs every address of a name.
- *
- * @module
- */
+// Resolves host names and connects to one of their addresses. Resolving is a separate step, because a slow name server
+// must not use up the handshake timeout, and because discovery needs every address of a name.
 import { lookup } from "node:dns/promises";
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * The client side of a handshake: introduces this node and verifies the node that answers.
- *
- * @module
- */
+// The client side of a handshake: introduces this node and verifies the node that answers.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";

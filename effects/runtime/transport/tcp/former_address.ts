@@ -1,9 +1,5 @@
-/**
- * A node that has moved also listens on its former address until every peer has connected. Otherwise, nodes that all
- * moved at once could not find each other. This works if only the port changed or the machine has both addresses.
- *
- * @module
- */
+// A node that has moved also listens on its former address until every peer has connected. Otherwise, nodes that all
+// moved at once could not find each other. This works if only the port changed or the machine has both addresses.
 import { isIP } from "node:net";
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";

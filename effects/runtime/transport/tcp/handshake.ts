@@ -1,14 +1,10 @@
-/**
- * The handshake: each end states its protocol versions, cluster, node id and incarnation.
- *
- * ```text
- * introduction   announcement (12) · kind · cluster · from · to · incarnation · session · [address] · last (1.2) · [profile] (1.3)
- * ```
- *
- * Later minor versions only append fields, which older nodes skip.
- *
- * @module
- */
+// The handshake: each end states its protocol versions, cluster, node id and incarnation.
+//
+// ```text
+// introduction   announcement (12) · kind · cluster · from · to · incarnation · session · [address] · last (1.2) · [profile] (1.3)
+// ```
+//
+// Later minor versions only append fields, which older nodes skip.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Maintains the outbound connection to one peer, which carries this node's messages and requests.
- *
- * @module
- */
+// Maintains the outbound connection to one peer, which carries this node's messages and requests.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

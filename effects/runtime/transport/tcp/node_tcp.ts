@@ -1,8 +1,4 @@
-/**
- * Plain TCP on `node:net` for Node and Bun, and helpers shared with the TLS sockets.
- *
- * @module
- */
+// Plain TCP on `node:net` for Node and Bun, and helpers shared with the TLS sockets.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { identity } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * Implements `OpenTransport` over TCP.
- *
- * @module
- */
+// Implements `OpenTransport` over TCP.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

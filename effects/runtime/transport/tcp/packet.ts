@@ -1,22 +1,18 @@
-/**
- * The packets of the peer protocol. Each frame holds one packet, whose first byte is its type.
- *
- * ```text
- * dialed side               accepted side
- * Hello                  →
- *                        ←  Welcome, or Refusal      (the dialer may refuse a Welcome, too)
- * Messages, Request      →                           on a connection for messages
- *                        ←  Response, NoResponse, Alive
- * Offer                  →                           on a connection for a snapshot
- *                        ←  Resume, or Declined
- * Chunk…, End            →
- *                        ←  Alive, then Arrived or Failed
- * ```
- *
- * `Hello`, `Welcome`, `Refusal` and the framing must stay compatible across major versions.
- *
- * @module
- */
+// The packets of the peer protocol. Each frame holds one packet, whose first byte is its type.
+//
+// ```text
+// dialed side               accepted side
+// Hello                  →
+//                        ←  Welcome, or Refusal      (the dialer may refuse a Welcome, too)
+// Messages, Request      →                           on a connection for messages
+//                        ←  Response, NoResponse, Alive
+// Offer                  →                           on a connection for a snapshot
+//                        ←  Resume, or Declined
+// Chunk…, End            →
+//                        ←  Alive, then Arrived or Failed
+// ```
+//
+// `Hello`, `Welcome`, `Refusal` and the framing must stay compatible across major versions.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage, Tagged } from "../../../../core/message.ts";
 import { type Reader, readPeerMessage, writeMessage, type Writer } from "../../wire/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * Sends and receives snapshots, each on a connection of its own.
- *
- * @module
- */
+// Sends and receives snapshots, each on a connection of its own.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";

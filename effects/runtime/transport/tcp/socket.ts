@@ -1,8 +1,4 @@
-/**
- * The socket abstraction over plain TCP and TLS.
- *
- * @module
- */
+// The socket abstraction over plain TCP and TLS.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";

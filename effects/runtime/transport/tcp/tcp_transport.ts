@@ -1,8 +1,4 @@
-/**
- * The TCP transport, with mutual TLS or on loopback.
- *
- * @module
- */
+// The TCP transport, with mutual TLS or on loopback.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

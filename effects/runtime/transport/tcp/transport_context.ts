@@ -1,8 +1,4 @@
-/**
- * State shared by all connections of a TCP transport.
- *
- * @module
- */
+// State shared by all connections of a TCP transport.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Verifies peer certificates: their chain, their signatures, and the node id that they name.
- *
- * @module
- */
+// Verifies peer certificates: their chain, their signatures, and the node id that they name.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { Buffer } from "node:buffer";

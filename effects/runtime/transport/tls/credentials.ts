@@ -1,8 +1,4 @@
-/**
- * Loads and validates a node's TLS files, and reloads them when they change.
- *
- * @module
- */
+// Loads and validates a node's TLS files, and reloads them when they change.
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import * as E from "fp-ts/lib/Either.js";

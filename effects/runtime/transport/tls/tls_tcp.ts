@@ -1,11 +1,7 @@
-/**
- * TCP with mutual TLS: each side presents a certificate that names its node and chains to a cluster CA.
- *
- * Uses `node:tls`, because `Deno.listenTls` cannot require client certificates and `Deno.connectTls` cannot set the
- * expected server name.
- *
- * @module
- */
+// TCP with mutual TLS: each side presents a certificate that names its node and chains to a cluster CA.
+//
+// Uses `node:tls`, because `Deno.listenTls` cannot require client certificates and `Deno.connectTls` cannot set the
+// expected server name.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { X509Certificate } from "node:crypto";

@@ -1,8 +1,4 @@
-/**
- * The messages between the `simulate` command and its workers.
- *
- * @module
- */
+// The messages between the `simulate` command and its workers.
 import type { PlanOptions } from "../plan/make_plan.ts";
 import type { RunOutcome } from "../observe/outcome.ts";
 

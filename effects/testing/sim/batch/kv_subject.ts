@@ -1,8 +1,4 @@
-/**
- * RaftKV as the `simulate` command runs it. Every third seed uses a store that survives crashes, and every fifth uses Redis clients.
- *
- * @module
- */
+// RaftKV as the `simulate` command runs it. Every third seed uses a store that survives crashes, and every fifth uses Redis clients.
 import { loadLua } from "../../../kv/lua/mod.ts";
 import { kvHistory } from "../clients/kv_history.ts";
 import { toPorcupine } from "../clients/porcupine.ts";

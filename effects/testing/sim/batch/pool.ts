@@ -1,8 +1,4 @@
-/**
- * Distributes seeds over worker threads.
- *
- * @module
- */
+// Distributes seeds over worker threads.
 import { existsSync } from "node:fs";
 import type { Job, SeedResult, WorkerReply } from "./job.ts";
 import { runSeed } from "./run_seed.ts";

@@ -1,8 +1,4 @@
-/**
- * Records every simulated node in memory and copies the recordings to the file system.
- *
- * @module
- */
+// Records every simulated node in memory and copies the recordings to the file system.
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Runs one seed of the `simulate` command.
- *
- * @module
- */
+// Runs one seed of the `simulate` command.
 import { makePlan } from "../plan/make_plan.ts";
 import type { Job, SeedResult } from "./job.ts";
 import type { Subject } from "./subject.ts";

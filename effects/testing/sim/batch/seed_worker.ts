@@ -1,8 +1,4 @@
-/**
- * The worker thread of `simulate`. It receives a job, then one seed at a time.
- *
- * @module
- */
+// The worker thread of `simulate`. It receives a job, then one seed at a time.
 import type { Job, WorkerReply } from "./job.ts";
 import { runSeed } from "./run_seed.ts";
 

@@ -1,8 +1,4 @@
-/**
- * An application and its clients, as the `simulate` command runs them.
- *
- * @module
- */
+// An application and its clients, as the `simulate` command runs them.
 import type { App } from "../app.ts";
 import type { ClientOperation } from "../../history/client_operation.ts";
 import { type ClientWorkload, clientWorkload } from "../clients/workload.ts";

@@ -1,8 +1,4 @@
-/**
- * Aggregates the results of seeds as they arrive.
- *
- * @module
- */
+// Aggregates the results of seeds as they arrive.
 import type { FailedOutcome, Tally } from "../observe/outcome.ts";
 import type { SeedRange } from "../plan/seeds.ts";
 import { addTallies, emptyTally } from "../observe/tally.ts";

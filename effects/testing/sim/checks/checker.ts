@@ -1,8 +1,4 @@
-/**
- * Checks a run by comparing the commands that replicas apply with the responses that clients receive.
- *
- * @module
- */
+// Checks a run by comparing the commands that replicas apply with the responses that clients receive.
 import type { NodeId } from "../../../../core/entry.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";

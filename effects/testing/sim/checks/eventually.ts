@@ -1,8 +1,4 @@
-/**
- * The time limit that all liveness checks share.
- *
- * @module
- */
+// The time limit that all liveness checks share.
 import type { SimWorld } from "../workload.ts";
 
 /** The time allowed for a liveness condition, in election timeouts. */

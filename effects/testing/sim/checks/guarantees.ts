@@ -1,8 +1,4 @@
-/**
- * The client-visible guarantees: a cluster must be indistinguishable from a single state machine that applies the log.
- *
- * @module
- */
+// The client-visible guarantees: a cluster must be indistinguishable from a single state machine that applies the log.
 
 /** The name and description of each check. */
 export const JUDGEMENTS = {

@@ -1,8 +1,4 @@
-/**
- * Runs `whileLeader` on every node and checks that the work is exclusive, fenced, up to date and live.
- *
- * @module
- */
+// Runs `whileLeader` on every node and checks that the work is exclusive, fenced, up to date and live.
 import * as E from "fp-ts/lib/Either.js";
 import type { RaftNode } from "../../../runtime/node/raft_node.ts";
 import { MAX_LEASE_DRIFT } from "../plan/make_plan.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks that log time follows true time despite one wrong clock, and that deadlines fire without writes.
- *
- * @module
- */
+// Checks that log time follows true time despite one wrong clock, and that deadlines fire without writes.
 import { trueDate } from "../host/host_clock.ts";
 import type { SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";

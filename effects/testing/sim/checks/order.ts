@@ -1,8 +1,4 @@
-/**
- * Checks real-time order: an operation that completed before another was invoked must precede it in the log.
- *
- * @module
- */
+// Checks real-time order: an operation that completed before another was invoked must precede it in the log.
 import type { ReportViolation } from "./guarantees.ts";
 import type { ClientOperation } from "../../history/client_operation.ts";
 import type { Sequence } from "./sequence.ts";

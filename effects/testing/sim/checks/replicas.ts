@@ -1,11 +1,7 @@
-/**
- * Instruments every node's state machine to observe commands, replies and query answers.
- *
- * The instrumented codec prefixes each command with its operation number, which distinguishes equal commands without
- * inspecting the node.
- *
- * @module
- */
+// Instruments every node's state machine to observe commands, replies and query answers.
+//
+// The instrumented codec prefixes each command with its operation number, which distinguishes equal commands without
+// inspecting the node.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/state_machine.ts";

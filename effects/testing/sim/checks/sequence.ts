@@ -1,8 +1,4 @@
-/**
- * The command sequence that all replicas must apply, reconstructed by observing them.
- *
- * @module
- */
+// The command sequence that all replicas must apply, reconstructed by observing them.
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import { show } from "./values.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks the services that a node runs besides requests: leader work, watches and log time.
- *
- * @module
- */
+// Checks the services that a node runs besides requests: leader work, watches and log time.
 import type { SimWorld } from "../workload.ts";
 import { LeaderWork } from "./leader_work.ts";
 import { checkExpiry, checkNotAhead } from "./log_time.ts";

@@ -1,9 +1,5 @@
-/**
- * Carries an operation number with a decoded command, through the node to `apply` or `watch`. Commands may be
- * primitives, so the number cannot be kept in a `WeakMap`.
- *
- * @module
- */
+// Carries an operation number with a decoded command, through the node to `apply` or `watch`. Commands may be
+// primitives, so the number cannot be kept in a `WeakMap`.
 
 class TaggedCommand<Command> {
   constructor(readonly command: Command, readonly operation: number) {}

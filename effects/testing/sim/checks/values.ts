@@ -1,8 +1,4 @@
-/**
- * Compares, clones and formats values of any type, since a state machine's query results can be anything.
- *
- * @module
- */
+// Compares, clones and formats values of any type, since a state machine's query results can be anything.
 import { equalBytes } from "../../../runtime/bytes.ts";
 
 /** Deep equality for primitives, bytes, arrays, maps, sets, dates and objects. */

@@ -1,8 +1,4 @@
-/**
- * A client that follows the log with `watch`, resumes on other nodes, and checks that it misses no command without a gap event.
- *
- * @module
- */
+// A client that follows the log with `watch`, resumes on other nodes, and checks that it misses no command without a gap event.
 import type { WatchEvent } from "../../../runtime/node/raft_node.ts";
 import type { SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks that nodes answer every request by its deadline.
- *
- * @module
- */
+// Checks that nodes answer every request by its deadline.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { RaftNode } from "../../../runtime/node/raft_node.ts";

@@ -1,8 +1,4 @@
-/**
- * Converts between RaftKV commands and the operations of the linearizability checker.
- *
- * @module
- */
+// Converts between RaftKV commands and the operations of the linearizability checker.
 import * as O from "fp-ts/lib/Option.js";
 import { toOperation } from "../../history/history.ts";
 import type { Operation, OperationRequest } from "../../history/operation.ts";

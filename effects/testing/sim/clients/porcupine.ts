@@ -1,8 +1,4 @@
-/**
- * Histories in a form that Porcupine and other checkers can read.
- *
- * @module
- */
+// Histories in a form that Porcupine and other checkers can read.
 import { encodeHistory } from "../../history/history.ts";
 import type { Operation } from "../../history/operation.ts";
 import { withoutCounters } from "./kv_history.ts";

@@ -1,9 +1,5 @@
-/**
- * Sends requests to simulated nodes. Each is recorded in the history, checked against its deadline and compared with
- * the state machine's result.
- *
- * @module
- */
+// Sends requests to simulated nodes. Each is recorded in the history, checked against its deadline and compared with
+// the state machine's result.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Simulated clients that write plainly, with idempotency keys or in sessions.
- *
- * @module
- */
+// Simulated clients that write plainly, with idempotency keys or in sessions.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,8 +1,4 @@
-/**
- * The default workload: clients in every write mode, and the checker of their results.
- *
- * @module
- */
+// The default workload: clients in every write mode, and the checker of their results.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import { Checker } from "../checks/checker.ts";

@@ -1,8 +1,4 @@
-/**
- * The pods of one deployment, which all run the same discovery configuration, and the checks on what they do.
- *
- * @module
- */
+// The pods of one deployment, which all run the same discovery configuration, and the checks on what they do.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { NodeId } from "../../../../core/entry.ts";

@@ -1,9 +1,5 @@
-/**
- * A container network: pods get a new IP address on every start, released addresses are reused, and each pod has its own
- * lying resolver.
- *
- * @module
- */
+// A container network: pods get a new IP address on every start, released addresses are reused, and each pod has its own
+// lying resolver.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Clock, wait } from "../../../runtime/clock/clock.ts";

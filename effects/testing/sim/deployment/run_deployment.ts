@@ -1,9 +1,5 @@
-/**
- * Simulates a deployment that relies on discovery, beside a neighbor that shares its IP addresses. An operator rolls it
- * out, scales it and replaces its volumes, and a second fault strikes during each replacement.
- *
- * @module
- */
+// Simulates a deployment that relies on discovery, beside a neighbor that shares its IP addresses. An operator rolls it
+// out, scales it and replaces its volumes, and a second fault strikes during each replacement.
 import * as E from "fp-ts/lib/Either.js";
 import { SimulatedClock } from "../../../runtime/clock/simulated_clock.ts";
 import { wait } from "../../../runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * Faults in which a disk or state machine hangs or is corrupt while the rest of its process keeps running.
- *
- * @module
- */
+// Faults in which a disk or state machine hangs or is corrupt while the rest of its process keeps running.
 import type { Bytes } from "../../../../core/entry.ts";
 import { StateCorruption, type StateMachine } from "../../../runtime/node/state_machine.ts";
 

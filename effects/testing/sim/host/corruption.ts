@@ -1,8 +1,4 @@
-/**
- * Helpers for injecting bit flips and comparing what a node recovers afterwards.
- *
- * @module
- */
+// Helpers for injecting bit flips and comparing what a node recovers afterwards.
 import { contentOf } from "../../../runtime/disk/content_of.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { Disk } from "../../../runtime/disk/disk.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks what a node would recover from its disk.
- *
- * @module
- */
+// Checks what a node would recover from its disk.
 import * as E from "fp-ts/lib/Either.js";
 import { Log, type Node, type NodeId } from "../../../../core/mod.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";

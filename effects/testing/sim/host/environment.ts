@@ -1,8 +1,4 @@
-/**
- * The environment shared by all simulated hosts.
- *
- * @module
- */
+// The environment shared by all simulated hosts.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { Recorder } from "../../../runtime/node/settings.ts";

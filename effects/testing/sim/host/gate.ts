@@ -1,9 +1,5 @@
-/**
- * Delays everything that reaches a simulated process: timers, messages and requests wait while it is frozen, and come late while
- * it is slow.
- *
- * @module
- */
+// Delays everything that reaches a simulated process: timers, messages and requests wait while it is frozen, and come late while
+// it is slow.
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 

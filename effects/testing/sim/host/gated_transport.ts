@@ -1,8 +1,4 @@
-/**
- * Wraps a transport so that a paused process receives nothing and a crashed process sends nothing.
- *
- * @module
- */
+// Wraps a transport so that a paused process receives nothing and a crashed process sends nothing.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";

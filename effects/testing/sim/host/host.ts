@@ -1,8 +1,4 @@
-/**
- * A simulated host: a node process, its state machine, and a disk that loses unsynced writes in a crash.
- *
- * @module
- */
+// A simulated host: a node process, its state machine, and a disk that loses unsynced writes in a crash.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { Node } from "../../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * A simulated process's clock. It has its own rate and wall time, and keeps running while the process is paused.
- *
- * @module
- */
+// A simulated process's clock. It has its own rate and wall time, and keeps running while the process is paused.
 import type { Cancel, Clock } from "../../../runtime/clock/clock.ts";
 import type { Gate } from "./gate.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Recovers a node's state from a copy of its disk.
- *
- * @module
- */
+// Recovers a node's state from a copy of its disk.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

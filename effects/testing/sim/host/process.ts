@@ -1,8 +1,4 @@
-/**
- * One process of a simulated node, from startup until it stops or crashes.
- *
- * @module
- */
+// One process of a simulated node, from startup until it stops or crashes.
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";

@@ -1,8 +1,4 @@
-/**
- * Corrupts one node's files or state. The node must repair itself or stop, and must never use the corrupt data.
- *
- * @module
- */
+// Corrupts one node's files or state. The node must repair itself or stop, and must never use the corrupt data.
 import * as E from "fp-ts/lib/Either.js";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";

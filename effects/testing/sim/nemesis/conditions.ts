@@ -1,8 +1,4 @@
-/**
- * The continuous faults of the simulated network.
- *
- * @module
- */
+// The continuous faults of the simulated network.
 import type { LinkConditions } from "../../../runtime/transport/memory/network_conditions.ts";
 import type { Plan } from "../plan/plan.ts";
 

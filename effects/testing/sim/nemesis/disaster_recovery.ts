@@ -1,8 +1,4 @@
-/**
- * Runs `recover` on one node while the rest of the old cluster comes back.
- *
- * @module
- */
+// Runs `recover` on one node while the rest of the old cluster comes back.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { planRecovery, runRecovery } from "../../../kv/operations/recover.ts";

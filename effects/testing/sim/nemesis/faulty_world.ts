@@ -1,8 +1,4 @@
-/**
- * The application-independent view of a simulated cluster that the nemesis uses.
- *
- * @module
- */
+// The application-independent view of a simulated cluster that the nemesis uses.
 import type { Configuration } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { HostView } from "../../../replay/check.ts";

@@ -1,10 +1,6 @@
-/**
- * Membership faults: members are added, removed, promoted, demoted or lose their disks.
- *
- * At most a minority of voters lose their disks at once, because Raft guarantees nothing beyond that.
- *
- * @module
- */
+// Membership faults: members are added, removed, promoted, demoted or lose their disks.
+//
+// At most a minority of voters lose their disks at once, because Raft guarantees nothing beyond that.
 import { type Configuration, isJoint } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";

@@ -1,8 +1,4 @@
-/**
- * Injects a plan's events, including simulation-only faults, and heals the cluster afterwards.
- *
- * @module
- */
+// Injects a plan's events, including simulation-only faults, and heals the cluster afterwards.
 import type { PlannedEvent, Target } from "../../trials/events.ts";
 import { isClusterEvent, Nemesis } from "../../trials/nemesis.ts";
 import { corruptState, flipBit } from "./bit_rot.ts";

@@ -1,8 +1,4 @@
-/**
- * Faults that leave a node running: hangs, wrong clocks and failed leadership transfers.
- *
- * @module
- */
+// Faults that leave a node running: hangs, wrong clocks and failed leadership transfers.
 import type { EventOf } from "../../trials/events.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 

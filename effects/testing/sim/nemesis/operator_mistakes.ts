@@ -1,8 +1,4 @@
-/**
- * Operator mistakes that the cluster must refuse or survive.
- *
- * @module
- */
+// Operator mistakes that the cluster must refuse or survive.
 import * as E from "fp-ts/lib/Either.js";
 import { loadMetadata } from "../../../runtime/node/metadata.ts";
 import type { EventOf } from "../../trials/events.ts";

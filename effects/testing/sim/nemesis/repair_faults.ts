@@ -1,9 +1,5 @@
-/**
- * Incidents that a cluster must survive without an operator, each with a second fault while it does: a nearly full
- * disk, a corrupt log on every node, and a replica that diverges silently.
- *
- * @module
- */
+// Incidents that a cluster must survive without an operator, each with a second fault while it does: a nearly full
+// disk, a corrupt log on every node, and a replica that diverges silently.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Random } from "../../../runtime/random/random.ts";

@@ -1,8 +1,4 @@
-/**
- * Coverage of (message type, role) pairs, and the pairs that are exempt from it.
- *
- * @module
- */
+// Coverage of (message type, role) pairs, and the pairs that are exempt from it.
 import type { MessageType } from "../../../../core/message.ts";
 import type { RoleName } from "../../../../core/outbox.ts";
 import { MESSAGE_TYPES as TAGS } from "../../../runtime/wire/message_table.ts";

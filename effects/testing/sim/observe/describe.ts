@@ -1,8 +1,4 @@
-/**
- * Formats plans and failures.
- *
- * @module
- */
+// Formats plans and failures.
 import { describeEvent, formatSeconds } from "../../trials/describe_event.ts";
 import type { Failure } from "./outcome.ts";
 import type { Plan } from "../plan/plan.ts";

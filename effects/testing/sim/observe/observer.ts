@@ -1,8 +1,4 @@
-/**
- * Passes every reducer step to the invariant checks, the counters and the trace.
- *
- * @module
- */
+// Passes every reducer step to the invariant checks, the counters and the trace.
 import type { Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Outbox, RoleChanged, RoleName } from "../../../../core/outbox.ts";

@@ -1,8 +1,4 @@
-/**
- * The result types of a simulation.
- *
- * @module
- */
+// The result types of a simulation.
 import type { Message } from "../../../../core/message.ts";
 import type { RoleName } from "../../../../core/outbox.ts";
 import type { FaultName } from "../../trials/faults.ts";

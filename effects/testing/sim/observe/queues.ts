@@ -1,8 +1,4 @@
-/**
- * Checks that the queues and logs of simulated nodes stay bounded.
- *
- * @module
- */
+// Checks that the queues and logs of simulated nodes stay bounded.
 import { type Bounds, judgeStatus } from "../../invariants/mod.ts";
 import type { Status } from "../../../runtime/node/raft_node.ts";
 import type { Plan } from "../plan/plan.ts";

@@ -1,8 +1,4 @@
-/**
- * Combines the counters of runs.
- *
- * @module
- */
+// Combines the counters of runs.
 import { emptyFaultCounts, FAULT_NAMES } from "../../trials/faults.ts";
 import type { Pair, Tally } from "./outcome.ts";
 

@@ -1,8 +1,4 @@
-/**
- * The trace of a run: its last lines and a hash of all its events.
- *
- * @module
- */
+// The trace of a run: its last lines and a hash of all its events.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * Derives a run's size, settings and fault schedule from its seed.
- *
- * @module
- */
+// Derives a run's size, settings and fault schedule from its seed.
 import { randomStream } from "../../trials/random_stream.ts";
 import { generateEvents } from "../../trials/events.ts";
 import type { Plan } from "./plan.ts";

@@ -1,8 +1,4 @@
-/**
- * A plan fully determines a run. Removing events from it gives a smaller, still deterministic run.
- *
- * @module
- */
+// A plan fully determines a run. Removing events from it gives a smaller, still deterministic run.
 import type { PlannedEvent } from "../../trials/events.ts";
 import type { Faults } from "../../trials/faults.ts";
 

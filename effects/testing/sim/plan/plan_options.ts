@@ -1,8 +1,4 @@
-/**
- * Validates plan options. An invalid value would otherwise silently produce runs that test nothing.
- *
- * @module
- */
+// Validates plan options. An invalid value would otherwise silently produce runs that test nothing.
 import { CALM, type Faults } from "../../trials/faults.ts";
 import { MAX_SEED } from "./seeds.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Named fault profiles.
- *
- * @module
- */
+// Named fault profiles.
 import { CALM, type Faults } from "../../trials/faults.ts";
 
 /** The name of a fault profile. */

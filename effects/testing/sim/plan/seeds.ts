@@ -1,8 +1,4 @@
-/**
- * Validates, enumerates and formats seeds. Each seed determines one run.
- *
- * @module
- */
+// Validates, enumerates and formats seeds. Each seed determines one run.
 
 /** An inclusive range of seeds. */
 export interface SeedRange {

@@ -1,9 +1,5 @@
-/**
- * Shrinks a plan that fails: looks for a shorter run with fewer events, nodes, clients and faults that still fails. The
- * function that runs a plan is passed in.
- *
- * @module
- */
+// Shrinks a plan that fails: looks for a shorter run with fewer events, nodes, clients and faults that still fails. The
+// function that runs a plan is passed in.
 import { partsOf } from "../../../replay/shrink/minimize.ts";
 import type { Faults } from "../../trials/faults.ts";
 import type { PlannedEvent } from "../../trials/events.ts";

@@ -1,8 +1,4 @@
-/**
- * The history of Redis clients and its checks: linearizability, WATCH isolation and FIFO delivery.
- *
- * @module
- */
+// The history of Redis clients and its checks: linearizability, WATCH isolation and FIFO delivery.
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import { isReadOnly } from "../../history/model.ts";
 import {

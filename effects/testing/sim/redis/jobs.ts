@@ -1,11 +1,7 @@
-/**
- * Producers and impatient workers of one job queue. Workers block, and often disconnect before their reply.
- *
- * Every acknowledged job must be delivered exactly once or still be queued. Only the failure of a worker's own node
- * excuses a loss.
- *
- * @module
- */
+// Producers and impatient workers of one job queue. Workers block, and often disconnect before their reply.
+//
+// Every acknowledged job must be delivered exactly once or still be queued. Only the failure of a worker's own node
+// excuses a loss.
 import type { Random } from "../../../runtime/random/random.ts";
 import { ReplyError, type RespClient } from "../../processes/resp_client.ts";
 

@@ -1,8 +1,4 @@
-/**
- * RaftKV's production Redis server on in-memory sockets.
- *
- * @module
- */
+// RaftKV's production Redis server on in-memory sockets.
 import { type AcceptedSocket, Acceptor } from "../../../kv/redis/acceptor.ts";
 import type { RespServerOptions } from "../../../kv/redis/options.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";

@@ -1,8 +1,4 @@
-/**
- * Redis clients that use scripts, WATCH and lists on all nodes, through the production RESP server.
- *
- * @module
- */
+// Redis clients that use scripts, WATCH and lists on all nodes, through the production RESP server.
 import { asLatin1 } from "../../../kv/engine/words.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../kv/mod.ts";
 import type { Random } from "../../../runtime/random/random.ts";

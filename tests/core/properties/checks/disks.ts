@@ -1,8 +1,4 @@
-/**
- * Checks the nodes' messages and state against the simulated disks.
- *
- * @module
- */
+// Checks the nodes' messages and state against the simulated disks.
 import * as O from "fp-ts/lib/Option.js";
 import { sameId } from "../../../../core/entry.ts";
 import type { AppendResponse, Log } from "../../../../core/mod.ts";

@@ -1,8 +1,4 @@
-/**
- * All checks: those of `effects/replay/invariants/`, and those that need the disks and state machines of this simulation.
- *
- * @module
- */
+// All checks: those of `effects/replay/invariants/`, and those that need the disks and state machines of this simulation.
 import { allChecks as checksOfNodes, oneLeaseAtATime } from "../../../../effects/testing/invariants/mod.ts";
 import type { Check } from "../check.ts";
 import { logWritesAreReported, wholeLogsMatch } from "../../../../effects/replay/invariants/whole_logs.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks the inputs and states of the simulated state machines.
- *
- * @module
- */
+// Checks the inputs and states of the simulated state machines.
 import * as O from "fp-ts/lib/Option.js";
 import { describeEntry, holds } from "../../../../effects/testing/invariants/mod.ts";
 import { type Check, violated } from "../check.ts";

@@ -1,8 +1,4 @@
-/**
- * Parses a command's arguments: `tick 1 random=0.5 times=10` has the name `tick`, one positional word and two settings.
- *
- * @module
- */
+// Parses a command's arguments: `tick 1 random=0.5 times=10` has the name `tick`, one positional word and two settings.
 import type { NodeId } from "../../../../core/mod.ts";
 
 /** A parsed command line. {@linkcode Arguments.finish} reports unused arguments. */

@@ -1,8 +1,4 @@
-/**
- * Parses configuration changes: `add 4 remove 1 explicit`, `learner 5`, `update 2`, `leave`.
- *
- * @module
- */
+// Parses configuration changes: `add 4 remove 1 explicit`, `learner 5`, `update 2`, `leave`.
 import { type Change, type ChangeType, type ConfChange, NO_BYTES, type Transition } from "../../../../core/mod.ts";
 import type { Arguments } from "./arguments.ts";
 

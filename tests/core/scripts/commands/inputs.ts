@@ -1,8 +1,4 @@
-/**
- * Commands that pass host messages to a node.
- *
- * @module
- */
+// Commands that pass host messages to a node.
 import * as O from "fp-ts/lib/Option.js";
 import { type Proposal, proposal, proposeConfChange } from "../../../../core/mod.ts";
 import type { Cluster } from "../host/cluster.ts";

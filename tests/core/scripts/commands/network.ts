@@ -1,8 +1,4 @@
-/**
- * Commands that deliver, drop, duplicate and reorder messages.
- *
- * @module
- */
+// Commands that deliver, drop, duplicate and reorder messages.
 import type { PeerMessage } from "../../../../core/mod.ts";
 import type { Cluster } from "../host/cluster.ts";
 import type { Selection } from "../host/network.ts";

@@ -1,8 +1,4 @@
-/**
- * Commands that create, crash and restart nodes, and control when their writes and applies complete.
- *
- * @module
- */
+// Commands that create, crash and restart nodes, and control when their writes and applies complete.
 import { NO_MEMBERS } from "../../../../core/mod.ts";
 import type { Arguments } from "./arguments.ts";
 import type { Commands } from "./command.ts";

@@ -1,8 +1,4 @@
-/**
- * Parses reducer options from a command's settings: `pre_vote=true election_tick=20`.
- *
- * @module
- */
+// Parses reducer options from a command's settings: `pre_vote=true election_tick=20`.
 import * as E from "fp-ts/lib/Either.js";
 import { DEFAULT_OPTIONS, type Options, options as checkOptions } from "../../../../core/mod.ts";
 import type { Arguments } from "./arguments.ts";

@@ -1,8 +1,4 @@
-/**
- * Commands that show the state of nodes.
- *
- * @module
- */
+// Commands that show the state of nodes.
 import { configurationText, snapshotText } from "../text/entry.ts";
 import { logText, progressLines, statusText, timersText } from "../text/node.ts";
 import type { Server } from "../host/server.ts";

@@ -1,8 +1,4 @@
-/**
- * Replies to the clients of a transcript's nodes.
- *
- * @module
- */
+// Replies to the clients of a transcript's nodes.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, Rejected, Ticket } from "../../../../core/mod.ts";
 import type { Trace } from "../text/trace.ts";

@@ -1,8 +1,4 @@
-/**
- * The cluster that transcripts drive. Unlike the public test cluster, it has slow disks and can misbehave as a host.
- *
- * @module
- */
+// The cluster that transcripts drive. Unlike the public test cluster, it has slow disks and can misbehave as a host.
 import * as E from "fp-ts/lib/Either.js";
 import {
   type ConfigurationIds,

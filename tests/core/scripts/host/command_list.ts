@@ -1,9 +1,5 @@
-/**
- * The transcripts' state machine: a list of commands. Each apply is durable immediately, with its index and
- * configuration.
- *
- * @module
- */
+// The transcripts' state machine: a list of commands. Each apply is durable immediately, with its index and
+// configuration.
 import type { Bytes, ConfigurationIds, Entry, Snapshot } from "../../../../core/mod.ts";
 import { type Machine, machineOf } from "../../../../effects/runtime/host/host.ts";
 import { dataText } from "../text/entry.ts";

@@ -1,11 +1,7 @@
-/**
- * Steps the nodes of a transcript and executes their effects.
- *
- * By default, writes and applies complete immediately, while messages wait for a delivery command. A node's messages to
- * itself are printed only if they have effects.
- *
- * @module
- */
+// Steps the nodes of a transcript and executes their effects.
+//
+// By default, writes and applies complete immediately, while messages wait for a delivery command. A node's messages to
+// itself are printed only if they have effects.
 import * as E from "fp-ts/lib/Either.js";
 import {
   type ConfChange,

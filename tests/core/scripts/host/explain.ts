@@ -1,8 +1,4 @@
-/**
- * Annotates steps with facts that the outbox omits, such as why a vote was refused or which timeout was chosen.
- *
- * @module
- */
+// Annotates steps with facts that the outbox omits, such as why a vote was refused or which timeout was chosen.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { campaign, checkVote, type Message, type Node, type Outbox } from "../../../../core/mod.ts";

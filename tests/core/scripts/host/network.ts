@@ -1,8 +1,4 @@
-/**
- * A FIFO network whose messages a transcript can drop, duplicate or reorder.
- *
- * @module
- */
+// A FIFO network whose messages a transcript can drop, duplicate or reorder.
 import type { NodeId, PeerMessage } from "../../../../core/mod.ts";
 
 /** A message filter. Omitted fields match anything. */

@@ -1,8 +1,4 @@
-/**
- * One host, its replicated commands and the requests of its clients.
- *
- * @module
- */
+// One host, its replicated commands and the requests of its clients.
 import * as E from "fp-ts/lib/Either.js";
 import type {
   ConfigurationIds,

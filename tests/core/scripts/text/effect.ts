@@ -1,8 +1,4 @@
-/**
- * Formats effects for transcripts: one line each, plus one per message in `Persist.then`.
- *
- * @module
- */
+// Formats effects for transcripts: one line each, plus one per message in `Persist.then`.
 import * as O from "fp-ts/lib/Option.js";
 import type { Effect, Persist, Rejected, RoleChanged, RoleChangeReason, Send } from "../../../../core/mod.ts";
 import { entryText, idText } from "./entry.ts";

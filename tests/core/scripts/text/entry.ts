@@ -1,8 +1,4 @@
-/**
- * Formats entries, changes and configurations for transcripts: `3@1 foo` is the entry at index 3 of term 1.
- *
- * @module
- */
+// Formats entries, changes and configurations for transcripts: `3@1 foo` is the entry at index 3 of term 1.
 import * as E from "fp-ts/lib/Either.js";
 import {
   type Bytes,

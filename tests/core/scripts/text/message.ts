@@ -1,8 +1,4 @@
-/**
- * Formats messages for transcripts, without sender and receiver.
- *
- * @module
- */
+// Formats messages for transcripts, without sender and receiver.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, HostMessage, Message, NodeId, PeerMessage, Persisted } from "../../../../core/mod.ts";
 import { confChangeText, configurationText, entriesText, idText, proposalText, snapshotText } from "./entry.ts";

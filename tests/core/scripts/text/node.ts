@@ -1,8 +1,4 @@
-/**
- * Formats a node's state for the `status`, `timers`, `log`, `members` and `progress` commands.
- *
- * @module
- */
+// Formats a node's state for the `status`, `timers`, `log`, `members` and `progress` commands.
 import * as O from "fp-ts/lib/Option.js";
 import { listInflights, type Node, type Progress } from "../../../../core/mod.ts";
 import { entryText, idText } from "./entry.ts";

@@ -1,8 +1,4 @@
-/**
- * Collects the output of transcript commands.
- *
- * @module
- */
+// Collects the output of transcript commands.
 
 /** An output line of a step. Quiet commands show only `essential` lines. */
 export interface Line {

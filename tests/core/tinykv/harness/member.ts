@@ -1,8 +1,4 @@
-/**
- * A single mutable node whose writes complete immediately.
- *
- * @module
- */
+// A single mutable node whose writes complete immediately.
 import { assertEquals, assertStrictEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import {

@@ -1,8 +1,4 @@
-/**
- * Message constructors with empty defaults.
- *
- * @module
- */
+// Message constructors with empty defaults.
 import * as O from "fp-ts/lib/Option.js";
 import {
   type Append,

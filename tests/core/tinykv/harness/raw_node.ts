@@ -1,8 +1,4 @@
-/**
- * Collects the effects of several steps into a batch shaped like etcd's `Ready`.
- *
- * @module
- */
+// Collects the effects of several steps into a batch shaped like etcd's `Ready`.
 import { assertEquals, equal } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,9 +1,5 @@
-/**
- * Puts a node into a role. `become…` uses messages. `as…` constructs the state directly, for test tables with
- * unreachable states.
- *
- * @module
- */
+// Puts a node into a role. `become…` uses messages. `as…` constructs the state directly, for test tables with
+// unreachable states.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import {

@@ -1,8 +1,4 @@
-/**
- * Accessors and assertions for a member or a cluster's node.
- *
- * @module
- */
+// Accessors and assertions for a member or a cluster's node.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type {

@@ -1,8 +1,4 @@
-/**
- * Mutants of the shell's client handling: proposals, sessions, reads and leases.
- *
- * @module
- */
+// Mutants of the shell's client handling: proposals, sessions, reads and leases.
 import { NETWORK, PARTITIONS, PARTITIONS_WITH_LEASES, SCRIPTS, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
 import type { Mutant } from "../mutant.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Mutants that revert the safeguards of discovery.
- *
- * @module
- */
+// Mutants that revert the safeguards of discovery.
 import type { Simulation } from "../detector.ts";
 import type { Mutant } from "../mutant.ts";
 

@@ -1,8 +1,4 @@
-/**
- * Mutants of the shell: disks, state machines and snapshots.
- *
- * @module
- */
+// Mutants of the shell: disks, state machines and snapshots.
 import type { Mutant } from "../mutant.ts";
 import {
   CHAOS,

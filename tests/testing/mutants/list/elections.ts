@@ -1,8 +1,4 @@
-/**
- * Mutants of elections: terms, votes, campaigns (§5.1, §5.2, §5.4.1, thesis §9.6).
- *
- * @module
- */
+// Mutants of elections: terms, votes, campaigns (§5.1, §5.2, §5.4.1, thesis §9.6).
 import type { Mutant } from "../mutant.ts";
 import {
   EACH_RUN_TWICE,

@@ -1,8 +1,4 @@
-/**
- * Mutants of leader-only features: reads, transfers, changes of the configuration (§6, §8, thesis §3.10, §6.4).
- *
- * @module
- */
+// Mutants of leader-only features: reads, transfers, changes of the configuration (§6, §8, thesis §3.10, §6.4).
 import type { Mutant } from "../mutant.ts";
 import {
   A_LASTING_JOINT,

@@ -1,8 +1,4 @@
-/**
- * Mutants of replication: logs, acknowledgements, commits (§5.3, §5.4, §7).
- *
- * @module
- */
+// Mutants of replication: logs, acknowledgements, commits (§5.3, §5.4, §7).
 import type { Mutant } from "../mutant.ts";
 import {
   A_LATE_ACKNOWLEDGEMENT,

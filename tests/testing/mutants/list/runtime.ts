@@ -1,8 +1,4 @@
-/**
- * Mutants that revert the running node's safeguards: cluster identity, integrity, log time, leader work and client guarantees.
- *
- * @module
- */
+// Mutants that revert the running node's safeguards: cluster identity, integrity, log time, leader work and client guarantees.
 import { LONG_BLACKOUTS, only, SNAPSHOTS } from "../detectors.ts";
 import type { Mutant } from "../mutant.ts";
 

@@ -1,8 +1,4 @@
-/**
- * The client-visible checks, on fixed histories.
- *
- * @module
- */
+// The client-visible checks, on fixed histories.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { checkAgainstReference } from "../../../../effects/testing/sim/checks/reference_machine.ts";
 import { RealTimeOrderCheck } from "../../../../effects/testing/sim/checks/order.ts";

@@ -1,8 +1,4 @@
-/**
- * A fake cluster whose nodes share one in-memory log, so that a single client-visible bug can be planted.
- *
- * @module
- */
+// A fake cluster whose nodes share one in-memory log, so that a single client-visible bug can be planted.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,8 +1,4 @@
-/**
- * Counters with typical replication bugs: each is correct on one node and wrong in a cluster.
- *
- * @module
- */
+// Counters with typical replication bugs: each is correct on one node and wrong in a cluster.
 import type { App, MachineContext } from "../../../../effects/testing/sim/app.ts";
 import type { StateMachine } from "../../../../effects/runtime/node/state_machine.ts";
 import { counter } from "../../../examples/counter.ts";

@@ -1,8 +1,4 @@
-/**
- * The simulator finds bugs planted in applications.
- *
- * @module
- */
+// The simulator finds bugs planted in applications.
 import { assert, assertEquals } from "@std/assert";
 import { clientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";
 import { makePlan } from "../../../../effects/testing/sim/plan/make_plan.ts";

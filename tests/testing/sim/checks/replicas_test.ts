@@ -1,8 +1,4 @@
-/**
- * Instrumented state machines.
- *
- * @module
- */
+// Instrumented state machines.
 import { assert, assertEquals } from "@std/assert";
 import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
 import type { Judgement } from "../../../../effects/testing/sim/checks/guarantees.ts";

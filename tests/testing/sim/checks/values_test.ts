@@ -1,8 +1,4 @@
-/**
- * Comparing and showing answers.
- *
- * @module
- */
+// Comparing and showing answers.
 import { assert, assertEquals, assertNotStrictEquals, assertStrictEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { deepEqual, show, tryClone } from "../../../../effects/testing/sim/checks/values.ts";

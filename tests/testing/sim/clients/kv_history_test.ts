@@ -1,8 +1,4 @@
-/**
- * Converting, checking and exporting the histories of simulated RaftKV clients.
- *
- * @module
- */
+// Converting, checking and exporting the histories of simulated RaftKV clients.
 import { assert, assertEquals, assertGreater, assertMatch, assertThrows } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { decodeHistory } from "../../../../effects/testing/history/history.ts";

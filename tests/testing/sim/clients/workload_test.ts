@@ -1,8 +1,4 @@
-/**
- * The default workload and its checks, against a fake cluster with planted bugs.
- *
- * @module
- */
+// The default workload and its checks, against a fake cluster with planted bugs.
 import { assert, assertEquals } from "@std/assert";
 import type { Judgement } from "../../../../effects/testing/sim/checks/guarantees.ts";
 import { FakeCluster, type PlantedBug } from "../checks/fake_cluster.ts";

@@ -1,8 +1,4 @@
-/**
- * Empty runs, which `simulate` must reject for lack of coverage.
- *
- * @module
- */
+// Empty runs, which `simulate` must reject for lack of coverage.
 import type { Subject } from "../../../../effects/testing/sim/batch/subject.ts";
 import { emptyTally } from "../../../../effects/testing/sim/observe/tally.ts";
 

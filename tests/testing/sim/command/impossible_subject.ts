@@ -1,8 +1,4 @@
-/**
- * Runs that report an unreachable (message, role) pair, which `simulate` must reject.
- *
- * @module
- */
+// Runs that report an unreachable (message, role) pair, which `simulate` must reject.
 import type { Subject } from "../../../../effects/testing/sim/batch/subject.ts";
 import { emptyTally } from "../../../../effects/testing/sim/observe/tally.ts";
 

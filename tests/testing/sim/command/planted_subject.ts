@@ -1,8 +1,4 @@
-/**
- * A buggy counter that the `simulate` command must catch.
- *
- * @module
- */
+// A buggy counter that the `simulate` command must catch.
 import type { App } from "../../../../effects/testing/sim/app.ts";
 import { type Subject, subjectOf } from "../../../../effects/testing/sim/batch/subject.ts";
 import { counter } from "../../../examples/counter.ts";

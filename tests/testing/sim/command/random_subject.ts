@@ -1,8 +1,4 @@
-/**
- * A non-deterministic counter, which `simulate` must detect.
- *
- * @module
- */
+// A non-deterministic counter, which `simulate` must detect.
 import { type Subject, subjectOf } from "../../../../effects/testing/sim/batch/subject.ts";
 import { counter } from "../../../examples/counter.ts";
 

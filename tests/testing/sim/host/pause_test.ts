@@ -1,8 +1,4 @@
-/**
- * A leader whose process is paused.
- *
- * @module
- */
+// A leader whose process is paused.
 import { assert, assertGreater } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";

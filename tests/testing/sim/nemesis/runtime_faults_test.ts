@@ -1,9 +1,5 @@
-/**
- * Hangs, corruption, wrong clocks and operator actions take effect, and the cluster survives them. The mutants in
- * `mutants/list/runtime.ts` show that the checks can fail.
- *
- * @module
- */
+// Hangs, corruption, wrong clocks and operator actions take effect, and the cluster survives them. The mutants in
+// `mutants/list/runtime.ts` show that the checks can fail.
 import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { clientWorkload, type PlannedEvent, runPlan } from "../../../../effects/testing/sim/mod.ts";

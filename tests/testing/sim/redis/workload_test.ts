@@ -1,8 +1,4 @@
-/**
- * Scripts, WATCH and lists from all nodes under faults, and the checks of their history.
- *
- * @module
- */
+// Scripts, WATCH and lists from all nodes under faults, and the checks of their history.
 import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";

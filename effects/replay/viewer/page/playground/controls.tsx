@@ -1,8 +1,4 @@
-/**
- * The playground's controls: scenarios, playback, node actions, saving and keyboard shortcuts.
- *
- * @module
- */
+// The playground's controls: scenarios, playback, node actions, saving and keyboard shortcuts.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { PRESETS } from "../../playground/presets.ts";

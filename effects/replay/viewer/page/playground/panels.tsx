@@ -1,8 +1,4 @@
-/**
- * The playground's panels: the scenario guide, the logs, the explanations and the messages in flight.
- *
- * @module
- */
+// The playground's panels: the scenario guide, the logs, the explanations and the messages in flight.
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { Node } from "../../../../../core/node.ts";

@@ -1,8 +1,4 @@
-/**
- * The playground: an interactive Raft cluster that runs the real reducer in the page.
- *
- * @module
- */
+// The playground: an interactive Raft cluster that runs the real reducer in the page.
 import type { JSX } from "preact";
 import { useLayoutEffect } from "preact/hooks";
 import { listenToKeys } from "../keys.ts";

@@ -1,8 +1,4 @@
-/**
- * The cluster diagram: nodes on a ring, with their timers, votes, links and messages in flight.
- *
- * @module
- */
+// The cluster diagram: nodes on a ring, with their timers, votes, links and messages in flight.
 import * as O from "fp-ts/lib/Option.js";
 import type { JSX } from "preact";
 import type { PeerMessage } from "../../../../../core/message.ts";

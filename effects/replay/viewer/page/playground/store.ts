@@ -1,8 +1,4 @@
-/**
- * The playground's state and the operations that change it.
- *
- * @module
- */
+// The playground's state and the operations that change it.
 import { batch, computed, effect, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { TestCluster } from "../../../cluster/test_cluster.ts";
 import type { Action } from "../../playground/action.ts";
