@@ -80,6 +80,7 @@ import "../runtime/quickstart/guide_test.ts";
 import "../runtime/quickstart/member_test.ts";
 import "../runtime/quickstart/replicate_test.ts";
 import "../runtime/quickstart/run_on_leader_test.ts";
+import "../runtime/quickstart/tls_test.ts";
 import "../runtime/session/sessions_test.ts";
 import "../runtime/session/stamp_test.ts";
 import "../runtime/status/status_test.ts";

@@ -209,10 +209,13 @@ async function assignIdentity(
     logger: silentLogger,
     probed: (payload) => search.probed(payload),
   }, REFUSE_ALL);
+  const mayKeepId = claim !== null && !stored.sawCluster;
+  // A per-node certificate is valid only for its id, so the node cannot ask. `startNode` reports any other cause.
+  if (E.isLeft(opened) && mayKeepId) return [claim, options.address];
   if (E.isLeft(opened)) throw new StartFailure({ type: "Transport", message: opened.left.message });
   const transport = opened.right;
   try {
-    if (claim !== null && !stored.sawCluster && !await isTaken(claim, incarnation, transport, clock)) {
+    if (mayKeepId && !await isTaken(claim, incarnation, transport, clock)) {
       return [claim, options.address];
     }
     const began = clock.now();

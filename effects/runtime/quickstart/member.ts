@@ -279,7 +279,8 @@ export class Member {
 }
 
 const REJOIN_REMEDY =
-  "To rejoin, delete this process's data directory and start it while a majority of the others runs.";
+  "To rejoin, delete this process's data directory and start it while a majority of the others runs. With per-node " +
+  "certificates, start it with an unused `id` and `join`, and call `node.changeMembers` in a member.";
 
 /** Why a process has no leader. The outage is final if waiting cannot end it. */
 function explainOutage(

@@ -1,0 +1,56 @@
+// `replicate` and `runOnLeader` over mutual TLS, on real sockets.
+import { assertEquals, assertRejects } from "@std/assert";
+import { certificateName, memoryStorage, silentLogger, StartFailure, tcpTransport } from "../../../effects/mod.ts";
+import { type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";
+import { longTest } from "../../long.ts";
+import { freeAddresses } from "../../ports.ts";
+import { makeAuthority, makeCertificate } from "../transport/certificates.ts";
+
+const IDS = [1, 2, 3];
+
+const add = (sum: number, by: number): number => sum + by;
+
+/** The options of three processes, whose certificates have the names that `nameOf` returns. */
+function tlsCluster(nameOf: (id: number) => string) {
+  const [directory, authority, cluster] = [Deno.makeTempDirSync(), makeAuthority("test"), freeAddresses(3)];
+  const write = (name: string, pem: string): string => {
+    Deno.writeTextFileSync(`${directory}/${name}`, pem);
+    return `${directory}/${name}`;
+  };
+  return {
+    options(id: number): MemberOptions {
+      const { cert, key } = makeCertificate(authority, [nameOf(id)]);
+      const tls = { ca: write("ca.pem", authority.pem), cert: write(`${id}.pem`, cert), key: write(`${id}.key`, key) };
+      return { id, cluster, tls, listen: cluster[id - 1], storage: memoryStorage(), logger: silentLogger };
+    },
+    [Symbol.dispose]: () => Deno.removeSync(directory, { recursive: true }),
+  };
+}
+
+for (const [kind, nameOf] of [["per-node", certificateName], ["shared", () => "member.raftfold"]] as const) {
+  longTest(`a new store starts with ${kind} certificates`, async () => {
+    using cluster = tlsCluster(nameOf);
+    await using stack = new AsyncDisposableStack();
+    const stores = await Promise.all(IDS.map(async (id) => stack.use(await replicate(cluster.options(id), add, 0))));
+    await stores[0].dispatch(5);
+    assertEquals(await Promise.all(stores.map((store) => store.read())), [5, 5, 5]);
+  });
+}
+
+longTest("a new job starts with per-node certificates in its own transport", async () => {
+  using cluster = tlsCluster(certificateName);
+  await using stack = new AsyncDisposableStack();
+  const started = Promise.withResolvers<number>();
+  const members = await Promise.all(IDS.map(async (id) => {
+    const { listen = "", tls, ...options } = cluster.options(id);
+    const transport = tcpTransport({ listen, tls });
+    return stack.use(await runOnLeader({ ...options, transport }, () => started.resolve(id)));
+  }));
+  await started.promise;
+  assertEquals(members.map(({ node }) => node.id), IDS);
+});
+
+longTest("a certificate for another node is refused with the name that it needs", async () => {
+  using cluster = tlsCluster(() => certificateName(2));
+  await assertRejects(() => replicate(cluster.options(1), add, 0), StartFailure, "DNS:node-1.raftfold");
+});
