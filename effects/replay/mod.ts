@@ -14,10 +14,10 @@
  *
  * @module
  */
-import type { UnknownOutcome } from "./diff/guess.ts";
+import type { UnknownOutcome } from "./edit/guess.ts";
 import type { DescribeOptions } from "./explain/describe_entry.ts";
 
-export { type PropertyForm, type TestFile, testOf } from "./shrink/test_file.ts";
+export { type PropertyForm, type TestFile, testOf } from "./edit/test_file.ts";
 export {
   changesOf,
   describeChanged,
@@ -30,26 +30,26 @@ export {
   show,
   type StepDifference,
   stepDifferences,
-} from "./diff/difference.ts";
-export * from "./diff/first_difference.ts";
-export { guess, type UnknownOutcome } from "./diff/guess.ts";
-export { explainFindings, type KnownElsewhere } from "./findings/explain_findings.ts";
+} from "./common/difference.ts";
+export * from "./edit/first_difference.ts";
+export { guess, type UnknownOutcome } from "./edit/guess.ts";
+export { explainFindings, type KnownElsewhere } from "./explain/findings.ts";
 export { findingsOf } from "./findings/findings_of.ts";
 export type { Cause, Consequence, Finding, Ways } from "../runtime/findings/finding.ts";
 export { explainIndex } from "./explain/entry.ts";
 export { explainLeadership, explainTerm } from "./explain/leadership.ts";
 export { explainOddities } from "./explain/anomalies.ts";
-export { linesOfSentences, type Sentence } from "./explain/sentence.ts";
+export { linesOfSentences, type Sentence } from "./common/sentence.ts";
 export { describeNode, explainStep } from "./explain/step.ts";
 export { explainTicket, stepsWithTicket } from "./explain/ticket.ts";
-export * from "./fork/fork.ts";
-export { runsOfFork } from "./fork/fork_runs.ts";
-export * from "./fork/fork_timeline.ts";
-export { type DiagramRange, sequenceDiagram } from "./timeline/mermaid.ts";
-export * from "./shrink/minimize.ts";
-export * from "./run/run.ts";
-export * from "./shrink/script.ts";
-export * from "./shrink/shrink.ts";
+export * from "./edit/fork.ts";
+export { runsOfFork } from "./edit/fork_runs.ts";
+export * from "./edit/fork_timeline.ts";
+export { type DiagramRange, sequenceDiagram } from "./explain/mermaid.ts";
+export * from "./edit/minimize.ts";
+export * from "./recording/run.ts";
+export * from "./edit/script.ts";
+export * from "./edit/shrink.ts";
 export * from "./timeline/timeline.ts";
 export * from "./timeline/build_timeline.ts";
 export { buildEtcdTimeline } from "./timeline/etcd_timeline.ts";
@@ -75,10 +75,10 @@ export {
   position,
   positions,
   roleInWords,
-} from "./timeline/describe.ts";
+} from "./common/describe.ts";
 export { listInWords, nodesInWords } from "../runtime/words.ts";
-export * from "./run/write_run.ts";
-export * from "./diff/wrong_step.ts";
+export * from "./recording/write_run.ts";
+export * from "./edit/wrong_step.ts";
 
 /** @deprecated Use {@linkcode UnknownOutcome}. */
 export interface Riddle extends UnknownOutcome {}

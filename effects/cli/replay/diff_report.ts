@@ -1,7 +1,7 @@
 // The text and JSON output of `diff`.
 import { describePlace } from "../../replay/recording/record.ts";
-import { differenceToJson, MISSING, show } from "../../replay/diff/difference.ts";
-import { describeMessage } from "../../replay/timeline/describe.ts";
+import { differenceToJson, MISSING, show } from "../../replay/common/difference.ts";
+import { describeMessage } from "../../replay/common/describe.ts";
 import type { NodeComparison, NodeDifference } from "./diff_nodes.ts";
 
 /** The names of the two sides. */

@@ -9,7 +9,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { DescribeOptions, Describer } from "../../replay/explain/describe_entry.ts";
 import { findingsInRanges } from "../../replay/explain/findings_in_range.ts";
 import { describeKvData } from "../../replay/explain/kv_data.ts";
-import { linesOfSentences } from "../../replay/explain/sentence.ts";
+import { linesOfSentences } from "../../replay/common/sentence.ts";
 import type { TimeRange } from "../../replay/explain/format_time.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
 import { foreignLogOf, reportsOf } from "../../replay/open/read_recordings.ts";

@@ -15,7 +15,7 @@ import {
 } from "../../replay/explain/logged.ts";
 import { type CheckedGroup, hasFailed, type LogStory } from "../../replay/message_log/check_log.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
-import { many } from "../../replay/timeline/describe.ts";
+import { many } from "../../replay/common/describe.ts";
 import { buildLoggedTimeline, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";
 import { refused } from "../../runtime/input/bad_input.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";

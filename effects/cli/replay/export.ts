@@ -4,7 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { sequenceDiagram } from "../../replay/timeline/mermaid.ts";
+import { sequenceDiagram } from "../../replay/explain/mermaid.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";

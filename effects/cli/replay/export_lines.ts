@@ -4,7 +4,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { exportLines } from "../../replay/recording/export_jsonl.ts";
-import { timelineToLog } from "../../replay/message_log/export_log.ts";
+import { timelineToLog } from "../../replay/timeline/export_log.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";

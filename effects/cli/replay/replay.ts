@@ -11,13 +11,13 @@ import {
   withGuess,
   type WrongStep,
   wrongStepToJson,
-} from "../../replay/diff/wrong_step.ts";
+} from "../../replay/edit/wrong_step.ts";
 import type { StepFunction } from "../../replay/etcd/tracked_node.ts";
 import { findAll } from "../../replay/open/find_recordings.ts";
 import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
 import { addSummary, emptySummary, type RunSummary } from "../../replay/recording/summary.ts";
-import type { Reducer } from "../../replay/run/run.ts";
+import type { Reducer } from "../../replay/recording/run.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";

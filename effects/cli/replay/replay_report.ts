@@ -2,7 +2,7 @@
 import type { CutEnd, Difference } from "../../replay/recording/replayed.ts";
 import { describePlace } from "../../replay/recording/record.ts";
 import { type RunSummary, summaryToJson } from "../../replay/recording/summary.ts";
-import { inWords, many } from "../../replay/timeline/describe.ts";
+import { inWords, many } from "../../replay/common/describe.ts";
 import { formatNumber, formatTable, reasonRows } from "./summary_table.ts";
 
 /** The result for one recording. */

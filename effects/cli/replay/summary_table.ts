@@ -1,5 +1,5 @@
 // Formats the statistics table.
-import { inWords } from "../../replay/timeline/describe.ts";
+import { inWords } from "../../replay/common/describe.ts";
 
 /** A label and its value. An empty label continues the previous row. */
 export type Row = readonly [name: string, text: string];

@@ -2,7 +2,7 @@
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { describePlace, type PlacedRecord, type Records } from "../../replay/recording/record.ts";
 import type { Output } from "../terminal/output.ts";
-import { many } from "../../replay/timeline/describe.ts";
+import { many } from "../../replay/common/describe.ts";
 
 /** Only the latest positions are listed. */
 const MAX_LISTED = 3;

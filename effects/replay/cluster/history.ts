@@ -3,8 +3,8 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import type { Check, HostView } from "../check.ts";
-import { LogWriter } from "../message_log/log_writer.ts";
+import type { Check, HostView } from "../checks/check.ts";
+import { LogWriter } from "../message_log/native/log_writer.ts";
 
 /** One event in the run of a test cluster. */
 export type ClusterEvent =

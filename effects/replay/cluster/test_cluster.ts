@@ -4,7 +4,7 @@ import { type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Host, isForPeer } from "../../runtime/host/host.ts";
-import { Violation } from "../check.ts";
+import { Violation } from "../checks/check.ts";
 import { type ClusterEvent, eventsSince, HistoryChecker, toMessageLog } from "./history.ts";
 import {
   emptyState,

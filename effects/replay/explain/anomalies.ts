@@ -9,12 +9,12 @@ import {
   many,
   position,
   WHY_IGNORED,
-} from "../timeline/describe.ts";
-import { pushTo } from "../timeline/push_to.ts";
+} from "../common/describe.ts";
+import { pushTo } from "../common/push_to.ts";
 import { MARKS, type Timeline, type TimelineStep } from "../timeline/timeline.ts";
 import { collectElections } from "./elections.ts";
 import { describeAbsence } from "./run_end.ts";
-import { formatSteps, formatStepTime, Narrator, type Sentence } from "./sentence.ts";
+import { formatSteps, formatStepTime, Narrator, type Sentence } from "../common/sentence.ts";
 
 /** The maximum number of anomalies of one kind that are described in full. */
 const MAX_LISTED = 5;

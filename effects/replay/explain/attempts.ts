@@ -3,11 +3,11 @@ import type { Bytes, EntryId, Proposal } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { LeftOut } from "../recording/payload.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { pushTo } from "../timeline/push_to.ts";
+import { pushTo } from "../common/push_to.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { describeObjection, describeRejection, position } from "../timeline/describe.ts";
+import { describeObjection, describeRejection, position } from "../common/describe.ts";
 import { kvRequestIn } from "./kv_data.ts";
-import { formatSteps, type Narrator } from "./sentence.ts";
+import { formatSteps, type Narrator } from "../common/sentence.ts";
 import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
 import { capital, listInWords } from "../../runtime/words.ts";
 

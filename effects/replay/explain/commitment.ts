@@ -3,11 +3,11 @@ import { type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts"
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { describeConfiguration, many } from "../timeline/describe.ts";
+import { describeConfiguration, many } from "../common/describe.ts";
 import type { EntryCopy, EntryHistory, IndexHistory } from "./entry_history.ts";
 import { voteResult } from "../../../core/quorum.ts";
 import { unrecordedMembers } from "./unrecorded.ts";
-import { formatStepTime, type Narrator } from "./sentence.ts";
+import { formatStepTime, type Narrator } from "../common/sentence.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 
 export function narrateCommit(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {

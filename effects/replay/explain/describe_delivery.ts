@@ -1,6 +1,6 @@
 // Describes why a message was not received.
 import type { NodeId } from "../../../core/entry.ts";
-import { WHY_IGNORED } from "../timeline/describe.ts";
+import { WHY_IGNORED } from "../common/describe.ts";
 import type { Delivery, Fate, Timeline } from "../timeline/timeline.ts";
 import { describeAbsence } from "./run_end.ts";
 

@@ -5,7 +5,7 @@ import { decodeConfChange } from "../../../core/conf_change_bytes.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { type Bytes, isConfChange, type Proposal } from "../../../core/entry.ts";
 import { LeftOut } from "../recording/payload.ts";
-import { many } from "../timeline/describe.ts";
+import { many } from "../common/describe.ts";
 import { describeKvData } from "./kv_data.ts";
 import { listInWords } from "../../runtime/words.ts";
 

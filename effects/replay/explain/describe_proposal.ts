@@ -1,12 +1,12 @@
 // Explains the outcome of a proposal, starting from any step that received it.
 import type { Timeline } from "../timeline/timeline.ts";
-import { describeObjection, describeRejection } from "../timeline/describe.ts";
+import { describeObjection, describeRejection } from "../common/describe.ts";
 import { narrateAttempts, otherAttempts } from "./attempts.ts";
 import { narrateOutcome } from "./entry.ts";
 import { indexHistory } from "./entry_history.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
-import { formatStepTime, type Narrator } from "./sentence.ts";
+import { formatStepTime, type Narrator } from "../common/sentence.ts";
 import { describeRoute, HOST_NOT_NOTIFIED, narrateLost, narrateSubmitter } from "./describe_route.ts";
 import { capital } from "../../runtime/words.ts";
 

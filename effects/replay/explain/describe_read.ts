@@ -1,10 +1,10 @@
 // Explains the outcome of a ReadIndex request, starting from any step that received it.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { describeRejection, many } from "../timeline/describe.ts";
+import { describeRejection, many } from "../common/describe.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
 import { readAt, type ReadHistory, type ReadOutcome, type SentHeartbeat } from "./read.ts";
-import { formatSteps, formatStepTime, type Narrator } from "./sentence.ts";
+import { formatSteps, formatStepTime, type Narrator } from "../common/sentence.ts";
 import { describeRoute, HOST_NOT_NOTIFIED, narrateLost, narrateSubmitter } from "./describe_route.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
 

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
-import type { Narrator } from "./sentence.ts";
+import type { Narrator } from "../common/sentence.ts";
 import type { Hop } from "./route.ts";
 import { capital } from "../../runtime/words.ts";
 

@@ -5,10 +5,10 @@ import { campaign } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { describeObjection, many, WHY_IGNORED } from "../timeline/describe.ts";
+import { describeObjection, many, WHY_IGNORED } from "../common/describe.ts";
 import type { Delivery, Timeline } from "../timeline/timeline.ts";
 import { describeAbsence, describeRunEnd } from "./run_end.ts";
-import { formatStepDistance, formatSteps, type Narrator } from "./sentence.ts";
+import { formatStepDistance, formatSteps, type Narrator } from "../common/sentence.ts";
 
 export function narrateElectionTimeout(timeline: Timeline, node: NodeId, step: number, narrator: Narrator): void {
   const before = timeline.before(step);

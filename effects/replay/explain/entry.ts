@@ -1,7 +1,7 @@
 // Explains the life of a log entry: proposal, replication, commit and apply.
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { describeRejection, position } from "../timeline/describe.ts";
+import { describeRejection, position } from "../common/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import { narrateAttempts, otherAttempts } from "./attempts.ts";
 import { narrateApplied, narrateCommit } from "./commitment.ts";
@@ -10,7 +10,7 @@ import { describeRoute } from "./describe_route.ts";
 import { type EntryCopy, type EntryHistory, type IndexHistory, indexHistory } from "./entry_history.ts";
 import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
 import { narrateReplication } from "./replication.ts";
-import { formatStepTime, Narrator, type Sentence } from "./sentence.ts";
+import { formatStepTime, Narrator, type Sentence } from "../common/sentence.ts";
 
 /** Explains every entry that any node held at `index`: its origin, replication, commit and application. */
 export function explainIndex(timeline: Timeline, index: number, options: DescribeOptions = {}): readonly Sentence[] {

@@ -1,13 +1,13 @@
 // Explains the outcome of the writes to a key.
 import type { EntryId } from "../../../core/entry.ts";
 import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
-import { many, position } from "../timeline/describe.ts";
+import { many, position } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
 import { explainIndex } from "./entry.ts";
 import type { KeyWrite, KeyWrites } from "./key_writes.ts";
 import { findingsInRanges } from "./findings_in_range.ts";
-import { Narrator, type Sentence } from "./sentence.ts";
+import { Narrator, type Sentence } from "../common/sentence.ts";
 import { formatTime, type TimeRange, timeRangeOf } from "./format_time.ts";
 
 const MAX_LISTED = 20;

@@ -8,7 +8,7 @@ import type { KvCommand } from "../../kv/machine/command.ts";
 import { isQuery } from "../../kv/machine/transaction_codec.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { LeftOut } from "../recording/payload.ts";
-import { position } from "../timeline/describe.ts";
+import { position } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotAppended } from "./attempts.ts";
 import type { DescribeOptions } from "./describe_entry.ts";

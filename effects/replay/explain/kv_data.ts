@@ -7,7 +7,7 @@ import type { Pair } from "../../kv/store/pair.ts";
 import { kvCommandCodec } from "../../kv/machine/command_codec.ts";
 import { decodeEnvelope, type Envelope, MAX_ENTRY_KIND } from "../../runtime/session/envelope.ts";
 import { isStamped, readStamp } from "../../runtime/session/stamp.ts";
-import { many } from "../timeline/describe.ts";
+import { many } from "../common/describe.ts";
 
 /** Keys and values are truncated to this length. */
 const MAX_SHOWN_BYTES = 32;

@@ -6,7 +6,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 import { purposeOfTimeoutNow } from "../findings/recorded_cluster.ts";
-import { describeReason, many, WHY_IGNORED } from "../timeline/describe.ts";
+import { describeReason, many, WHY_IGNORED } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
 import { isTimerExpired, narrateElectionTimeout, whyNoCampaign } from "./election_timeout.ts";
@@ -26,7 +26,7 @@ import {
   formatStepTime,
   Narrator,
   type Sentence,
-} from "./sentence.ts";
+} from "../common/sentence.ts";
 
 /**
  * Explains every term that had a campaign or a leader. Only the last `limit` are explained in full; the default is all.

@@ -6,11 +6,11 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import type { CheckedGroup, LogStory } from "../message_log/check_log.ts";
 import { type LogEvent, peerMessageOf } from "../message_log/log_event.ts";
-import { addressed, many, position } from "../timeline/describe.ts";
+import { addressed, many, position } from "../common/describe.ts";
 import { describeStatus, type LoggedTimeline } from "../timeline/logged_timeline.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import type { TimeRange } from "./format_time.ts";
-import { formatStepTime, Narrator, type Sentence } from "./sentence.ts";
+import { formatStepTime, Narrator, type Sentence } from "../common/sentence.ts";
 
 /** Limits the sentences of one term. */
 const MAX_FACTS = 40;

@@ -1,11 +1,11 @@
 // Explains how an entry was replicated: which nodes hold it, and why the others do not.
 import type { NodeId } from "../../../core/entry.ts";
 import { listInWords } from "../../runtime/words.ts";
-import { many, position, WHY_IGNORED } from "../timeline/describe.ts";
+import { many, position, WHY_IGNORED } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNoneReceived } from "./describe_delivery.ts";
 import type { EntryCopy, EntryHistory, EntryMessage } from "./entry_history.ts";
-import { formatSteps, type Narrator } from "./sentence.ts";
+import { formatSteps, type Narrator } from "../common/sentence.ts";
 
 export function narrateReplication(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {
   const { copies, sends, acks, appended } = history;

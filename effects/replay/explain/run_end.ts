@@ -4,7 +4,7 @@ import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { hasTicks, lastSignOfLife, LEADER, SHUTDOWN_MS } from "../findings/recorded_cluster.ts";
 import { beginsEmpty } from "../timeline/clusters.ts";
 import { MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
-import { many } from "../timeline/describe.ts";
+import { many } from "../common/describe.ts";
 
 /** The node's next run, if any. It proves that the given run ended. */
 export function laterRun(

@@ -5,7 +5,7 @@ import { campaign } from "../../../core/campaign.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { nodesInWords } from "../../runtime/words.ts";
-import { changesOf, describeChanged, type Difference } from "../diff/difference.ts";
+import { changesOf, describeChanged, type Difference } from "../common/difference.ts";
 import {
   addressed,
   describeConfiguration,
@@ -17,7 +17,7 @@ import {
   leaderInWords,
   position,
   roleInWords,
-} from "../timeline/describe.ts";
+} from "../common/describe.ts";
 import type { Delivery, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
@@ -25,7 +25,7 @@ import { narrateProposalOrigin, narrateProposalOutcome } from "./describe_propos
 import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
 import { isTimerExpired, whyNoCampaign } from "./election_timeout.ts";
 import { whyVoteIgnored } from "./elections.ts";
-import { formatStepTime, Narrator, type Sentence } from "./sentence.ts";
+import { formatStepTime, Narrator, type Sentence } from "../common/sentence.ts";
 
 /** Explains a step: its input, the state changes, the effects, and the delivery of its messages. */
 export function explainStep(timeline: Timeline, number: number, options: DescribeOptions = {}): readonly Sentence[] {

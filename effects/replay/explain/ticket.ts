@@ -3,9 +3,9 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { many } from "../timeline/describe.ts";
+import { many } from "../common/describe.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
-import { Narrator, type Sentence } from "./sentence.ts";
+import { Narrator, type Sentence } from "../common/sentence.ts";
 import { describeStep, explainStep } from "./step.ts";
 
 const MAX_LISTED = 20;

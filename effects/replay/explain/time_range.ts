@@ -5,18 +5,18 @@ import { durationInWords } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
-import { explainFindings, type KnownElsewhere } from "../findings/explain_findings.ts";
+import { explainFindings, type KnownElsewhere } from "./findings.ts";
 import { hasTicks } from "../findings/recorded_cluster.ts";
-import { countUpTo } from "../timeline/binary_search.ts";
-import { describeRejection, many } from "../timeline/describe.ts";
-import { pushTo } from "../timeline/push_to.ts";
+import { countUpTo } from "../common/binary_search.ts";
+import { describeRejection, many } from "../common/describe.ts";
+import { pushTo } from "../common/push_to.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { collectElections, type Leadership } from "./elections.ts";
 import { findingsInRanges } from "./findings_in_range.ts";
 import { formatTime, type TimeRange, timeRangeOf } from "./format_time.ts";
 import { SLOW_WRITE_MS, writeOutcome } from "./key.ts";
-import { formatSteps, Narrator, type Sentence } from "./sentence.ts";
+import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
 
 /** The maximum number of slow writes listed. */
 const MAX_LISTED = 5;

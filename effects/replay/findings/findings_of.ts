@@ -4,7 +4,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { diagnose } from "../../runtime/diagnosis/diagnose.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { nextSteps } from "../../runtime/findings/next_steps.ts";
-import { countUpTo } from "../timeline/binary_search.ts";
+import { countUpTo } from "../common/binary_search.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { withMembership } from "./member_facts.ts";
 import { linkFacts, unrecordedSilences } from "./network_facts.ts";

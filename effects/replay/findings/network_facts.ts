@@ -12,7 +12,7 @@ import {
   subtract,
 } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
-import { countUpTo } from "../timeline/binary_search.ts";
+import { countUpTo } from "../common/binary_search.ts";
 import type { SentMessages, TimelineColumns } from "../timeline/timeline.ts";
 import { type RecordedCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
 

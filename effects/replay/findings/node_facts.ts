@@ -4,8 +4,8 @@ import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, overlaps } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { countUpTo } from "../timeline/binary_search.ts";
-import { describeMessage, describeObjection } from "../timeline/describe.ts";
+import { countUpTo } from "../common/binary_search.ts";
+import { describeMessage, describeObjection } from "../common/describe.ts";
 import { MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
 import { hasTicks, lastSignOfLife, type RecordedCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
 

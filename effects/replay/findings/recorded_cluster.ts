@@ -8,7 +8,7 @@ import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
-import { countUpTo } from "../timeline/binary_search.ts";
+import { countUpTo } from "../common/binary_search.ts";
 import { MARKS, type Timeline, type TimelineEvidence, type TimelineRun } from "../timeline/timeline.ts";
 import { forEachSent, unappliedKibOf } from "../timeline/track.ts";
 

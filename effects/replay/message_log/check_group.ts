@@ -2,26 +2,26 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { initialStates, inputsFor } from "../foreign/illustration.ts";
-import { isFromPeer } from "../run/message_origin.ts";
-import type { Reducer } from "../run/run.ts";
-import { checkWithVoters } from "../safety/check_message.ts";
-import { castVote, checkLeader } from "../safety/elections.ts";
-import { type CheckResult, type Evidence, nodeFacts } from "../safety/evidence.ts";
-import { type Deviation, StepChecker } from "../safety/figure_2.ts";
+import { initialStates, inputsFor } from "./foreign/illustration.ts";
+import { isFromPeer } from "../common/message_origin.ts";
+import type { Reducer } from "../recording/run.ts";
+import { checkWithVoters } from "../checks/safety/check_message.ts";
+import { castVote, checkLeader } from "../checks/safety/elections.ts";
+import { type CheckResult, type Evidence, nodeFacts } from "../checks/safety/evidence.ts";
+import { type Deviation, StepChecker } from "../checks/safety/figure_2.ts";
 import {
   COMPLETE_LOG_RULES,
   MAJORITY_RULES,
   type SafetyRule,
   type SafetyViolation,
   violation,
-} from "../safety/rules.ts";
-import { Survey } from "../safety/survey.ts";
-import { addressed } from "../timeline/describe.ts";
+} from "../checks/safety/rules.ts";
+import { Survey } from "../checks/safety/survey.ts";
+import { addressed } from "../common/describe.ts";
 import { isStart, nodesOf } from "./groups.ts";
 import type { LogEvent, LogFormat, NodeNames, NodeStatus } from "./log_event.ts";
 import { LogFold, type LogStep } from "./log_fold.ts";
-import type { DiskMode } from "./log_line.ts";
+import type { DiskMode } from "./native/log_line.ts";
 import { LatestSends, ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
 
 /** Checking stops after this many violations. */

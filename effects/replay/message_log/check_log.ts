@@ -3,12 +3,12 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../runtime/group_by.ts";
-import { findHints } from "../hints/find_hints.ts";
-import { isDefaultLog } from "../hints/hint.ts";
+import { findHints } from "./hints/find_hints.ts";
+import { isDefaultLog } from "./hints/hint.ts";
 import { RecordingError } from "../recording/record.ts";
-import type { Deviation, DeviationKind } from "../safety/figure_2.ts";
-import { countUpTo } from "../timeline/binary_search.ts";
-import { many } from "../timeline/describe.ts";
+import type { Deviation, DeviationKind } from "../checks/safety/figure_2.ts";
+import { countUpTo } from "../common/binary_search.ts";
+import { many } from "../common/describe.ts";
 import { checkGroup, type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks } from "./check_group.ts";
 import type { GoTest, Section } from "./go_tests.ts";
 import { isUnitTest, nodesOf, playedNodes, splitDeployments, splitGroups, splitRows } from "./groups.ts";

@@ -1,10 +1,10 @@
 // Detects whether a message log is in this library's format or in another implementation's.
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { ForeignReader } from "../foreign/foreign_reader.ts";
+import { ForeignReader } from "./foreign/foreign_reader.ts";
 import { RecordingError } from "../recording/record.ts";
 import { isTraceLine } from "./go_tests.ts";
 import { type NodeNames, SUPPORTED_FORMATS } from "./log_event.ts";
-import { LogReader } from "./log_reader.ts";
+import { LogReader } from "./native/log_reader.ts";
 
 /** One pass over the lines of a file, which avoids holding its text in memory. */
 export interface Pass {

@@ -2,8 +2,8 @@
 // `docs/guides/tinykv.md` adds to `Step`. Every other line goes to the reader of the log's format.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import { isFromPeer } from "../run/message_origin.ts";
-import type { TracedState, TracedStep } from "../safety/figure_2.ts";
+import { isFromPeer } from "../common/message_origin.ts";
+import type { TracedState, TracedStep } from "../checks/safety/figure_2.ts";
 import { type EventReader, type LogEvent, type NodeNames, peerMessageOf, type TestOutcome } from "./log_event.ts";
 
 /** One run of a test or subtest. */

@@ -4,8 +4,8 @@
 // deployment. It can also hold several groups at once, such as TinyKV's regions. Splitting too often only makes a group
 // look like a log whose start is missing, which can hide a violation but not invent one.
 import type { NodeId } from "../../../core/entry.ts";
-import { TINYKV_BOOTSTRAP } from "../safety/survey.ts";
-import { pushTo } from "../timeline/push_to.ts";
+import { TINYKV_BOOTSTRAP } from "../checks/safety/survey.ts";
+import { pushTo } from "../common/push_to.ts";
 import { type LogEvent, type LogFormat, peerMessageOf } from "./log_event.ts";
 
 /** The libraries whose own tests build nodes by hand and make up messages. */

@@ -2,9 +2,9 @@
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { isFromPeer } from "../run/message_origin.ts";
-import type { TracedStep } from "../safety/figure_2.ts";
-import type { ProofLine, SafetyViolation } from "../safety/rules.ts";
+import { isFromPeer } from "../common/message_origin.ts";
+import type { TracedStep } from "../checks/safety/figure_2.ts";
+import type { ProofLine, SafetyViolation } from "../checks/safety/rules.ts";
 
 /**
  * The origin of a message log. `tinykv`, `etcd` and `raft-rs` are those libraries' messages, and `figure-2` is any RPC

@@ -3,11 +3,11 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { step as coreStep } from "../../../core/step.ts";
-import { isSelfAddressed } from "../run/message_origin.ts";
-import type { Reducer } from "../run/run.ts";
-import type { DiskMode } from "./log_line.ts";
+import { isSelfAddressed } from "../common/message_origin.ts";
+import type { Reducer } from "../recording/run.ts";
+import type { DiskMode } from "./native/log_line.ts";
 import type { LogEvent } from "./log_event.ts";
-import type { Message } from "./message.ts";
+import type { Message } from "./native/message.ts";
 
 /** One reducer call caused by a log line. */
 export interface LogStep {

@@ -10,10 +10,10 @@ import {
   describeRejection,
   describeRoleChange,
   roleInWords,
-} from "../timeline/describe.ts";
+} from "../common/describe.ts";
 import type { LogStep } from "./log_fold.ts";
 import type { LogEvent } from "./log_event.ts";
-import type { Message } from "./message.ts";
+import type { Message } from "./native/message.ts";
 
 /** A notable event and its line. */
 export interface NotableEvent {

@@ -6,8 +6,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import { countUpTo } from "../timeline/binary_search.ts";
-import { pushTo } from "../timeline/push_to.ts";
+import { countUpTo } from "../common/binary_search.ts";
+import { pushTo } from "../common/push_to.ts";
 import { type LogEvent, peerMessageOf } from "./log_event.ts";
 
 /** In a shorter log, it may be chance that each node's lines are adjacent. */

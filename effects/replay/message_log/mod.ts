@@ -19,13 +19,13 @@
  *
  * @module
  */
-export { Effect } from "./effect.ts";
-export { Message } from "./message.ts";
-export { Node } from "./node.ts";
-export { checkMessage } from "../safety/check_message.ts";
-export { type Evidence, initialEvidence, type SafetyAssumptions } from "../safety/evidence.ts";
-export type { ProofLine, SafetyRule, SafetyViolation } from "../safety/rules.ts";
+export { Effect } from "./native/effect.ts";
+export { Message } from "./native/message.ts";
+export { Node } from "./native/node.ts";
+export { checkMessage } from "../checks/safety/check_message.ts";
+export { type Evidence, initialEvidence, type SafetyAssumptions } from "../checks/safety/evidence.ts";
+export type { ProofLine, SafetyRule, SafetyViolation } from "../checks/safety/rules.ts";
 export type { LogFormat } from "./log_event.ts";
 export type { LogReport, LogViolation } from "./report.ts";
 export { checkLog, foldLog } from "./read_log.ts";
-export { type RecordedLog, recordLog, type RecordLogOptions } from "./record_log.ts";
+export { type RecordedLog, recordLog, type RecordLogOptions } from "./native/record_log.ts";

@@ -7,15 +7,15 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { splitLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
-import { lastUpTo } from "../timeline/binary_search.ts";
+import { lastUpTo } from "../common/binary_search.ts";
 import type { ReplayHooks } from "./check_group.ts";
 import { checkEvents, type LogStory, type ParsedLog } from "./check_log.ts";
 import { chooseReader, noMessagesError, type Pass } from "./choose_reader.ts";
 import { type GoTest, GoTestReader } from "./go_tests.ts";
 import { type EventReader, type LogEvent, type LogFormat, MAX_LINE_CHARS, NodeNames } from "./log_event.ts";
-import { LogReader } from "./log_reader.ts";
+import { LogReader } from "./native/log_reader.ts";
 import { mergeStreams } from "./merge.ts";
-import type { Node } from "./node.ts";
+import type { Node } from "./native/node.ts";
 import { buildReport, citedLines, type LogReport } from "./report.ts";
 
 /** The lines of a text, in batches. */

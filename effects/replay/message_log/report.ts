@@ -1,10 +1,10 @@
 // The result of checking a message log, and its text form.
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../runtime/group_by.ts";
-import { Narrator, type Sentence } from "../explain/sentence.ts";
-import type { ProofLine, SafetyRule, SafetyViolation } from "../safety/rules.ts";
-import { countUpTo } from "../timeline/binary_search.ts";
-import { many } from "../timeline/describe.ts";
+import { Narrator, type Sentence } from "../common/sentence.ts";
+import type { ProofLine, SafetyRule, SafetyViolation } from "../checks/safety/rules.ts";
+import { countUpTo } from "../common/binary_search.ts";
+import { many } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { type GroupViolation, MAX_VIOLATIONS } from "./check_group.ts";
 import { type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "./check_log.ts";

@@ -2,10 +2,10 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { PlacedRecord } from "../recording/record.ts";
-import { type Input, type Run, runOf } from "../run/run.ts";
-import { recordsOf } from "../run/write_run.ts";
+import { type Input, type Run, runOf } from "../recording/run.ts";
+import { recordsOf } from "../recording/write_run.ts";
 import type { OrderedPlace } from "../timeline/order.ts";
-import type { Node } from "./node.ts";
+import type { Node } from "./native/node.ts";
 import type { LogStory } from "./check_log.ts";
 import { noMessagesError } from "./choose_reader.ts";
 import { type LineBatches, type LogSource, type OpenLines, replayLogs } from "./read_log.ts";

@@ -5,7 +5,7 @@ import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { readLines } from "../../runtime/input/reader.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
-import { isHeaderLine } from "../message_log/log_line.ts";
+import { isHeaderLine } from "../message_log/native/log_line.ts";
 import { type FileKind, HEAD_BYTES, kindOfContent } from "./content_kind.ts";
 
 export async function kindOfFile(path: string): Promise<FileKind> {

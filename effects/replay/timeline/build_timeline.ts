@@ -13,7 +13,7 @@ import { attempt } from "../../runtime/problem.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";
 import type { RunEnd, Timeline, TimelineError, TimelineOptions } from "./timeline.ts";
 import { type ClusterTracks, duplicateError, sortIntoClusters } from "./clusters.ts";
-import { MessageKeys } from "./message_keys.ts";
+import { MessageKeys } from "../recording/message_keys.ts";
 import { orderByPlaces, orderSteps } from "./order.ts";
 import { Track } from "./track.ts";
 import { assembleTimeline } from "./packed_timeline.ts";

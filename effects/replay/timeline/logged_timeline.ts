@@ -11,15 +11,15 @@ import type { Node } from "../../../core/node.ts";
 import type { RoleName } from "../../../core/outbox.ts";
 import { becomeCandidate, becomeLeader } from "../../../core/roles.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { follower } from "../foreign/illustration.ts";
+import { follower } from "../message_log/foreign/illustration.ts";
 import type { LogEvent, NodeStatus } from "../message_log/log_event.ts";
 import type { LogStory } from "../message_log/check_log.ts";
-import { isFromPeer } from "../run/message_origin.ts";
-import { lastEntry, type TracedStep } from "../safety/figure_2.ts";
-import { isNewer } from "../safety/leader_logs.ts";
-import { countUpTo } from "./binary_search.ts";
-import { describeMessage, position, roleInWords } from "./describe.ts";
-import { pushTo } from "./push_to.ts";
+import { isFromPeer } from "../common/message_origin.ts";
+import { lastEntry, type TracedStep } from "../checks/safety/figure_2.ts";
+import { isNewer } from "../checks/safety/leader_logs.ts";
+import { countUpTo } from "../common/binary_search.ts";
+import { describeMessage, position, roleInWords } from "../common/describe.ts";
+import { pushTo } from "../common/push_to.ts";
 import { type Delivery, MARKS, type Timeline, type TimelineStep } from "./timeline.ts";
 
 export interface LoggedTimeline extends Timeline {

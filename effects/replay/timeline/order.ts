@@ -1,9 +1,9 @@
 // Merges the steps of all nodes into a total order that preserves each node's order and puts sends before receipts.
 // Timestamps order the remaining steps.
 import type { Place } from "../recording/record.ts";
-import { lastUpTo } from "./binary_search.ts";
+import { lastUpTo } from "../common/binary_search.ts";
 import { alignToMedianClock, clockOffsets, localTimes, type SendReceivePair } from "./clocks.ts";
-import { pushTo } from "./push_to.ts";
+import { pushTo } from "../common/push_to.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
 import { NO_KEY, type Track, type TrackRun } from "./track.ts";
 

@@ -6,7 +6,7 @@ import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Place } from "../recording/record.ts";
-import { countUpTo, lastUpTo } from "./binary_search.ts";
+import { countUpTo, lastUpTo } from "../common/binary_search.ts";
 import { BlockReplayer } from "./block.ts";
 import type { ClusterTracks } from "./clusters.ts";
 import { columnsOf, evidenceOf } from "./columns.ts";

@@ -19,7 +19,7 @@ import {
   type GrowableWords,
   growableWords,
 } from "./growable_array.ts";
-import type { MessageKeys } from "./message_keys.ts";
+import type { MessageKeys } from "../recording/message_keys.ts";
 
 /** The message key of a step whose input came from the host. */
 export const NO_KEY: number = -1;

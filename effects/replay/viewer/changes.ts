@@ -11,7 +11,7 @@ import {
   position,
   positions,
   roleInWords,
-} from "../timeline/describe.ts";
+} from "../common/describe.ts";
 
 /** Labelled fields, each with a function that formats its value. */
 type Fields<Of> = readonly (readonly [name: string, value: (of: Of) => string | number])[];

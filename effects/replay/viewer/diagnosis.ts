@@ -1,6 +1,6 @@
 // Diagnoses a timeline, as the summary of `explain` does.
 import type { Finding } from "../../runtime/findings/finding.ts";
-import { explainFindings } from "../findings/explain_findings.ts";
+import { explainFindings } from "../explain/findings.ts";
 import { findingsOf } from "../findings/findings_of.ts";
 import type { LogReport } from "../message_log/report.ts";
 import type { Timeline } from "../timeline/timeline.ts";

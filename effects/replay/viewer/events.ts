@@ -1,6 +1,6 @@
 // Extracts a timeline's notable events: elections, crashes, leadership transfers, refusals and membership changes.
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { describeConfiguration, many } from "../timeline/describe.ts";
+import { describeConfiguration, many } from "../common/describe.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 
 /** The category by which events can be filtered. */

@@ -1,6 +1,6 @@
 // Computes a fork's runs. Runs from the shared history continue, and each restart begins a new one.
 import type { NodeId } from "../../../core/entry.ts";
-import type { ForkedStep, ForkedTimeline } from "../fork/fork_timeline.ts";
+import type { ForkedStep, ForkedTimeline } from "../edit/fork_timeline.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 
 export interface ForkedRuns {

@@ -3,8 +3,8 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import type { ForkedStep, ForkedTimeline } from "../fork/fork_timeline.ts";
-import { messageKey } from "../fork/forked_node.ts";
+import type { ForkedStep, ForkedTimeline } from "../edit/fork_timeline.ts";
+import { messageKey } from "../edit/forked_node.ts";
 import { type ForkedRuns, forkedRuns } from "./forked_runs.ts";
 import {
   type Delivery,

@@ -8,7 +8,7 @@ import { listInWords } from "../../runtime/words.ts";
 import { formatExtent, isDated, timeRangeOf } from "../explain/format_time.ts";
 import { findKeyWrites, similarKeys } from "../explain/key_writes.ts";
 import { matchingRanges, parseTimes } from "../explain/parse_time.ts";
-import { countUpTo } from "../timeline/binary_search.ts";
+import { countUpTo } from "../common/binary_search.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 
 /** The starting step and direction of a search. */

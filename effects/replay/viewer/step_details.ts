@@ -15,7 +15,7 @@ import {
   describeMessage,
   describeNoVote,
   describeReason,
-} from "../timeline/describe.ts";
+} from "../common/describe.ts";
 
 /** A described step and the cluster after it. It is plain data, so that the worker can post it to the page. */
 export interface StepDetails {

@@ -2,7 +2,7 @@
 // symmetries are derived from this table.
 //
 // To add a message, declare it in `core/message.ts`, handle it in `core/follower.ts`, `candidate.ts` and `leader.ts`,
-// list its tag and fields here, and describe it in `effects/replay/timeline/describe.ts`. The compiler enforces each
+// list its tag and fields here, and describe it in `effects/replay/common/describe.ts`. The compiler enforces each
 // step.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";

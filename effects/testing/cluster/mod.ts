@@ -13,7 +13,7 @@
  * @module
  */
 // The implementation is in the replay layer, because the viewer's playground runs on it.
-export { type Check, Violation } from "../../replay/check.ts";
+export { type Check, Violation } from "../../replay/checks/check.ts";
 export type { ClusterEvent } from "../../replay/cluster/history.ts";
 export type { InitialDisk, Packet, TestClusterOptions } from "../../replay/cluster/state.ts";
 export { ClusterViolation, createCluster, type MessageFilter, TestCluster } from "../../replay/cluster/test_cluster.ts";

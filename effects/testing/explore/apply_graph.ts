@@ -8,7 +8,7 @@ import type { Bytes, Entry } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
 import type { StateMachine } from "../../runtime/node/state_machine.ts";
 import { seededRandom } from "../../runtime/random/random.ts";
-import { position } from "../../replay/invariants/entries.ts";
+import { position } from "../../replay/checks/invariants/entries.ts";
 import type { App, MachineContext } from "../sim/app.ts";
 import type { HostOutcome } from "./host_outcome.ts";
 

@@ -2,14 +2,14 @@
 // state; {@linkcode updateHistory} updates and checks them.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
-import { violated } from "../../replay/check.ts";
+import { violated } from "../../replay/checks/check.ts";
 import type { DurableState, Host } from "../../runtime/host/host.ts";
-import type { Commits } from "../../replay/invariants/committed.ts";
-import { assertDurableCommit } from "../../replay/invariants/disks.ts";
-import { ELECTION_SAFETY } from "../../replay/invariants/elections.ts";
-import { assertHasCommittedEntries } from "../../replay/invariants/leaders.ts";
-import { assertMatchesCommitted, COMMITTED_STAYS } from "../../replay/invariants/monotonic.ts";
-import { assertFreshRead } from "../../replay/invariants/reads.ts";
+import type { Commits } from "../../replay/checks/invariants/committed.ts";
+import { assertDurableCommit } from "../../replay/checks/invariants/disks.ts";
+import { ELECTION_SAFETY } from "../../replay/checks/invariants/elections.ts";
+import { assertHasCommittedEntries } from "../../replay/checks/invariants/leaders.ts";
+import { assertMatchesCommitted, COMMITTED_STAYS } from "../../replay/checks/invariants/monotonic.ts";
+import { assertFreshRead } from "../../replay/checks/invariants/reads.ts";
 import { memoizedCanonical } from "./canonical.ts";
 import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";
 

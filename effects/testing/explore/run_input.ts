@@ -7,7 +7,7 @@ import { Log } from "../../../core/log.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { ElectionState, Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import { type ClusterView, Violation } from "../../replay/check.ts";
+import { type ClusterView, Violation } from "../../replay/checks/check.ts";
 import {
   apply,
   flush,
@@ -21,8 +21,8 @@ import {
 } from "../../runtime/host/host.ts";
 import { initialConfiguration, normalizeCounters } from "./host_key.ts";
 import type { Input } from "./input.ts";
-import { assertDurableLog, assertDurablePromise, assertValidWrite } from "../../replay/invariants/disks.ts";
-import { STEP_CHECKS } from "../../replay/invariants/step_checks.ts";
+import { assertDurableLog, assertDurablePromise, assertValidWrite } from "../../replay/checks/invariants/disks.ts";
+import { STEP_CHECKS } from "../../replay/checks/invariants/step_checks.ts";
 import type { Committed, HostOutcome, HostRules, MachineOperation, ReadAnswer, StepListener } from "./host_outcome.ts";
 import { startFromDisk } from "./start_host.ts";
 

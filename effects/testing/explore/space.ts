@@ -4,9 +4,9 @@
 // ascending order. With FIFO links, messages are sorted by link and then by send order.
 import type { Proposal } from "../../../core/entry.ts";
 import { makesPromises } from "../../../core/lease.ts";
-import { Violation } from "../../replay/check.ts";
-import { assertOneLease } from "../../replay/invariants/fitness.ts";
-import { assertLogsMatch } from "../../replay/invariants/whole_logs.ts";
+import { Violation } from "../../replay/checks/check.ts";
+import { assertOneLease } from "../../replay/checks/invariants/fitness.ts";
+import { assertLogsMatch } from "../../replay/checks/invariants/whole_logs.ts";
 import { encodeAction } from "./action.ts";
 import type { Limits } from "./bounds.ts";
 import { EMPTY_HISTORY, type Ghost, ghostKey, updateHistory, withRead } from "./ghost.ts";

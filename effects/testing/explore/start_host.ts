@@ -2,10 +2,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import { violated } from "../../replay/check.ts";
+import { violated } from "../../replay/checks/check.ts";
 import { type DurableState, EMPTY_DISK, type Host, type Machine, startHost } from "../../runtime/host/host.ts";
 import { initialConfiguration } from "./host_key.ts";
-import { DISK_INVARIANTS } from "../../replay/invariants/disks.ts";
+import { DISK_INVARIANTS } from "../../replay/checks/invariants/disks.ts";
 import type { HostRules } from "./host_outcome.ts";
 
 /** The initial state of host `id`. */

@@ -24,8 +24,8 @@
  *
  * @module
  */
-export { allChecks } from "../../replay/invariants/all_checks.ts";
-export { type Bounds, judgeStatus, queuesEnd } from "../../replay/invariants/bounds.ts";
+export { allChecks } from "../../replay/checks/invariants/all_checks.ts";
+export { type Bounds, judgeStatus, queuesEnd } from "../../replay/checks/invariants/bounds.ts";
 export {
   type Check,
   type ClusterView,
@@ -34,20 +34,24 @@ export {
   type Stepped,
   violated,
   Violation,
-} from "../../replay/check.ts";
-export { type Commits, type Committed, CommittedEntries } from "../../replay/invariants/committed.ts";
-export { promisesAreKept } from "../../replay/invariants/durable_promises.ts";
-export { electionSafety, oneVotePerTerm } from "../../replay/invariants/elections.ts";
-export { describeEntry, isSameEntry, position } from "../../replay/invariants/entries.ts";
-export { lostEntriesAreProtected, oneLeaseAtATime, unfitNodesNeverLead } from "../../replay/invariants/fitness.ts";
+} from "../../replay/checks/check.ts";
+export { type Commits, type Committed, CommittedEntries } from "../../replay/checks/invariants/committed.ts";
+export { promisesAreKept } from "../../replay/checks/invariants/durable_promises.ts";
+export { electionSafety, oneVotePerTerm } from "../../replay/checks/invariants/elections.ts";
+export { describeEntry, isSameEntry, position } from "../../replay/checks/invariants/entries.ts";
+export {
+  lostEntriesAreProtected,
+  oneLeaseAtATime,
+  unfitNodesNeverLead,
+} from "../../replay/checks/invariants/fitness.ts";
 export {
   leaderAppendOnly,
   leaderCompleteness,
   leadersCountTheirOwnTerm,
   matchesOnlyGrow,
   oneChangeAtATime,
-} from "../../replay/invariants/leaders.ts";
-export { logMatching } from "../../replay/invariants/log_matching.ts";
+} from "../../replay/checks/invariants/leaders.ts";
+export { logMatching } from "../../replay/checks/invariants/log_matching.ts";
 export {
   disputedTerm,
   firstConflict,
@@ -56,15 +60,15 @@ export {
   firstReplaced,
   holds,
   isAppendOnly,
-} from "../../replay/invariants/logs.ts";
-export { commitsHaveMajorities, electionsHaveMajorities } from "../../replay/invariants/majorities.ts";
+} from "../../replay/checks/invariants/logs.ts";
+export { commitsHaveMajorities, electionsHaveMajorities } from "../../replay/checks/invariants/majorities.ts";
 export {
   acknowledgementsAreVerified,
   everyRoleChangeIsExplained,
   everyTurnIsExplained,
   nobodyObjects,
-} from "../../replay/invariants/outboxes.ts";
-export { committedStays, nothingGoesBack, onlyDurableIsApplied } from "../../replay/invariants/monotonic.ts";
-export { type ReadOptions, readsAreLinearizable } from "../../replay/invariants/reads.ts";
-export { stateMachineSafety } from "../../replay/invariants/state_machine_safety.ts";
-export { onlyVotersCampaign, votersAreLoyal, votersWait } from "../../replay/invariants/voters.ts";
+} from "../../replay/checks/invariants/outboxes.ts";
+export { committedStays, nothingGoesBack, onlyDurableIsApplied } from "../../replay/checks/invariants/monotonic.ts";
+export { type ReadOptions, readsAreLinearizable } from "../../replay/checks/invariants/reads.ts";
+export { stateMachineSafety } from "../../replay/checks/invariants/state_machine_safety.ts";
+export { onlyVotersCampaign, votersAreLoyal, votersWait } from "../../replay/checks/invariants/voters.ts";

@@ -1,6 +1,6 @@
 // The interface between a simulated cluster and its workload: clients, further checks and recorders.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Check, ClusterView, HostView } from "../../replay/check.ts";
+import type { Check, ClusterView, HostView } from "../../replay/checks/check.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { RaftNode } from "../../runtime/node/raft_node.ts";
 import type { Recorder } from "../../runtime/node/settings.ts";

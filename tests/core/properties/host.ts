@@ -28,7 +28,7 @@ import {
   runEffects,
   startHost,
 } from "../../../effects/runtime/host/host.ts";
-import { DISK_INVARIANTS } from "../../../effects/replay/invariants/disks.ts";
+import { DISK_INVARIANTS } from "../../../effects/replay/checks/invariants/disks.ts";
 import { right } from "../../either.ts";
 import { violated } from "./check.ts";
 import { bytesOf, digestAfter, digestOf } from "./digest.ts";

@@ -10,7 +10,7 @@ import {
   MISSING,
   plain,
   stepDifferences,
-} from "../../../effects/replay/diff/difference.ts";
+} from "../../../effects/replay/common/difference.ts";
 import { nodesOfEachRole } from "../../core/properties/pool.ts";
 import { everyChange } from "../recording/mutations.ts";
 import * as samples from "../../runtime/wire/samples.ts";

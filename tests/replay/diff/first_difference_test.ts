@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type Message, type Node, type Step, step } from "../../../core/mod.ts";
-import { firstDifference, reducersDiffer, stepDiffers } from "../../../effects/replay/diff/first_difference.ts";
-import { forkRun } from "../../../effects/replay/fork/fork.ts";
-import { runOf, stepsOf } from "../../../effects/replay/run/run.ts";
+import { firstDifference, reducersDiffer, stepDiffers } from "../../../effects/replay/edit/first_difference.ts";
+import { forkRun } from "../../../effects/replay/edit/fork.ts";
+import { runOf, stepsOf } from "../../../effects/replay/recording/run.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 200 });

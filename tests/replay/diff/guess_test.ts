@@ -1,8 +1,8 @@
 import { assert, assertArrayIncludes, assertEquals, assertExists, assertGreater } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { reducersDiffer } from "../../../effects/replay/diff/first_difference.ts";
-import { placedRecordsOf } from "../../../effects/replay/run/write_run.ts";
-import { describeWrongStep, DetailedReplay, withGuess } from "../../../effects/replay/diff/wrong_step.ts";
+import { reducersDiffer } from "../../../effects/replay/edit/first_difference.ts";
+import { placedRecordsOf } from "../../../effects/replay/recording/write_run.ts";
+import { describeWrongStep, DetailedReplay, withGuess } from "../../../effects/replay/edit/wrong_step.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { chaos } from "../stories/chaos.ts";

@@ -1,8 +1,8 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { NO_BYTES, NODE_OPTIONS } from "../../../core/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
-import { Node } from "../../../effects/replay/message_log/node.ts";
-import { describeNoVote } from "../../../effects/replay/timeline/describe.ts";
+import { Node } from "../../../effects/replay/message_log/native/node.ts";
+import { describeNoVote } from "../../../effects/replay/common/describe.ts";
 import { readNode, writeNode } from "../../../effects/runtime/wire/node.ts";
 import { decode } from "../../../effects/runtime/wire/reader.ts";
 import { encode } from "../../../effects/runtime/wire/writer.ts";

@@ -1,6 +1,6 @@
 /** What `explain` says about repairs, wiped volumes and later membership changes. */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { explainFindings } from "../../../effects/replay/findings/explain_findings.ts";
+import { explainFindings } from "../../../effects/replay/explain/findings.ts";
 import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
 import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
-import { ForeignReader } from "../../../effects/replay/foreign/foreign_reader.ts";
+import { ForeignReader } from "../../../effects/replay/message_log/foreign/foreign_reader.ts";
 import { checkLog, Message } from "../../../effects/replay/message_log/mod.ts";
 import { stepAtLine } from "../../../effects/replay/message_log/report.ts";
 import { translateLog } from "../../../effects/replay/message_log/translate.ts";

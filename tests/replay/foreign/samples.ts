@@ -1,6 +1,6 @@
 /** Shows what the foreign readers and the checker make of some lines. */
 import type { Message } from "../../../core/message.ts";
-import { ForeignReader } from "../../../effects/replay/foreign/foreign_reader.ts";
+import { ForeignReader } from "../../../effects/replay/message_log/foreign/foreign_reader.ts";
 import { NodeNames } from "../../../effects/replay/message_log/log_event.ts";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../either.ts";

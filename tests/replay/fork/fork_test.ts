@@ -9,12 +9,12 @@ import {
   assertThrows,
 } from "@std/assert";
 import type { Message, NodeId } from "../../../core/mod.ts";
-import { EditError, forkRun } from "../../../effects/replay/fork/fork.ts";
-import { runsOfFork } from "../../../effects/replay/fork/fork_runs.ts";
-import { forkTimeline } from "../../../effects/replay/fork/fork_timeline.ts";
-import { type Run, runOf, stepsOf } from "../../../effects/replay/run/run.ts";
+import { EditError, forkRun } from "../../../effects/replay/edit/fork.ts";
+import { runsOfFork } from "../../../effects/replay/edit/fork_runs.ts";
+import { forkTimeline } from "../../../effects/replay/edit/fork_timeline.ts";
+import { type Run, runOf, stepsOf } from "../../../effects/replay/recording/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
-import { linesOfRuns, placedRecordsOf } from "../../../effects/replay/run/write_run.ts";
+import { linesOfRuns, placedRecordsOf } from "../../../effects/replay/recording/write_run.ts";
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";

@@ -1,7 +1,7 @@
 /** The shorthand of handwritten logs, and their comparison with the reducer. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { LogReader } from "../../../effects/replay/message_log/log_reader.ts";
+import { LogReader } from "../../../effects/replay/message_log/native/log_reader.ts";
 import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { right } from "../../either.ts";

@@ -17,7 +17,7 @@ import {
   proposal,
   step,
 } from "../../../core/mod.ts";
-import { readRuns } from "../../../effects/replay/run/run.ts";
+import { readRuns } from "../../../effects/replay/recording/run.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { hexadecimal, type PlacedRecord, replayRecords, stateHash } from "../../../effects/replay/recording/mod.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";

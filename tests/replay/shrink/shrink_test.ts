@@ -7,12 +7,12 @@ import {
   assertStringIncludes,
 } from "@std/assert";
 import { step } from "../../../core/mod.ts";
-import { testOf } from "../../../effects/replay/shrink/test_file.ts";
-import { runOf } from "../../../effects/replay/run/run.ts";
-import { play, runsOfScript, type Script, scriptOf, scriptOfTimeline } from "../../../effects/replay/shrink/script.ts";
-import { objectionTo, type Property, shrink } from "../../../effects/replay/shrink/shrink.ts";
-import { placedRecordsOf } from "../../../effects/replay/run/write_run.ts";
-import { type Check, violated } from "../../../effects/replay/check.ts";
+import { testOf } from "../../../effects/replay/edit/test_file.ts";
+import { runOf } from "../../../effects/replay/recording/run.ts";
+import { play, runsOfScript, type Script, scriptOf, scriptOfTimeline } from "../../../effects/replay/edit/script.ts";
+import { objectionTo, type Property, shrink } from "../../../effects/replay/edit/shrink.ts";
+import { placedRecordsOf } from "../../../effects/replay/recording/write_run.ts";
+import { type Check, violated } from "../../../effects/replay/checks/check.ts";
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
 import { PLAIN } from "../../core/properties/setup.ts";

@@ -1,6 +1,6 @@
 // Recorded runs of a single-node cluster, for tests about payloads rather than replication.
 import { bootstrap, type Bytes, DEFAULT_OPTIONS as options, type Message, proposal } from "../../../core/mod.ts";
-import { type Run, runOf } from "../../../effects/replay/run/run.ts";
+import { type Run, runOf } from "../../../effects/replay/recording/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { right } from "../../either.ts";
 import { InstantHost } from "../recording/instant_host.ts";

@@ -9,7 +9,7 @@ import {
   inWords,
   many,
   positions,
-} from "../../../effects/replay/timeline/describe.ts";
+} from "../../../effects/replay/common/describe.ts";
 import * as samples from "../../runtime/wire/samples.ts";
 import { listInWords, nodesInWords } from "../../../effects/runtime/words.ts";
 

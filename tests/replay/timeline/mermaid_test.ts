@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
-import { sequenceDiagram } from "../../../effects/replay/timeline/mermaid.ts";
+import { sequenceDiagram } from "../../../effects/replay/explain/mermaid.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { LEADER_PARTITIONED, runsIn, timelineIn } from "../stories/stories.ts";
 

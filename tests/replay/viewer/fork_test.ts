@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertGreater, assertLess, assertNotEquals, assertThrows } from "@std/assert";
-import { forkTimeline } from "../../../effects/replay/fork/fork_timeline.ts";
+import { forkTimeline } from "../../../effects/replay/edit/fork_timeline.ts";
 import { MARKS } from "../../../effects/replay/timeline/timeline.ts";
 import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
 import { stepDetails } from "../../../effects/replay/viewer/step_details.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { explore } from "../../../effects/testing/explore/mod.ts";
 import * as invariants from "../../../effects/testing/invariants/mod.ts";
-import * as wholeLogs from "../../../effects/replay/invariants/whole_logs.ts";
+import * as wholeLogs from "../../../effects/replay/checks/invariants/whole_logs.ts";
 import { CALM, JUDGEMENTS, PROFILES } from "../../../effects/testing/sim/mod.ts";
 import { counter } from "../../examples/counter.ts";
 import { testsThatNeed } from "../../permissions.ts";

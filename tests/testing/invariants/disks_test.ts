@@ -8,7 +8,7 @@ import {
   assertDurablePromise,
   assertDurableVotes,
   assertValidWrite,
-} from "../../../effects/replay/invariants/disks.ts";
+} from "../../../effects/replay/checks/invariants/disks.ts";
 import { ack, assertViolation, entry, follower, leader, logOf, vote } from "./history.ts";
 
 function hard(term: number, vote = 0, commit = 0): HardState {

@@ -1,5 +1,5 @@
 // Splits each node's lane into spans of constant role, and finds the periods in which it stalled.
-import { lastUpTo } from "../../timeline/binary_search.ts";
+import { lastUpTo } from "../../common/binary_search.ts";
 import type { Branch } from "../protocol.ts";
 
 /** The role spans and stalls of all lanes. */

@@ -1,13 +1,13 @@
 // The page's worker. It loads recordings, runs the reducer and responds to the page's requests.
 import * as E from "fp-ts/lib/Either.js";
 import type { Message } from "../../../../core/message.ts";
-import { forkTimeline } from "../../fork/fork_timeline.ts";
+import { forkTimeline } from "../../edit/fork_timeline.ts";
 import { buildTimeline } from "../../timeline/build_timeline.ts";
 import { MARKS, type Timeline, type TimelineError } from "../../timeline/timeline.ts";
-import { decodeAnyMessage } from "../../message_log/any_message.ts";
+import { decodeAnyMessage } from "../../message_log/native/any_message.ts";
 import type { NodeNames } from "../../message_log/log_event.ts";
 import { type LogReport, stepAtLine } from "../../message_log/report.ts";
-import { isFromPeer } from "../../run/message_origin.ts";
+import { isFromPeer } from "../../common/message_origin.ts";
 import { foreignLogOf } from "../../open/read_recordings.ts";
 import { buildLoggedTimeline, type LoggedTimeline } from "../../timeline/logged_timeline.ts";
 import { eventsOf } from "../events.ts";

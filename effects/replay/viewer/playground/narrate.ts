@@ -7,7 +7,7 @@ import type { RoleChanged } from "../../../../core/outbox.ts";
 import { majority } from "../../../../core/quorum.ts";
 import { checkVote } from "../../../../core/vote.ts";
 import type { ClusterEvent } from "../../cluster/history.ts";
-import { firstReplaced } from "../../invariants/logs.ts";
+import { firstReplaced } from "../../checks/invariants/logs.ts";
 import type { Action } from "./action.ts";
 
 /** One explanation. Routine notes, such as heartbeats, are hidden by default. */

@@ -3,7 +3,7 @@ import { contentOf } from "../../../runtime/disk/content_of.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { Disk } from "../../../runtime/disk/disk.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import { firstReplaced } from "../../../replay/invariants/logs.ts";
+import { firstReplaced } from "../../../replay/checks/invariants/logs.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 import { DATA_DIR } from "./inspect.ts";
 import * as O from "fp-ts/lib/Option.js";

@@ -2,7 +2,7 @@
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
-import type { HostView } from "../../../replay/check.ts";
+import type { HostView } from "../../../replay/checks/check.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
 import type { Recorder } from "../../../runtime/node/settings.ts";

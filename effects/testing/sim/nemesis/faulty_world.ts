@@ -1,7 +1,7 @@
 // The application-independent view of a simulated cluster that the nemesis uses.
 import type { Configuration } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { HostView } from "../../../replay/check.ts";
+import type { HostView } from "../../../replay/checks/check.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import type { RaftNode } from "../../../runtime/node/raft_node.ts";

@@ -3,7 +3,13 @@ import type { Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Outbox, RoleChanged, RoleName } from "../../../../core/outbox.ts";
 import * as O from "fp-ts/lib/Option.js";
-import { type Check, type ClusterView, type HostView, type Recovered, Violation } from "../../../replay/check.ts";
+import {
+  type Check,
+  type ClusterView,
+  type HostView,
+  type Recovered,
+  Violation,
+} from "../../../replay/checks/check.ts";
 import type { Trace } from "./trace.ts";
 import { emptyFaultCounts, type FaultName } from "../../trials/faults.ts";
 import type { Pair } from "./outcome.ts";

@@ -8,7 +8,7 @@ import {
   assertDurablePromise,
   assertDurableVotes,
   DISK_INVARIANTS,
-} from "../../../../effects/replay/invariants/disks.ts";
+} from "../../../../effects/replay/checks/invariants/disks.ts";
 import { describeEntry, isSameEntry, position } from "../../../../effects/testing/invariants/mod.ts";
 import { type Check, violated } from "../check.ts";
 import type { Host } from "../host.ts";

@@ -24,7 +24,7 @@ import { contextText, messageText, peerMessageText } from "../text/message.ts";
 import type { Line, Trace } from "../text/trace.ts";
 import { abandon, answer, serveReads } from "./clients.ts";
 import { explain } from "./explain.ts";
-import { wholeLogsMatch } from "../../../../effects/replay/invariants/whole_logs.ts";
+import { wholeLogsMatch } from "../../../../effects/replay/checks/invariants/whole_logs.ts";
 import type { Network } from "./network.ts";
 import type { Server } from "./server.ts";
 

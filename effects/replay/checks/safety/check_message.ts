@@ -1,0 +1,130 @@
+// The safety checker: a pure fold over the messages of any Raft implementation.
+//
+// It reports only what the messages prove. Messages may be lost, delayed or duplicated, and timeouts are invisible, so
+// it never assumes that a receiver acted on a message. It also ignores the fields of rejections and heartbeat
+// responses, whose meaning varies between implementations.
+import * as O from "fp-ts/lib/Option.js";
+import { isConfChange } from "../../../../core/entry.ts";
+import type { Append, Heartbeat, Message } from "../../../../core/message.ts";
+import { isFromPeer } from "../../common/message_origin.ts";
+import { checkGrantedVote, checkLeader, checkVoteRequest } from "./elections.ts";
+import { type CheckResult, type Evidence, quorumSize, type TermFacts, termFacts, updateTerm } from "./evidence.ts";
+import { descending } from "./int_map.ts";
+import { checkAck, checkAppend, recordSnapshot } from "./replication.ts";
+import { type ProofLine, type SafetyViolation, violation } from "./rules.ts";
+
+/**
+ * Checks one delivered message against the earlier ones, without modifying `evidence`. `line` labels the message in
+ * violations, and defaults to the previous line plus 1.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import { checkMessage, initialEvidence } from "../../message_log/mod.ts";
+ *
+ * const vote = { type: "RequestVoteResponse", from: 2, term: 1, granted: true } as const;
+ * const [evidence] = checkMessage(initialEvidence({ exactTerms: true }), { ...vote, to: 1 });
+ * const [, violations] = checkMessage(evidence, { ...vote, to: 3 });
+ * assertEquals(violations.map(({ line, rule }) => [line, rule]), [[2, "two-votes"]]);
+ * ```
+ */
+export function checkMessage(
+  evidence: Evidence,
+  message: Message,
+  line: number = evidence.line + 1,
+): readonly [Evidence, readonly SafetyViolation[]] {
+  // Messages do not show when each node switches to a new configuration, so majorities are unknown from here on.
+  const assumptions = changesMembership(message) ? { ...evidence.assumptions, voters: [] } : evidence.assumptions;
+  return checkWithVoters({ ...evidence, assumptions, line }, message);
+}
+
+/** Checks the message at `current.line`. The caller clears the voters when the membership changes. */
+export function checkWithVoters(current: Evidence, message: Message): CheckResult {
+  const unchanged: CheckResult = [current, []];
+  if (!isFromPeer(message)) return unchanged;
+  if (message.type === "RequestVoteResponse") return message.granted ? checkGrantedVote(current, message) : unchanged;
+  if (message.type === "AppendResponse") return O.isNone(message.hint) ? checkAck(current, message) : unchanged;
+  if (message.term === 0) return unchanged;
+  switch (message.type) {
+    case "RequestVote":
+      return checkVoteRequest(current, message);
+    case "Append":
+      return checkAll(current, message, [checkLeader, checkAppend, checkCommit]);
+    case "Heartbeat":
+      return checkAll(current, message, [checkLeader, checkCommit]);
+    case "InstallSnapshot":
+      return checkLeader(recordSnapshot(current, message, message.snapshot.index), message);
+    default:
+      return unchanged;
+  }
+}
+
+/** Whether a message proposes, replicates or applies a membership change. */
+export function changesMembership(message: Message): boolean {
+  return message.type === "ApplyConfChange" || ("entries" in message && message.entries.some(isConfChange));
+}
+
+function checkAll<M>(
+  evidence: Evidence,
+  message: M,
+  checks: readonly ((evidence: Evidence, message: NoInfer<M>) => CheckResult)[],
+): CheckResult {
+  return checks.reduce<CheckResult>(([before, violations], check) => {
+    const [after, found] = check(before, message);
+    return [after, found.length === 0 ? violations : [...violations, ...found]];
+  }, [evidence, []]);
+}
+
+// ---- Commits ----
+// The safety rules for a leader's commit index (§5.3, §5.4.2).
+
+/** A commit index must be justified in the leader's term or, because a new leader inherits it, in an earlier one. */
+function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbeat): CheckResult {
+  const quorum = quorumSize(before);
+  const current = termFacts(before, term);
+  if (quorum === null || commit <= current.commit || current.leader?.node !== from) return [before, []];
+  const evidence = updateTerm(before, term, { commit });
+  let replicatedIn: TermFacts | null = null;
+  for (const [, facts] of descending(before.terms, term)) {
+    if (facts.commit >= commit) return [evidence, []];
+    const replicated = majorityIndex(facts, quorum);
+    if (replicated < commit) continue;
+    if (replicated > (facts.base?.index ?? 0)) return [evidence, []];
+    replicatedIn ??= facts;
+  }
+  const claim = `leader ${from} of term ${term} announces commit index ${commit}`;
+  const found = replicatedIn?.base
+    ? violation(
+      "commit-of-older-term",
+      evidence.line,
+      `${claim}, but a majority has acknowledged only entries of earlier terms`,
+      [
+        {
+          line: replicatedIn.base.line,
+          note: `the leader's own entries start at index ${replicatedIn.base.index + 1}`,
+        },
+        ...ackLines(replicatedIn),
+      ],
+    )
+    : violation(
+      "commit-without-majority",
+      evidence.line,
+      `${claim}, but no leader has received acknowledgements of that index from a majority (${quorum} nodes, itself included)`,
+      [
+        { line: current.leader.line, note: `node ${from} acts as leader` },
+        ...ackLines(current),
+      ],
+    );
+  return [evidence, [found]];
+}
+
+/** The highest index that a majority acknowledged. The leader is assumed to hold every entry. */
+function majorityIndex({ acks }: TermFacts, quorum: number): number {
+  return Array.from(descending(acks), ([, { index }]) => index).sort((a, b) => b - a)[quorum - 2] ?? 0;
+}
+
+function ackLines({ acks }: TermFacts): readonly ProofLine[] {
+  return Array.from(
+    descending(acks),
+    ([node, { index, line }]) => ({ line, note: `node ${node} acknowledges up to index ${index}` }),
+  );
+}

@@ -1,0 +1,139 @@
+// The safety rules for votes and leaders (§5.2, §5.4.1).
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Header, RequestVote } from "../../../../core/message.ts";
+import { nodesInWords } from "../../../runtime/words.ts";
+import {
+  answeredRequest,
+  type CheckResult,
+  creditedTerms,
+  type Evidence,
+  linkFacts,
+  nodeFacts,
+  quorumSize,
+  termFacts,
+  updateLink,
+  updateNode,
+  updateTerm,
+  withRequest,
+} from "./evidence.ts";
+import { describePosition, isNewer, newerEntryHeld } from "./leader_logs.ts";
+import { type SafetyViolation, violation } from "./rules.ts";
+
+export function checkVoteRequest(before: Evidence, { from, last, term, to }: RequestVote): CheckResult {
+  const { assumptions, line } = before;
+  const { voteRequests } = linkFacts(before, from, to);
+  // After a crash, a node can campaign twice in one term. The voter may have answered the request with the newer log.
+  const isSuperseded = voteRequests.some((other) => other.term === term && !isNewer(last, other.last));
+  const evidence = isSuperseded
+    ? before
+    : updateLink(before, from, to, { voteRequests: withRequest(voteRequests, { term, last, line }) });
+  if (nodeFacts(evidence, from, term).campaign !== null) return [evidence, []];
+  const held = newerEntryHeld(evidence, from, term, last);
+  const lost = held === null ? [] : [
+    violation(
+      "acked-entry-lost",
+      line,
+      `node ${from} campaigns in term ${term} with a log that ends at ${describePosition(last)}, but it held ${
+        describePosition(held)
+      }`,
+      [{ line: held.line, note: `node ${from} shows that it holds the entry` }],
+    ),
+  ];
+  if (assumptions.restarted.includes(from)) return [evidence, lost];
+  const [after, twice] = castVote(updateNode(evidence, from, term, { campaign: { ...last, line } }), from, from, term);
+  return [after, [...twice, ...lost]];
+}
+
+export function checkGrantedVote(before: Evidence, { from, term, to }: Header): CheckResult {
+  const { voteRequests } = linkFacts(before, to, from);
+  const evidence = creditedTerms(before, voteRequests, term).reduce(
+    (evidence, term) => creditVote(evidence, { from, to, term }),
+    before,
+  );
+  const request = answeredRequest(evidence, voteRequests, term);
+  if (request === undefined) {
+    return evidence.assumptions.exactTerms ? castVote(evidence, from, to, term) : [evidence, []];
+  }
+  const [after, twice] = castVote(evidence, from, to, request.term);
+  const held = after === evidence ? null : newerEntryHeld(evidence, from, request.term, request.last);
+  if (held === null) return [after, twice];
+  const stale = violation(
+    "vote-for-stale-log",
+    evidence.line,
+    `node ${from} holds ${
+      describePosition(held)
+    }, but in term ${request.term} it votes for node ${to}, whose log ends at ${describePosition(request.last)}`,
+    [{ line: held.line, note: `node ${from} shows that it holds the entry` }, {
+      line: request.line,
+      note: `node ${to} requests the vote`,
+    }],
+  );
+  return [after, [...twice, stale]];
+}
+
+/** Records that candidate `to` may count the vote of `from`. */
+export function creditVote(evidence: Evidence, { from, term, to }: Header): Evidence {
+  const { votesFrom } = nodeFacts(evidence, to, term);
+  if (votesFrom.some(({ node }) => node === from)) return evidence;
+  return updateNode(evidence, to, term, { votesFrom: [...votesFrom, { node: from, line: evidence.line }] });
+}
+
+export function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, term: number): CheckResult {
+  const { line } = evidence;
+  const { votedFor } = nodeFacts(evidence, voter, term);
+  if (votedFor.some(({ node }) => node === candidate)) return [evidence, []];
+  const name = (node: NodeId): string => node === voter ? "itself" : `node ${node}`;
+  return [
+    updateNode(evidence, voter, term, { votedFor: [...votedFor, { node: candidate, line }] }),
+    votedFor.slice(0, 1).map((first) =>
+      violation(
+        "two-votes",
+        line,
+        `node ${voter} votes for both ${name(first.node)} and ${name(candidate)} in term ${term}`,
+        [{ line: first.line, note: `node ${voter} votes for ${name(first.node)}` }],
+      )
+    ),
+  ];
+}
+
+/** Checks the sender of a message that only a leader may send. */
+export function checkLeader(before: Evidence, { from, term }: Pick<Header, "from" | "term">): CheckResult {
+  const { campaign, hasLed, votesFrom } = nodeFacts(before, from, term);
+  if (hasLed) return [before, []];
+  const { line } = before;
+  const { base, leader } = termFacts(before, term);
+  const violations: SafetyViolation[] = [];
+  if (leader !== null) {
+    violations.push(
+      violation("two-leaders", line, `nodes ${leader.node} and ${from} both lead term ${term}`, [{
+        line: leader.line,
+        note: `node ${leader.node} acts as leader`,
+      }]),
+    );
+  }
+  const quorum = quorumSize(before);
+  if (quorum !== null && votesFrom.length + 1 < quorum) {
+    const voters = nodesInWords([from, ...votesFrom.map(({ node }) => node)].sort((a, b) => a - b));
+    violations.push(
+      violation(
+        "leader-without-majority",
+        line,
+        `node ${from} leads term ${term} with votes from only ${voters}, but needs ${quorum}`,
+        [
+          { line: campaign?.line ?? 0, note: `node ${from} campaigns` },
+          ...votesFrom.map(({ line, node }) => ({ line, note: `node ${node} grants its vote` })),
+        ],
+      ),
+    );
+  }
+  const evidence = updateNode(before, from, term, { hasLed: true });
+  if (leader !== null) return [evidence, violations];
+  return [
+    updateTerm(evidence, term, {
+      leader: { node: from, line },
+      base: base ?? campaign,
+      lastIndex: campaign?.index ?? 0,
+    }),
+    violations,
+  ];
+}

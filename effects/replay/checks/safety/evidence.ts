@@ -1,0 +1,209 @@
+// The state of the safety checker: what the messages so far prove about each term, node and link.
+import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
+import { Hasher } from "../../recording/hash.ts";
+import { LeftOut } from "../../recording/payload.ts";
+import { EMPTY_MAP, insert, type IntMap, lookup } from "./int_map.ts";
+import type { SafetyViolation } from "./rules.ts";
+
+/** What the checker may assume about a sequence of messages. The defaults assume the least. */
+export interface SafetyAssumptions {
+  /** Every delivered message is included, in delivery order, starting from empty logs. Default: false. */
+  readonly complete?: boolean;
+  /** The initial voters. The majority rules need them, and stop at the first membership change. Default: unknown. */
+  readonly voters?: readonly NodeId[];
+  /** A positive response always carries its request's term. Some correct implementations differ. Default: false. */
+  readonly exactTerms?: boolean;
+  /**
+   * The nodes that restart. Their vote requests and appends may have been sent before an fsync that never finished, so
+   * only their responses count as promises. Default: none.
+   */
+  readonly restarted?: readonly NodeId[];
+}
+
+/** The immutable state of the safety checker. Its fields are internal. */
+export interface Evidence {
+  /** `voters` becomes empty at the first membership change. */
+  readonly assumptions: Required<SafetyAssumptions>;
+  /** Whether a leader's appends prove that it holds their entries. They do not if it may restart unnoticed. */
+  readonly trustsAppends: boolean;
+  /** The line of the latest message. */
+  readonly line: number;
+  /** By term. */
+  readonly terms: IntMap<TermFacts>;
+  /** By node, then by term. */
+  readonly nodes: IntMap<IntMap<NodeFacts>>;
+  /** By sender, then by receiver. */
+  readonly links: IntMap<IntMap<LinkFacts>>;
+  /** By node: the index up to which it may hold entries without a logged append, as after a snapshot. */
+  readonly snapshots: IntMap<number>;
+}
+
+/** The updated evidence and the violations that one message proves. */
+export type CheckResult = readonly [Evidence, readonly SafetyViolation[]];
+
+/** A fact and the line that shows it. */
+export type Observed<A> = A & { readonly line: number };
+
+/** @internal */
+export interface TermFacts {
+  /** The first node that acted as leader. */
+  readonly leader: Observed<{ readonly node: NodeId }> | null;
+  /** The entry that precedes the first entry of this term. */
+  readonly base: Observed<EntryId> | null;
+  /** The highest index that the leader is known to hold. */
+  readonly lastIndex: number;
+  /** The entries created in this term, by index. */
+  readonly entries: IntMap<EntryFacts>;
+  /** The highest acknowledgement that the leader may have received from each follower. */
+  readonly acks: IntMap<Observed<{ readonly index: number }>>;
+  /** The highest commit index of this term's leader that was already checked. */
+  readonly commit: number;
+}
+
+export interface EntryFacts {
+  readonly line: number;
+  /** Null if the payload was not logged. */
+  readonly digest: number | null;
+  readonly previousTerm: number | null;
+  readonly receivers: readonly NodeId[];
+}
+
+/**
+ * What one node did in one term.
+ *
+ * @internal
+ */
+export interface NodeFacts {
+  /** The candidates that the node voted for. */
+  readonly votedFor: readonly Observed<{ readonly node: NodeId }>[];
+  /** The voters whose vote may have reached the node. */
+  readonly votesFrom: readonly Observed<{ readonly node: NodeId }>[];
+  /** The last entry according to the node's vote request. */
+  readonly campaign: Observed<EntryId> | null;
+  readonly hasLed: boolean;
+  /** The highest entry that the node acknowledged or sent. */
+  readonly held: Observed<EntryId> | null;
+  /** The lowest previous index of any append that reached the node. */
+  readonly minPrevIndex: number;
+  readonly gotSnapshot: boolean;
+  /** What reaches the node in this term anywhere in the log, also on lines that the checker has not read yet. */
+  readonly overall: Overwrites;
+  /** The index up to which the node's receipt of this term's entries was already checked. */
+  readonly verified: number;
+}
+
+/**
+ * The requests of the two highest terms on a link, highest first. Two suffice to tell if a response is ambiguous.
+ *
+ * @internal
+ */
+export interface LinkFacts {
+  readonly voteRequests: readonly Observed<{ readonly term: number; readonly last: EntryId }>[];
+  readonly appends: readonly Observed<{ readonly term: number }>[];
+}
+
+const NO_TERM: TermFacts = { leader: null, base: null, lastIndex: 0, entries: EMPTY_MAP, acks: EMPTY_MAP, commit: 0 };
+const NO_NODE: NodeFacts = {
+  votedFor: [],
+  votesFrom: [],
+  campaign: null,
+  hasLed: false,
+  held: null,
+  minPrevIndex: Infinity,
+  gotSnapshot: false,
+  overall: { minPrevIndex: Infinity, gotSnapshot: false },
+  verified: 0,
+};
+const NO_LINK: LinkFacts = { voteRequests: [], appends: [] };
+
+/** Returns the checker's state before the first message. */
+export function initialEvidence(
+  { complete = false, exactTerms = false, restarted = [], voters = [] }: SafetyAssumptions = {},
+): Evidence {
+  const assumptions = { complete, exactTerms, restarted, voters };
+  return {
+    assumptions,
+    trustsAppends: true,
+    line: 0,
+    terms: EMPTY_MAP,
+    nodes: EMPTY_MAP,
+    links: EMPTY_MAP,
+    snapshots: EMPTY_MAP,
+  };
+}
+
+export function termFacts({ terms }: Evidence, term: number): TermFacts {
+  return lookup(terms, term) ?? NO_TERM;
+}
+
+export function nodeFacts({ nodes }: Evidence, node: NodeId, term: number): NodeFacts {
+  return lookup(lookup(nodes, node), term) ?? NO_NODE;
+}
+
+export function linkFacts({ links }: Evidence, from: NodeId, to: NodeId): LinkFacts {
+  return lookup(lookup(links, from), to) ?? NO_LINK;
+}
+
+export function updateTerm(evidence: Evidence, term: number, change: Partial<TermFacts>): Evidence {
+  return { ...evidence, terms: insert(evidence.terms, term, { ...termFacts(evidence, term), ...change }) };
+}
+
+export function updateNode(evidence: Evidence, node: NodeId, term: number, change: Partial<NodeFacts>): Evidence {
+  const terms = insert(lookup(evidence.nodes, node), term, { ...nodeFacts(evidence, node, term), ...change });
+  return { ...evidence, nodes: insert(evidence.nodes, node, terms) };
+}
+
+export function updateLink(evidence: Evidence, from: NodeId, to: NodeId, change: Partial<LinkFacts>): Evidence {
+  const receivers = insert(lookup(evidence.links, from), to, { ...linkFacts(evidence, from, to), ...change });
+  return { ...evidence, links: insert(evidence.links, from, receivers) };
+}
+
+/** Adds `request` to a list of {@linkcode LinkFacts}, replacing any request of the same term. */
+export function withRequest<A extends { readonly term: number }>(requests: readonly A[], request: A): readonly A[] {
+  return [request, ...requests.filter(({ term }) => term !== request.term)].sort((a, b) => b.term - a.term).slice(0, 2);
+}
+
+/**
+ * The request that a positive response with `term` certainly answers. Some implementations respond with the term that
+ * they had before the request, or with none, so every request of that or a later term could be meant.
+ */
+export function answeredRequest<A extends { readonly term: number }>(
+  { assumptions }: Evidence,
+  requests: readonly A[],
+  term: number,
+): A | undefined {
+  if (assumptions.exactTerms) return requests.find((request) => request.term === term);
+  const [only, other] = requests.filter((request) => request.term >= term);
+  return other === undefined && (assumptions.complete || only?.term === term) ? only : undefined;
+}
+
+/**
+ * The terms in which the receiver may count a positive response with `term`. Requests between that term and the latest
+ * one do not matter, because their sender has already left those terms.
+ */
+export function creditedTerms(
+  { assumptions }: Evidence,
+  [latest]: readonly { readonly term: number }[],
+  term: number,
+): readonly number[] {
+  return assumptions.exactTerms || latest === undefined || latest.term <= term ? [term] : [term, latest.term];
+}
+
+/** The size of a majority, or null if the majority rules do not apply. */
+export function quorumSize({ assumptions: { complete, voters } }: Evidence): number | null {
+  return complete && voters.length > 1 ? Math.floor(voters.length / 2) + 1 : null;
+}
+
+/** A 32-bit hash of a payload, or null if it was not logged. A collision can hide a violation but not invent one. */
+export function digestOf(data: Bytes): number | null {
+  if (data instanceof LeftOut) return null;
+  const hasher = new Hasher();
+  hasher.bytes(data);
+  return hasher.low();
+}
+
+/** How much of a node's log the leader of one term may have overwritten. */
+export interface Overwrites {
+  readonly minPrevIndex: number;
+  readonly gotSnapshot: boolean;
+}

@@ -1,0 +1,269 @@
+// Decides, in a first pass over a log, what the safety checker may assume about it.
+//
+// No log says whether it is complete. It counts as complete if it starts with an election and every response has a
+// request. Entries older than that election may be on any node, and may be committed. Even then the first lines may be
+// missing, so the nodes are credited with every vote and acknowledgement that such lines could have held.
+import * as O from "fp-ts/lib/Option.js";
+import { type EntryId, isConfChange, type NodeId } from "../../../../core/entry.ts";
+import type {
+  Append,
+  AppendResponse,
+  Heartbeat,
+  InstallSnapshot,
+  Message,
+  PeerMessage,
+  RequestVote,
+} from "../../../../core/message.ts";
+import { isFromPeer } from "../../common/message_origin.ts";
+import { changesMembership } from "./check_message.ts";
+import { creditVote } from "./elections.ts";
+import { digestOf, type Evidence, initialEvidence, type Overwrites, updateNode, updateTerm } from "./evidence.ts";
+import { creditAck, creditEntries } from "./replication.ts";
+
+/** Proposals only date the entries near the start of a log, so later ones need not be kept. */
+const MAX_PROPOSALS = 1_000;
+
+/** TinyKV's store starts every region with a snapshot at this index and term. */
+export const TINYKV_BOOTSTRAP = 5;
+
+/** The traffic from one node to another. */
+interface LinkTraffic {
+  maxVoteTerm: number;
+  maxIndexSent: number;
+  /** The number of leader messages, minus the acknowledgements that reported progress. */
+  unanswered: number;
+  lastAck: EntryId;
+}
+
+interface TermSurvey {
+  /** For each candidate, the nodes that its vote request reached. */
+  readonly requests: Map<NodeId, Set<NodeId>>;
+  leader: NodeId | null;
+  /** For each node, what the leader's messages may have overwritten. */
+  readonly overwrites: Map<NodeId, Overwrites>;
+  /** The highest index that any message associates with this term. */
+  lastIndex: number;
+  /** The first entry whose proposal is in the log, and which is therefore younger than the log's first line. */
+  firstProposed: number;
+}
+
+/** Collects the properties of one cluster's log. */
+export class Survey {
+  readonly nodes = new Set<NodeId>();
+  readonly receivers = new Set<NodeId>();
+  readonly restarted = new Set<NodeId>();
+  /** The first message that shows a position in its sender's log. */
+  opening: RequestVote | Append | null = null;
+  membershipChangeLine: number | null = null;
+  usesPreVote = false;
+  /** The highest index and term among the entries that are older than the first election. */
+  readonly #inherited = { index: 0, term: 0 };
+  #firstTerm = Infinity;
+  readonly #describeLine: (line: number) => string;
+  #gap: string | null = null;
+  #hasDuplicates = false;
+  #hasAcks = false;
+  #hasCommits = false;
+  /** Nodes that take part in no election may be learners. Omitting a voter only makes the majority rules more lenient. */
+  readonly #voters = new Set<NodeId>();
+  readonly #links = new Map<NodeId, Map<NodeId, LinkTraffic>>();
+  readonly #terms = new Map<number, TermSurvey>();
+  readonly #proposals = new Set<number | null>();
+  /** An upper bound on each node's term at the first line: the lowest term in which it answered a logged request. */
+  readonly #initialTerms = new Map<NodeId, number>();
+
+  constructor(describeLine: (line: number) => string) {
+    this.#describeLine = describeLine;
+  }
+
+  /** Whether the nodes start with nothing but bootstrap entries. Any other old entry might change the membership. */
+  get isBootstrapped(): boolean {
+    const { index, term } = this.#inherited;
+    return term <= 1 || (term === TINYKV_BOOTSTRAP && index === TINYKV_BOOTSTRAP);
+  }
+
+  /** Marks the log as partial. The first reason is kept. */
+  markPartial(reason: string): void {
+    this.#gap ??= reason;
+  }
+
+  add(node: NodeId, message: Message, line: number): void {
+    this.nodes.add(node);
+    this.receivers.add(node);
+    if (this.#changesMembership(message)) this.membershipChangeLine ??= line;
+    if ((message.type === "Propose" || message.type === "ForwardedPropose") && this.#proposals.size < MAX_PROPOSALS) {
+      for (const { data } of message.entries) if (data.length > 0) this.#proposals.add(digestOf(data));
+      this.#proposals.delete(null);
+    }
+    if (!isFromPeer(message)) return;
+    this.nodes.add(message.from);
+    if (message.type === "RequestVote" || message.type === "Append") this.opening ??= message;
+    this.usesPreVote ||= message.type === "RequestPreVote";
+    if (this.#gap === null) this.#addPeerMessage(message, line);
+  }
+
+  /** Why the log is partial, or null if it looks complete. People who write a log by hand may omit whole elections. */
+  whyPartial(isHandwritten: boolean): string | null {
+    if (this.#gap !== null) return this.#gap;
+    for (const [term, { leader, requests }] of this.#terms) {
+      if (leader === null) continue;
+      if (!this.#links.has(leader)) return `it has no message to leader ${leader}`;
+      if (isHandwritten && !requests.has(leader)) return `it omits the election of term ${term}`;
+    }
+    return this.#hasCommits && !this.#hasAcks ? "it has no acknowledgements" : null;
+  }
+
+  /** The checker's initial state for this log. `voters` defaults to the nodes that take part in elections. */
+  evidence(complete: boolean, exactTerms: boolean, voters: readonly NodeId[] = [...this.#voters]): Evidence {
+    const restarted = [...this.restarted];
+    const evidence = initialEvidence({ complete, exactTerms, voters: this.isBootstrapped ? voters : [], restarted });
+    if (!complete) return evidence;
+    const { index } = this.#inherited;
+    let held = [...this.nodes].reduce((evidence, node) => creditEntries(evidence, node, index), evidence);
+    for (const [term, { overwrites }] of this.#terms) {
+      for (const [node, overall] of overwrites) held = updateNode(held, node, term, { overall });
+    }
+    return this.#creditMissingStart(updateTerm(held, 0, { commit: index }));
+  }
+
+  /** The configuration entries that a cluster starts with change nothing. */
+  #changesMembership(message: Message): boolean {
+    if (message.type !== "Append") return changesMembership(message);
+    return message.entries.some((entry) => isConfChange(entry) && entry.index > this.#inherited.index);
+  }
+
+  #creditMissingStart(evidence: Evidence): Evidence {
+    const initialTerms = new Map(this.#initialTerms);
+    for (const [term, { firstProposed, lastIndex, leader, requests }] of [...this.#terms].sort(([a], [b]) => a - b)) {
+      const early = [...this.nodes].filter((id) => (initialTerms.get(id) ?? Infinity) >= term);
+      for (const candidate of early.filter((id) => leader === null ? requests.has(id) : id === leader)) {
+        const peers = early.filter((id) => id !== candidate);
+        const voters = peers.filter((id) => this.#hasDuplicates || !requests.get(candidate)?.has(id));
+        for (const from of voters) evidence = creditVote(evidence, { from, to: candidate, term });
+        if (2 * (voters.length + 1) <= evidence.assumptions.voters.length) {
+          // The election was still open at the first line, so no entries of this term existed yet.
+          if (leader !== null) initialTerms.set(leader, term);
+          continue;
+        }
+        const index = Math.min(lastIndex, firstProposed - 1);
+        for (const peer of index === 0 ? [] : peers) {
+          evidence = creditEntries(creditAck(evidence, peer, term, index), peer, index);
+          evidence = updateNode(evidence, peer, term, { minPrevIndex: 0 });
+        }
+      }
+    }
+    return evidence;
+  }
+
+  #addPeerMessage(message: PeerMessage, line: number): void {
+    const link = this.#link(message);
+    switch (message.type) {
+      case "RequestVote":
+        link.maxVoteTerm = Math.max(link.maxVoteTerm, message.term);
+        return this.#addVoteRequest(message, line);
+      case "Append":
+      case "Heartbeat":
+      case "InstallSnapshot":
+        return this.#addLeaderMessage(message, link, line);
+      case "RequestVoteResponse":
+      case "RequestPreVoteResponse":
+      case "AppendResponse":
+      case "HeartbeatResponse":
+        return this.#addResponse(message, line);
+    }
+  }
+
+  #addVoteRequest({ from, last, term, to }: RequestVote, line: number): void {
+    this.#addPosition(last, line);
+    this.#firstTerm = Math.min(term, this.#firstTerm);
+    const { requests } = this.#term(term);
+    const reached = requests.get(from) ?? new Set();
+    this.#hasDuplicates ||= reached.has(to);
+    requests.set(from, reached.add(to));
+    if (this.membershipChangeLine === null) this.#voters.add(from).add(to);
+  }
+
+  #addLeaderMessage(message: Append | Heartbeat | InstallSnapshot, link: LinkTraffic, line: number): void {
+    if (this.#terms.size === 0) return this.#markPartialAt(line, "comes from a leader, before any election");
+    const term = this.#term(message.term);
+    term.leader ??= message.from;
+    link.unanswered++;
+    if (message.type !== "InstallSnapshot") {
+      this.#hasCommits ||= message.commit > 0;
+      term.lastIndex = Math.max(term.lastIndex, message.commit);
+    }
+    if (message.type === "Heartbeat") return;
+    const known = term.overwrites.get(message.to) ?? { minPrevIndex: Infinity, gotSnapshot: false };
+    term.overwrites.set(
+      message.to,
+      message.type === "Append"
+        ? { ...known, minPrevIndex: Math.min(known.minPrevIndex, message.prev.index) }
+        : { ...known, gotSnapshot: true },
+    );
+    for (const position of message.type === "Append" ? [message.prev, ...message.entries] : [message.snapshot]) {
+      if (position.term > 0) this.#addPosition(position, line);
+      link.maxIndexSent = Math.max(link.maxIndexSent, position.index);
+    }
+    for (const entry of message.type === "Append" ? message.entries : []) {
+      const isEarlier = entry.term === message.term && entry.index < term.firstProposed;
+      if (isEarlier && this.#proposals.has(digestOf(entry.data))) term.firstProposed = entry.index;
+    }
+  }
+
+  #addPosition({ index, term }: EntryId, line: number): void {
+    const known = this.#terms.get(term);
+    if (known !== undefined) known.lastIndex = Math.max(known.lastIndex, index);
+    else if (index > 0 && term < this.#firstTerm) {
+      Object.assign(this.#inherited, {
+        index: Math.max(index, this.#inherited.index),
+        term: Math.max(term, this.#inherited.term),
+      });
+    } else if (index > 0) this.#markPartialAt(line, `refers to an entry of term ${term}, whose election is missing`);
+  }
+
+  #addResponse(message: PeerMessage, line: number): void {
+    const { from, term, to } = message;
+    const requests = this.#links.get(from)?.get(to);
+    const hasRequest = requests !== undefined &&
+      (message.type === "AppendResponse"
+        ? this.#matchAck(message, requests)
+        : message.type !== "RequestVoteResponse" || !message.granted || requests.maxVoteTerm >= Math.max(1, term));
+    // In a log that starts with old entries, a response from an old term belongs to a request before the first line.
+    const isOld = term > 0 && term < this.#firstTerm && this.#inherited.index > 0 &&
+      !message.type.includes("PreVote") &&
+      !(term === TINYKV_BOOTSTRAP && this.#inherited.index === TINYKV_BOOTSTRAP);
+    if (!hasRequest || isOld) this.#markPartialAt(line, "answers a request that is missing");
+    if (term > 0) this.#initialTerms.set(from, Math.min(term, this.#initialTerms.get(from) ?? term));
+  }
+
+  /** Returns whether a logged request can account for an append response. */
+  #matchAck({ hint, index, term }: AppendResponse, link: LinkTraffic): boolean {
+    // A response that reports no progress may be a duplicate.
+    if (O.isSome(hint) || index === 0 || (term <= link.lastAck.term && index <= link.lastAck.index)) return true;
+    // If the very first one is too high, lines are missing or the implementation means something else by the index.
+    if (!this.#hasAcks && index > link.maxIndexSent) return false;
+    this.#hasAcks = true;
+    link.lastAck = { index: Math.max(index, link.lastAck.index), term: Math.max(term, link.lastAck.term) };
+    return --link.unanswered >= 0;
+  }
+
+  #markPartialAt(line: number, reason: string): void {
+    this.markPartial(`${this.#describeLine(line)} ${reason}`);
+  }
+
+  /** Links are stored by receiver, then by sender. */
+  #link({ from, to }: PeerMessage): LinkTraffic {
+    const senders = this.#links.get(to) ?? new Map<NodeId, LinkTraffic>();
+    const link = senders.get(from) ??
+      { maxVoteTerm: 0, maxIndexSent: 0, unanswered: 0, lastAck: { index: 0, term: 0 } };
+    this.#links.set(to, senders.set(from, link));
+    return link;
+  }
+
+  #term(term: number): TermSurvey {
+    const known = this.#terms.get(term) ??
+      { requests: new Map(), overwrites: new Map(), leader: null, lastIndex: 0, firstProposed: Infinity };
+    this.#terms.set(term, known);
+    return known;
+  }
+}

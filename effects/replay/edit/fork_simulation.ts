@@ -1,0 +1,290 @@
+// Simulates a cluster after a fork, following the rules in `fork_timeline.ts`.
+import type { NodeId } from "../../../core/entry.ts";
+import type { Message, PeerMessage } from "../../../core/message.ts";
+import { step as coreStep } from "../../../core/step.ts";
+import { isFromPeer, isSelfAddressed } from "../common/message_origin.ts";
+import { pushTo } from "../common/push_to.ts";
+import type { Timeline, TimelineRun, TimelineStep } from "../timeline/timeline.ts";
+import type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions } from "./forked.ts";
+import { ForkedNode, messageKey, type SentMessage } from "./forked_node.ts";
+
+/** The default limit on steps after a fork. */
+const DEFAULT_MAX_STEPS = 100_000;
+
+/** A message in flight that was not sent in the recording. */
+interface Envelope {
+  readonly message: Message;
+  readonly to: NodeId;
+  /** The recorded step before which the message arrives. */
+  readonly due: number;
+}
+
+/** The state of a forked cluster. */
+export class ForkSimulation {
+  readonly #timeline: Timeline;
+  readonly #at: number;
+  readonly #limit: number;
+  readonly #machines = new Map<NodeId, ForkedNode>();
+  readonly #fates: RecordedNetwork;
+  readonly #steps: ForkedStep[] = [];
+  readonly #vanished: number[] = [];
+  readonly #diverged = new Map<NodeId, number>();
+  readonly #starts = new Map<number, TimelineRun>();
+  #envelopes: Envelope[] = [];
+  #now: number;
+
+  /** Starts from the states after step `at`. */
+  constructor(
+    timeline: Timeline,
+    at: number,
+    { most, maxSteps = most ?? DEFAULT_MAX_STEPS, step = coreStep }: ForkTimelineOptions,
+  ) {
+    this.#timeline = timeline;
+    this.#at = at;
+    this.#now = at;
+    this.#limit = maxSteps;
+    for (const node of timeline.state(at).values()) this.#machines.set(node.id, new ForkedNode(node, step));
+    this.#fates = new RecordedNetwork(timeline, at);
+    const begun = new Set<NodeId>();
+    for (const run of timeline.runs) {
+      if (run.first > at && begun.has(run.node)) this.#starts.set(run.first, run);
+      begun.add(run.node);
+    }
+  }
+
+  /** Whether the step limit is reached. */
+  get over(): boolean {
+    return this.#steps.length >= this.#limit;
+  }
+
+  /** Delivers a message that is not in the recording. */
+  insert(node: NodeId, message: Message): void {
+    this.#diverge(node, this.#now);
+    this.#step(node, message, "changed", null);
+  }
+
+  /** Delivers the messages that are due before recorded step `number`. */
+  advance(number: number): void {
+    for (;;) {
+      const due = this.#envelopes.filter((envelope) => envelope.due <= number).sort((a, b) => a.due - b.due)[0];
+      if (due === undefined || this.over) break;
+      this.#envelopes = this.#envelopes.filter((envelope) => envelope !== due);
+      this.#now = Math.max(this.#now, due.due - 1);
+      if (this.#isDown(due.to, number)) continue;
+      this.#diverge(due.to, this.#now);
+      this.#step(due.to, due.message, "new", null);
+    }
+    this.#now = number;
+  }
+
+  /** Repeats a recorded step if its message still arrives, or replaces its input with `edited`. */
+  recorded(step: TimelineStep, edited: Message | undefined): void {
+    const { message, node, number } = step;
+    this.#restart(number);
+    if (edited !== undefined) {
+      this.#diverge(node, number - 1, number);
+      return this.#step(node, edited, "changed", number);
+    }
+    if (isFromPeer(message)) {
+      return this.#fates.arrives(step) ? this.#step(node, message, "recorded", number) : this.vanish(step);
+    }
+    if (this.#diverged.has(node) && isCompletion(message)) return void this.#vanished.push(number);
+    this.#step(node, message, "recorded", number);
+  }
+
+  /** Omits a recorded step. */
+  vanish({ node, number }: TimelineStep): void {
+    this.#restart(number);
+    this.#vanished.push(number);
+    this.#diverge(node, number - 1, number);
+  }
+
+  /** Delivers messages until none are in flight. */
+  settle(): void {
+    while (this.#envelopes.length > 0 && !this.over) {
+      this.advance(Math.min(...this.#envelopes.map(({ due }) => due)));
+    }
+  }
+
+  outcome(): ForkedTimeline {
+    const nodes = new Map([...this.#machines].map(([id, { node }]) => [id, node]));
+    return { at: this.#at, steps: this.#steps, vanished: this.#vanished, diverged: this.#diverged, nodes };
+  }
+
+  #step(id: NodeId, message: Message, origin: ForkedOrigin, recorded: number | null): void {
+    const machine = this.#machines.get(id);
+    if (machine === undefined) return;
+    const { before, after, outbox, sent } = machine.take(message);
+    this.#steps.push({ node: id, origin, recorded, message, before, after, outbox });
+    for (const one of sent) this.#send(id, one);
+    if (!this.#diverged.has(id)) return;
+    if (outbox.some(({ type }) => type === "SnapshotWanted")) this.#report(machine, machine.makeSnapshot());
+    this.#finish(machine);
+  }
+
+  #send(from: NodeId, { message }: SentMessage): void {
+    if (!isFromPeer(message) || !this.#machines.has(message.to)) return;
+    const due = this.#fates.send(from, message, this.#now);
+    for (const at of due) this.#envelopes.push({ message, to: message.to, due: at });
+  }
+
+  /** A diverged node's writes and applies complete immediately. */
+  #finish(machine: ForkedNode): void {
+    for (let reports = machine.work(); reports !== null; reports = machine.work()) this.#report(machine, reports);
+  }
+
+  #report({ id }: ForkedNode, reports: readonly Message[]): void {
+    for (const message of reports) if (!this.over) this.#step(id, message, "report", null);
+  }
+
+  /**
+   * Detaches a node from its recording after step `last`, and completes its pending writes and applies, except the one
+   * that step `besides` reports.
+   */
+  #diverge(id: NodeId, last: number, besides: number = last): void {
+    const machine = this.#machines.get(id);
+    if (machine === undefined || this.#diverged.has(id)) return;
+    this.#diverged.set(id, this.#steps.length);
+    for (const message of this.#fates.unreported(id, last, besides)) this.#step(id, message, "report", null);
+    machine.flush();
+    this.#finish(machine);
+  }
+
+  #restart(number: number): void {
+    const run = this.#starts.get(number);
+    const machine = run === undefined ? undefined : this.#machines.get(run.node);
+    if (run === undefined || machine === undefined) return;
+    const before = machine.node;
+    if (this.#diverged.has(run.node)) machine.restart(run.state);
+    else machine.begin(run.state);
+    this.#starts.delete(number);
+    this.#steps.push({
+      node: run.node,
+      origin: "restart",
+      recorded: null,
+      message: null,
+      before,
+      after: machine.node,
+      outbox: [],
+    });
+    if (this.#diverged.has(run.node)) this.#finish(machine);
+  }
+
+  /** Whether a node was down just before a recorded step. */
+  #isDown(node: NodeId, number: number): boolean {
+    for (const [first, run] of this.#starts) {
+      if (run.node !== node || first < number) continue;
+      const earlier = this.#timeline.runs.findLast((other) =>
+        other.node === node && other.last < first && other.first > 0
+      );
+      return earlier !== undefined && earlier.last < number;
+    }
+    return false;
+  }
+}
+
+/** Whether a message reports completed work of the disk or state machine. */
+function isCompletion(message: Message): boolean {
+  if (isSelfAddressed(message)) return true;
+  switch (message.type) {
+    case "Applied":
+    case "ApplyConfChange":
+    case "SnapshotAvailable":
+    case "SnapshotUnavailable":
+    case "Compact":
+      return true;
+    default: // requests from the host or clients
+      return false;
+  }
+}
+
+// ---- Recorded network ----
+// The recorded network's behavior, which a fork imitates when delivering its own messages.
+
+/** A message that was sent in the recording. */
+interface RecordedSend {
+  /** The sending step. */
+  readonly at: number;
+  /** The receiving steps; empty if the message was lost. */
+  readonly received: readonly number[];
+}
+
+/** The number of steps before the fork from which message delays are sampled. */
+const DELAY_SAMPLE_STEPS = 2_000;
+
+/** The recorded message deliveries after the fork point. */
+class RecordedNetwork {
+  readonly #timeline: Timeline;
+  readonly #at: number;
+  /** Recorded receipts whose message the fork has also sent. */
+  readonly #arriving = new Set<number>();
+  /** Recorded sends that the fork has not repeated yet, by sender and content, oldest first. */
+  readonly #expected = new Map<string, RecordedSend[]>();
+  /** The recorded sends on each link, oldest first. */
+  readonly #sendsByLink = new Map<string, RecordedSend[]>();
+
+  /** `at` is the last step before the fork. */
+  constructor(timeline: Timeline, at: number) {
+    this.#timeline = timeline;
+    this.#at = at;
+    for (let number = Math.max(1, at - DELAY_SAMPLE_STEPS); number <= timeline.length; number++) {
+      this.#take(timeline.step(number));
+    }
+  }
+
+  /** Whether the fork has sent the message of a recorded step as well. */
+  arrives({ cause, number }: TimelineStep): boolean {
+    return cause === null || cause <= this.#at || this.#arriving.has(number);
+  }
+
+  /**
+   * Schedules a message that the fork sends at recorded step `now`. Returns the steps before which to deliver it. The
+   * result is empty if the message is lost, or if a recorded step delivers it.
+   */
+  send(from: NodeId, message: PeerMessage, now: number): readonly number[] {
+    const [sent] = this.#expected.get(`${from} ${messageKey(message)}`)?.splice(0, 1) ?? [];
+    if (sent === undefined) return this.#imitateNearestSend(from, message.to, now);
+    const delays: number[] = [];
+    for (const received of sent.received) {
+      if (received > now) this.#arriving.add(received);
+      else delays.push(now + received - sent.at); // the fork sent it later than the recording did
+    }
+    return delays;
+  }
+
+  /** The disk completions recorded after step `besides` for writes that the node issued up to step `last`. */
+  unreported(node: NodeId, last: number, besides: number): readonly Message[] {
+    const messages: Message[] = [];
+    const position = this.#timeline.nodes.indexOf(node);
+    const { cause, node: nodes } = this.#timeline.columns;
+    const run = this.#timeline.runs.findLast((one) => one.node === node && one.first > 0 && one.first <= besides);
+    for (let number = besides + 1; number <= (run?.last ?? 0); number++) {
+      if (nodes[number - 1] !== position || cause[number - 1] === 0 || cause[number - 1] > last) continue;
+      const { message } = this.#timeline.step(number);
+      if (isSelfAddressed(message)) messages.push(message);
+    }
+    return messages;
+  }
+
+  #take({ deliveries, node, number }: TimelineStep): void {
+    for (const { duplicates, fate, message, received, to } of deliveries) {
+      if (!isFromPeer(message) || fate === "unknown") continue;
+      const sent: RecordedSend = { at: number, received: received === null ? [] : [received, ...duplicates] };
+      pushTo(this.#sendsByLink, `${node} ${to}`, sent);
+      if (number > this.#at) pushTo(this.#expected, `${node} ${messageKey(message)}`, sent);
+    }
+  }
+
+  /**
+   * Copies the delay or loss of the nearest recorded message on the same link. Without one, delivers at the next step.
+   */
+  #imitateNearestSend(from: NodeId, to: NodeId, now: number): readonly number[] {
+    let nearest: RecordedSend | null = null;
+    for (const sent of this.#sendsByLink.get(`${from} ${to}`) ?? []) {
+      if (nearest === null || Math.abs(sent.at - now) < Math.abs(nearest.at - now)) nearest = sent;
+    }
+    if (nearest === null) return [now + 1];
+    const [first] = nearest.received;
+    return first === undefined ? [] : [now + Math.max(1, first - nearest.at)];
+  }
+}

@@ -1,0 +1,63 @@
+// Formats the findings with which `explain` begins.
+import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
+import type { Finding } from "../../runtime/findings/finding.ts";
+import { Narrator, type Sentence } from "../common/sentence.ts";
+import { many } from "../common/describe.ts";
+import type { Timeline } from "../timeline/timeline.ts";
+import { findingsOf, nextStepsOf } from "../findings/findings_of.ts";
+import { hasTicks, lastStepUpTo } from "../findings/recorded_cluster.ts";
+import { nodesInWords } from "../../runtime/words.ts";
+
+const MAX_FINDINGS = 5;
+
+/** Information from outside the recordings, such as node logs. */
+export interface KnownElsewhere {
+  /** Descriptions of incidents that the recordings do not show. */
+  readonly incidents: readonly string[];
+  /** Findings that the recordings do not show. */
+  readonly findings?: readonly Finding[];
+  /** Returns extra lines for the finding at this index. */
+  readonly of: (finding: number) => readonly string[];
+}
+
+/**
+ * Describes `findings` (default: all in the timeline), or says that there are none. Returns nothing for a recording
+ * without times.
+ */
+export function explainFindings(
+  timeline: Timeline,
+  findings?: readonly Finding[],
+  elsewhere: KnownElsewhere = { incidents: [], of: () => [] },
+): readonly Sentence[] {
+  const { at } = timeline.columns;
+  const narrator = new Narrator();
+  if (!(at[at.length - 1] > at[0])) return narrator.sentences;
+  const all = findings ?? findingsOf(timeline);
+  const others = elsewhere.findings ?? [];
+  if (all.length + others.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
+    narrator.say(0, `No problem was found in ${describeScope(timeline)}.`);
+  }
+  for (const [i, finding] of all.slice(0, MAX_FINDINGS).entries()) {
+    narrator.say(0, describeFinding(finding), [lastStepUpTo(timeline, finding.from)]);
+    for (const line of elsewhere.of(i)) narrator.say(1, line);
+  }
+  if (all.length > MAX_FINDINGS) {
+    narrator.say(0, `Not shown: ${many(all.length - MAX_FINDINGS, "less important finding")}.`);
+  }
+  for (const incident of [...others.map(describeFinding), ...elsewhere.incidents]) narrator.say(0, incident);
+  const known = [...all, ...others];
+  for (const step of known.some(({ to }) => to === null) ? nextStepsOf(timeline, known) : []) {
+    narrator.say(0, `Next: ${step}`);
+  }
+  return narrator.sentences;
+}
+
+function describeScope(timeline: Timeline): string {
+  const { columns: { at }, nodes } = timeline;
+  const members = [...timeline.state(timeline.length).values()].flatMap(({ configuration }) => configuration.members);
+  const missing = [...new Set(members)].filter((id) => !nodes.includes(id)).sort((a, b) => a - b);
+  const found = `${durationInWords(at[at.length - 1] - at[0])} of recordings of ${
+    nodesInWords(nodes)
+  }. Nearly full disks and requests that never reached the Raft log appear only in the nodes' logs (--logs)`;
+  return missing.length === 0 ? found : `${found}. There is no recording of ${nodesInWords(missing)}`;
+}

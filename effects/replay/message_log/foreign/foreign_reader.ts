@@ -1,0 +1,273 @@
+// Reads the log of another Raft implementation. Each line goes to the first format that recognizes it, and unrelated
+// lines are skipped.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
+import {
+  type EventReader,
+  LINE_TO_ADD,
+  type LogEvent,
+  type LogFormat,
+  MAX_LINE_CHARS,
+  NodeNames,
+  withoutColors,
+} from "../log_event.ts";
+import { isFromPeer } from "../../common/message_origin.ts";
+import { many } from "../../common/describe.ts";
+import { EtcdLogReader } from "./etcd_log.ts";
+import { isTraceEvent, translateTraceEvent } from "./etcd_trace.ts";
+import { TranscriptReader } from "./etcd_transcript.ts";
+import { type Fields, MALFORMED, type Reading, type Struct } from "./fields.ts";
+import { Figure2Reader, FIGURE_2_WORDS } from "./figure2.ts";
+import { HashicorpLogReader } from "./hashicorp_log.ts";
+import { dialectOf, translateMessage } from "./raftpb.ts";
+import { parseJsonObjects } from "./struct_json.ts";
+import { parseProtobufText, parseStructs } from "./struct_text.ts";
+import { timeOf } from "./timestamp.ts";
+
+/** How many layers of structured logging may wrap a message. */
+const MAX_WRAPPERS = 2;
+/** A library's own lines are short. The rest of a longer line is a stack trace or a payload. */
+const MAX_DEFAULT_LINE_CHARS = 4_096;
+const MAX_LINES_LISTED = 5;
+
+/** A number before an ellipsis or a pager's mark may have lost digits. */
+const CUT_NUMBER = /(?<!\d)\d+(?=\.\.\.|…|>\s*$)/g;
+/** raft-rs logs a message before it sets the sender and, except in votes, the term. */
+const RAFT_RS_SEND = /\bSending from (\d{1,20}) to \d/;
+const FIGURE_2_FIELD = /\b(?:prev_?log_?(?:index|entry)|last_?log_?index|vote_?granted)["']?[:=]/i;
+
+export class ForeignReader implements EventReader {
+  skippedLines = 0;
+  readonly #names: NodeNames;
+  readonly #transcript: TranscriptReader;
+  readonly #figure2: Figure2Reader;
+  readonly #etcdLog: EtcdLogReader;
+  readonly #hashicorpLog: HashicorpLogReader;
+  /** The format of the lines that hold whole messages, and of the library's own lines. */
+  #messageFormat: LogFormat | null = null;
+  #defaultFormat: LogFormat | null = null;
+  #messageLines = 0;
+  #defaultLines = 0;
+  #hasDeliveries = false;
+  #isGoTest = false;
+  readonly #unreadable: number[] = [];
+  #unreadableCount = 0;
+  #line = 0;
+  /** The length of the longest line so far, and whether a line of that length was cut short. */
+  #longest = { length: 0, wasCut: false };
+
+  constructor(names: NodeNames = new NodeNames()) {
+    this.#names = names;
+    this.#transcript = new TranscriptReader((text) => names.idOf(text));
+    this.#figure2 = new Figure2Reader(names.idOf);
+    this.#etcdLog = new EtcdLogReader({ idOf: names.idOf, nameOf: names.nameOf, fromHex: this.#fromHex });
+    this.#hashicorpLog = new HashicorpLogReader(names);
+  }
+
+  get format(): LogFormat {
+    return this.#messageFormat ?? this.#defaultFormat ?? "tinykv";
+  }
+
+  /** For a default log, the number of lines that were used. */
+  get messages(): number {
+    return this.#messageFormat === null ? this.#defaultLines : this.#messageLines;
+  }
+
+  get gap(): string | null {
+    if (this.#messageFormat === null) return "default logging omits appends";
+    if (this.#messageFormat === "etcd-trace") return "a trace omits the terms and data of entries";
+    if (!this.#hasDeliveries) return "it shows what is sent, but not what is delivered";
+    return this.#messageFormat === "etcd-transcript" ? this.#transcript.gap : this.#figure2.gap;
+  }
+
+  get exactTerms(): boolean {
+    // Student solutions and forks of the two protobuf formats may respond with an earlier term.
+    return this.format === "figure-2" ? this.#figure2.exactTerms : this.format !== "tinykv" && this.format !== "etcd";
+  }
+
+  /** The first line that looks like a message but cannot be read, or 0. */
+  get firstUnreadableLine(): number {
+    return this.#unreadable[0] ?? 0;
+  }
+
+  get notes(): readonly string[] {
+    const count = this.#unreadableCount;
+    if (count === 0) return [];
+    const lines = `${count === 1 ? "line" : "lines"} ${this.#unreadable.join(", ")}${
+      count > MAX_LINES_LISTED ? ", …" : ""
+    }`;
+    const advice = this.format === "figure-2" ? ` ${LINE_TO_ADD}.` : "";
+    return [`Skipped ${many(count, "message")} that could be read only in part (${lines}).${advice}`];
+  }
+
+  take(raw: string): readonly LogEvent[] {
+    const line = ++this.#line;
+    if (raw.length > this.#longest.length) this.#longest = { length: raw.length, wasCut: false };
+    try {
+      if (raw.length >= MAX_LINE_CHARS) throw MALFORMED;
+      // Text that was copied from a web page may have no-break spaces.
+      const text = withoutColors(raw).replaceAll("\u00a0", " ");
+      // A terminal cuts all lines at one width, and may drop a space before it.
+      const isAtCut = this.#longest.wasCut && raw.length >= this.#longest.length - 1;
+      const readings = this.#readMessages(text, isAtCut) ??
+        this.#readDefaultLine(text.slice(0, MAX_DEFAULT_LINE_CHARS));
+      if (readings === null) return this.#skip(text);
+      const at = readings.length === 0 ? null : timeOf(text);
+      return readings.map((reading) => ({ at, line, ...reading }));
+    } catch (error) {
+      if (error !== MALFORMED) throw error;
+      if (raw.length === this.#longest.length) this.#longest.wasCut = true;
+      this.skippedLines++;
+      this.#noteUnreadable();
+      return [{ node: 0, at: null, line, happened: { marker: "unreadable" } }];
+    }
+  }
+
+  finish(): readonly LogEvent[] {
+    if (this.#transcript.isOpen) this.#noteUnreadable();
+    return [];
+  }
+
+  #noteUnreadable(): void {
+    if (++this.#unreadableCount <= MAX_LINES_LISTED) this.#unreadable.push(this.#line);
+  }
+
+  #skip(text: string): readonly LogEvent[] {
+    if (text.trim() !== "") this.skippedLines++;
+    const isTest = text.startsWith("=== RUN ");
+    // Without -v, only the tests of MIT 6.5840 announce themselves.
+    if (!isTest && (this.#isGoTest || !/^Test(?: \(\w{1,3}\))?: /.test(text))) return [];
+    this.#isGoTest ||= isTest;
+    this.#figure2.startCluster();
+    return [{ node: 0, at: null, line: this.#line, happened: { marker: "newCluster" } }];
+  }
+
+  #readMessages(text: string, isAtCut: boolean): readonly Reading[] | null {
+    const wasOpen = this.#transcript.isOpen;
+    const described = this.#transcript.read(text, this.#line);
+    if (described !== null) return this.#count("etcd-transcript", described, wasOpen ? 0 : 1);
+    const objects = parseJsonObjects(text);
+    const protobuf = findProtobuf(text, objects, 0);
+    // Protobuf text has no closing bracket, so a message that has lost its last fields looks complete.
+    if (protobuf !== null && isAtCut && objects.length === 0) throw MALFORMED;
+    if (protobuf !== null) return this.#readProtobuf(protobuf, text);
+    const rpc = FIGURE_2_WORDS.test(text) ? this.#readRpc(text, objects, 0) : null;
+    if (rpc === null) return null;
+    return this.#count(
+      "figure-2",
+      rpc,
+      rpc.filter(({ happened }) => "message" in happened || "sent" in happened).length,
+    );
+  }
+
+  #readRpc(text: string, objects: readonly Struct[], depth: number): readonly Reading[] | null {
+    const looksLikeRpc = FIGURE_2_FIELD.test(text);
+    let structs = objects;
+    try {
+      if (objects.length === 0) structs = parseStructs(text);
+    } catch (error) {
+      if (looksLikeRpc || error !== MALFORMED) throw error;
+    }
+    const found = this.#figure2.read(text, structs);
+    if (found !== null) return found;
+    // A structured logger may hold the whole line in a string.
+    const inner = objects.flatMap(({ fields }) => [...fields.values()].flat()).find((value) =>
+      typeof value === "string" && value.includes("{") && FIGURE_2_WORDS.test(value)
+    );
+    if (typeof inner === "string" && depth < MAX_WRAPPERS) {
+      return this.#readRpc(inner, parseJsonObjects(inner), depth + 1);
+    }
+    if (looksLikeRpc && structs.length === 0 && text.includes("{")) throw MALFORMED;
+    return null;
+  }
+
+  #readProtobuf(fields: Fields, text: string): readonly Reading[] {
+    // etcd prints its 64-bit ids in hexadecimal everywhere but in messages.
+    const isEtcd = isTraceEvent(fields) || dialectOf(fields) === "etcd";
+    const idOf = (id: string): NodeId => {
+      if (!/^\d{1,20}$/.test(id)) throw MALFORMED;
+      return Number(id) === 0 ? 0 : this.#names.idOf(BigInt(id).toString(isEtcd && id.length > 6 ? 16 : 10));
+    };
+    if (isTraceEvent(fields)) {
+      const event = translateTraceEvent(fields, idOf);
+      if (event === null) this.skippedLines++;
+      this.#messageFormat = "etcd-trace";
+      return event === null ? [] : this.#count("etcd-trace", [event], "message" in event.happened ? 1 : 0);
+    }
+    const sender = text.includes("Sending from") ? RAFT_RS_SEND.exec(text)?.[1] : undefined;
+    // Every logger of raft-rs has the node's id, so a line without it is incomplete.
+    if (sender !== undefined && !text.includes("raft_id")) throw MALFORMED;
+    if (sender !== undefined && fields.get("from")?.[0] === undefined) fields.set("from", [sender]);
+    const found = translateMessage(fields, idOf);
+    const format = isEtcd ? "etcd" : sender !== undefined || text.includes("msg_type: ") ? "raft-rs" : "tinykv";
+    if (found === null) return this.#count(format, [], 1);
+    const { message, node } = found;
+    if (sender === undefined) return this.#count(format, [{ node, happened: { message } }], 1);
+    const sent = isFromPeer(message) ? [{ node: message.from, happened: { sent: this.#withTerm(message) } }] : [];
+    return this.#count(format, sent, 1);
+  }
+
+  /** A raft-rs message without a term gets its sender's, if the sender's last reported role can send that message. */
+  #withTerm(message: PeerMessage): PeerMessage {
+    const { role, term = 0 } = this.#etcdLog.roles.get(message.from) ?? {};
+    const fits = role === (message.type.endsWith("Response") ? "follower" : "leader");
+    return message.term === 0 && fits && !message.type.includes("Vote") ? { ...message, term } : message;
+  }
+
+  #count(format: LogFormat, readings: readonly Reading[], messages: number): readonly Reading[] {
+    // TinyKV's `MsgHup` has no type, so it fits every protobuf format.
+    if (this.#messageFormat === null || this.#messageFormat === "tinykv") this.#messageFormat = format;
+    this.#messageLines += messages;
+    this.#hasDeliveries ||= readings.some(({ happened }) => "message" in happened);
+    return readings;
+  }
+
+  #readDefaultLine(whole: string): readonly Reading[] | null {
+    const text = whole.replace(CUT_NUMBER, "");
+    const etcd = this.#etcdLog.read(text, this.#line);
+    const readings = etcd ?? this.#hashicorpLog.read(text);
+    if (readings === null && text !== whole && / at term (?!\d)/.test(text)) throw MALFORMED;
+    if (readings === null) return null;
+    this.#defaultFormat ??= etcd === null ? "hashicorp-log" : this.#etcdLog.isRaftRs ? "raft-rs-log" : "etcd-log";
+    if (readings.length === 0) return null;
+    this.#defaultLines++;
+    if (this.#messageFormat === null) return readings;
+    // Tests set roles directly, and solutions adapt etcd's lines freely. Only a start is still certain.
+    if (this.#messageFormat === "tinykv" || this.#messageFormat === "figure-2" || this.#isGoTest) {
+      const { happened, node } = readings[0] ?? {};
+      if (happened === undefined || !("status" in happened) || !happened.status.isStart) return null;
+      return [{ node, happened: { marker: happened.status.term === 0 ? "start" : "restart" } }];
+    }
+    // The messages that these lines mention have lines of their own.
+    return readings.filter(({ happened }) => !("sent" in happened || ("message" in happened && this.#hasDeliveries)));
+  }
+
+  /** Small ids are decimal in a log that also has whole messages, and otherwise stay as they are written. */
+  readonly #fromHex = (text: string): string => {
+    const isDecimal = this.#messageFormat === "etcd" || this.#messageFormat === "etcd-trace";
+    return isDecimal && parseInt(text, 16) < 1_000_000 ? String(parseInt(text, 16)) : text;
+  };
+}
+
+function findProtobuf(text: string, objects: readonly Struct[], depth: number): Fields | null {
+  for (const { fields } of objects) {
+    const found = findInFields(fields, depth);
+    if (found !== null) return found;
+  }
+  const fields = parseProtobufText(text);
+  return fields !== null && dialectOf(fields) !== null ? fields : null;
+}
+
+function findInFields(fields: Fields, depth: number): Fields | null {
+  if (dialectOf(fields) !== null || isTraceEvent(fields)) return fields;
+  if (depth === MAX_WRAPPERS) return null;
+  for (const [value] of fields.values()) {
+    const found = value instanceof Map
+      ? findInFields(value, depth + 1)
+      : typeof value === "string"
+      ? findProtobuf(value, parseJsonObjects(value), depth + 1)
+      : null;
+    if (found !== null) return found;
+  }
+  return null;
+}

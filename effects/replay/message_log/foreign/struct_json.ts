@@ -1,0 +1,58 @@
+// Finds the JSON objects in a log line and converts them to {@linkcode Fields}.
+import { objectEnd } from "../native/json_objects.ts";
+import { isObject } from "../../recording/json_struct.ts";
+import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct } from "./fields.ts";
+
+/** A log prefix may contain objects of its own. */
+const MAX_OBJECTS = 4;
+
+/** Parses the JSON objects in `line`. Throws {@linkcode MALFORMED} for invalid JSON that looks like a message. */
+export function parseJsonObjects(line: string): readonly Struct[] {
+  const structs: Struct[] = [];
+  const starts = /\{\s*"/g;
+  for (let i = 0; i < MAX_OBJECTS; i++) {
+    const start = starts.exec(line)?.index;
+    if (start === undefined) break;
+    starts.lastIndex = objectEnd(line, start) ?? line.length;
+    const text = line.slice(start, starts.lastIndex);
+    const json = parse(text);
+    if (isObject(json)) structs.push({ start, fields: toFields(json, 0) });
+    else if (/^\{\s*"(?:msg_?)?type":\s*(?:\d|"Msg)/i.test(text)) throw MALFORMED;
+  }
+  return structs;
+}
+
+function parse(text: string): unknown {
+  try {
+    // Node ids are 64-bit integers, which JSON.parse would round.
+    return JSON.parse(text.replace(/("(?:to|from|src|dest)":\s*)(\d{16,20})\b/gi, '$1"$2"'));
+  } catch {
+    return null;
+  }
+}
+
+function toFields(json: Readonly<Record<string, unknown>>, depth: number): Fields {
+  const fields: Fields = new Map();
+  if (depth > MAX_DEPTH) return fields;
+  for (const key in json) {
+    const [name, value] = [normalizeName(key), json[key]];
+    if (value === null) fields.set(name, []);
+    else if (name === "data" && typeof value === "string") fields.set(name, [fromBase64(value)]);
+    else fields.set(name, Array.isArray(value) ? value.map((one) => toValue(one, depth)) : [toValue(value, depth)]);
+  }
+  return fields;
+}
+
+function toValue(json: unknown, depth: number): FieldValue {
+  return isObject(json) ? toFields(json, depth + 1) : Array.isArray(json) ? "" : String(json);
+}
+
+/** Go encodes bytes as base64. Anything else was written by hand and is taken literally. */
+function fromBase64(text: string): Uint8Array {
+  try {
+    const binary = atob(text);
+    return new Uint8Array(binary.length).map((_, i) => binary.charCodeAt(i));
+  } catch {
+    return new TextEncoder().encode(text);
+  }
+}

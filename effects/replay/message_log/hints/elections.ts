@@ -1,0 +1,435 @@
+// Finds candidates that keep losing, and what each of their peers does instead of voting for them.
+import type { EntryId, NodeId } from "../../../../core/entry.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
+import type { Hint, LogEvent, LogGroup, NodeStatus, RefusalReason, Remark } from "../log_event.ts";
+import { isFromPeer } from "../../common/message_origin.ts";
+import { isNewer } from "../../checks/safety/leader_logs.ts";
+import {
+  entryOf,
+  hasFailed,
+  hint,
+  isDefaultLog,
+  isFromLeader,
+  majorityOf,
+  NO_ANSWER_CAUSE,
+  NO_QUORUM_CAUSE,
+  nodesIn,
+  type Quote,
+} from "./hint.ts";
+
+/** What a peer does with a candidate's requests. Lines are 0 if there is none. */
+interface Voter {
+  /** The requests since the last answer: sent, delivered, and reported as failed. */
+  sent: number;
+  delivered: number;
+  failed: number;
+  /** The line that best shows the unanswered request. */
+  requestLine: number;
+  answer: {
+    readonly line: number;
+    readonly term: number;
+    /** `unexplained` means that the log shows no ground for the refusal. */
+    readonly verdict: "granted" | "refused" | "unexplained" | RefusalReason;
+  } | null;
+}
+
+/** The campaigns of one node since it last had a leader. */
+interface Candidacy {
+  readonly node: NodeId;
+  readonly firstLine: number;
+  /** The highest term in which the node asked for real votes. */
+  term: number;
+  last: EntryId | null;
+  /** Logs show a campaign in different ways, so each way is counted, and `rounds` is the highest count. */
+  readonly counts: Map<string, { count: number; term: number }>;
+  /** All terms in which the node asked for real votes. `rounds` is at least their number. */
+  readonly terms: Set<number>;
+  rounds: number;
+  /** The first lines of the last two rounds. */
+  roundLines: readonly [previous: number, latest: number];
+  readonly voters: Map<NodeId, Voter>;
+  /** The terms in which a majority's votes reached the node. */
+  readonly wonTerms: Set<number>;
+  /** Whether the node went back to being a follower. */
+  hasYielded: boolean;
+}
+
+/** A time without a new leader. */
+interface Outage {
+  readonly candidacies: Map<NodeId, Candidacy>;
+  /** For each term, its candidates and the first line of each. */
+  readonly terms: Map<number, Map<NodeId, number>>;
+  stepDown: { readonly node: NodeId; readonly line: number } | null;
+  /** The last line on which the previous leader shows that it was still leading until then, or 0. */
+  leadingLine: number;
+  /** The line on which the next leader appears, or 0. */
+  endLine: number;
+}
+
+const REASONS: Readonly<Record<RefusalReason | "refused" | "unexplained", readonly [clause: string, cause: string]>> = {
+  log: [
+    " because its log is newer",
+    "A candidate with an outdated log cannot win, which is correct. A node with the newest log must campaign and reach a majority.",
+  ],
+  voted: [
+    " because it has already voted in that term",
+    "Candidates time out together. Check that election timeouts are random and well above the network and fsync latency.",
+  ],
+  leader: [
+    " because it still has a leader",
+    "The leader's heartbeats do not reach the candidate. Check that link in both directions, the candidate's load, and that it is still a member.",
+  ],
+  membership: [
+    " because the candidate is not a voter in its configuration",
+    "The candidate was removed, or its id or address changed. Add it to the cluster again, or stop it.",
+  ],
+  refused: [
+    "",
+    "A voter refuses if it has voted in that term, if its log is newer, or if it has a leader. Its own log says which.",
+  ],
+  unexplained: [
+    ", although the log shows no other candidate in that term and no newer entry",
+    "The vote is not cleared when the term rises, or the up-to-date check is reversed or rejects an equal log.",
+  ],
+};
+
+export function findElectionHints(group: LogGroup): readonly Hint[] {
+  const elections = new Elections(group);
+  for (const event of group.events) elections.take(event);
+  const current = elections.diagnose(elections.outage);
+  // Operators often bring the log of an outage that has ended.
+  const ended = current.length > 0 ? null : elections.longestOutage;
+  return [...ended === null ? current : elections.diagnose(ended), ...elections.nonVoterHints()];
+}
+
+function newOutage(): Outage {
+  return { candidacies: new Map(), terms: new Map(), stepDown: null, leadingLine: 0, endLine: 0 };
+}
+
+/** The most campaigns of one node, among those that were still campaigning after the previous leader was deposed. */
+function roundsOf({ candidacies, leadingLine }: Outage): number {
+  return [...candidacies.values()].reduce(
+    (max, { roundLines, rounds }) => leadingLine < roundLines[0] ? Math.max(max, rounds) : max,
+    0,
+  );
+}
+
+class Elections {
+  outage: Outage = newOutage();
+  /** The longest outage of a default log that began and ended with a leader. */
+  longestOutage: Outage | null = null;
+  readonly #group: LogGroup;
+  #leader: NodeId = 0;
+  #leaderTerm = 0;
+  #isLeading = false;
+  /** The last line on which the latest leader got a response from a follower. */
+  #leaderActiveLine = 0;
+  #voters: readonly NodeId[] | null = null;
+  /** The nodes whose latest word is that they may not campaign, with that line. */
+  readonly #nonVoters = new Map<NodeId, number>();
+  /** An upper bound on each node's last entry. A node that is absent has shown no log. */
+  readonly #logs = new Map<NodeId, EntryId>();
+
+  constructor(group: LogGroup) {
+    this.#group = group;
+  }
+
+  take({ happened, line, node }: LogEvent): void {
+    // A leader that crashes logs nothing until it restarts. One that is deposed was up until then.
+    if (this.#isLeading && node === this.#leader && "status" in happened && happened.status.role !== "leader") {
+      const { isStart, role, term = 0 } = happened.status;
+      if (!isStart && role !== undefined && term > this.#leaderTerm) this.outage.leadingLine = line;
+      this.#isLeading = !isStart && role === undefined;
+    }
+    if ("status" in happened) this.#takeStatus(node, happened.status, line);
+    else if ("remark" in happened) this.#takeRemark(node, happened.remark, line);
+    else if ("sent" in happened) this.#takeMessage(happened.sent, false, line);
+    else if (!("message" in happened)) return;
+    else if (isFromPeer(happened.message)) this.#takeMessage(happened.message, true, line);
+    else if (happened.message.type === "Campaign") this.#countRound(node, "timeout", 0, line);
+  }
+
+  #takeStatus(node: NodeId, { leader, role, term = 0, voters }: NodeStatus, line: number): void {
+    if (voters !== undefined && voters.length > 0) this.#voters = voters;
+    if (role === "leader" || leader) this.#nonVoters.clear();
+    else if (role === "candidate") this.#nonVoters.delete(node);
+    if (role === "leader" || leader) {
+      this.#noteLeader(leader || node, term, line);
+      this.outage.candidacies.delete(node);
+      this.outage.stepDown = null;
+    } else if (role === "candidate" || role === "preCandidate") {
+      this.#countRound(node, role, role === "candidate" ? term : 0, line).hasYielded = false;
+    } else if (role === "follower") {
+      const candidacy = this.outage.candidacies.get(node);
+      if (candidacy !== undefined) candidacy.hasYielded = true;
+    }
+  }
+
+  #takeRemark(node: NodeId, remark: Remark, line: number): void {
+    // A leader that was cut off may step down after its successor is elected.
+    if (remark.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
+    if (remark.type === "notVoter") this.#nonVoters.set(node, line);
+    if (remark.type === "refusedVote") {
+      const voter = this.#voter(this.#countRound(remark.peer, `refused by ${node}`, 0, line), node);
+      Object.assign(voter, { sent: 0, delivered: 0, failed: 0, answer: { line, term: 0, verdict: remark.why } });
+    }
+    const candidacy = this.outage.candidacies.get(node);
+    if (remark.type === "unreachable" && candidacy !== undefined) {
+      const voter = this.#voter(candidacy, remark.peer);
+      voter.failed++;
+      voter.requestLine = line;
+    }
+  }
+
+  #takeMessage(message: PeerMessage, isDelivered: boolean, line: number): void {
+    const { from, term, to } = message;
+    if (isFromLeader(message)) {
+      this.#noteLeader(from, term, line);
+      if (message.type !== "Heartbeat") {
+        const last = message.type === "Append" ? message.entries.at(-1) ?? message.prev : message.snapshot;
+        this.#noteLog(to, last);
+      }
+      // The leader may hold entries of its term that it never delivered.
+      this.#noteLog(from, { index: Infinity, term });
+      if (isDelivered && term >= (this.outage.candidacies.get(to)?.term ?? Infinity)) {
+        this.outage.candidacies.delete(to);
+      }
+    } else if (message.type === "AppendResponse" || message.type === "HeartbeatResponse") {
+      if (isDelivered && term === this.#leaderTerm) this.#leaderActiveLine = line;
+    } else if (message.type === "RequestVote" || message.type === "RequestPreVote") {
+      const isReal = message.type === "RequestVote";
+      if (isReal && term <= this.#leaderTerm) return;
+      const candidacy = this.#countRound(from, `${message.type} ${to} ${isDelivered}`, isReal ? term : 0, line);
+      candidacy.last = message.last;
+      this.#logs.set(from, message.last);
+      const voter = this.#voter(candidacy, to);
+      voter[isDelivered ? "delivered" : "sent"]++;
+      if (isDelivered || voter.delivered + voter.failed === 0) voter.requestLine = line;
+    } else if (message.type === "RequestVoteResponse" || message.type === "RequestPreVoteResponse") {
+      this.#takeAnswer(message, message.granted, isDelivered, line);
+    }
+  }
+
+  #takeAnswer({ from, term, to, type }: PeerMessage, granted: boolean, isDelivered: boolean, line: number): void {
+    const candidacy = this.outage.candidacies.get(to);
+    if (candidacy === undefined) return;
+    const voter = this.#voter(candidacy, from);
+    const earlier = voter.answer?.verdict ?? "granted";
+    // The voter's own line gives the reason, and the candidate's line only repeats the refusal.
+    const isRepeated = !granted && isDefaultLog(this.#group) && earlier !== "granted" && earlier !== "refused";
+    if (!isRepeated) {
+      voter.answer = { line, term, verdict: granted ? "granted" : this.#inferReason(candidacy, from, term, type) };
+    }
+    voter.sent = voter.delivered = voter.failed = 0;
+    if (!granted || !isDelivered || type !== "RequestVoteResponse" || term !== candidacy.term) return;
+    const votes = [...candidacy.voters].filter(([id, { answer }]) =>
+      answer?.verdict === "granted" && answer.term === term && !this.#group.played.has(id)
+    );
+    if (votes.length + 1 >= majorityOf(this.#group.nodes.length)) candidacy.wonTerms.add(term);
+  }
+
+  #inferReason({ last, node, term }: Candidacy, voter: NodeId, answerTerm: number, type: string): keyof typeof REASONS {
+    const group = this.#group;
+    // Under message loss, a rival's campaign or a voter's newer entry may not show in the log.
+    if (!hasFailed(group) || isDefaultLog(group) || type !== "RequestVoteResponse") return "refused";
+    const hasRival = [...this.outage.terms.get(term)?.keys() ?? []].some((id) => id !== node);
+    const held = this.#logs.get(voter);
+    return hasRival || answerTerm > term || last === null || held === undefined || isNewer(held, last)
+      ? "refused"
+      : "unexplained";
+  }
+
+  #noteLog(node: NodeId, last: EntryId): void {
+    const known = this.#logs.get(node);
+    if (known === undefined || isNewer(last, known)) this.#logs.set(node, last);
+  }
+
+  #noteLeader(node: NodeId, term: number, line: number): void {
+    if (term === this.#leaderTerm) this.#leader = node;
+    if (term <= this.#leaderTerm) return;
+    this.#leader = node;
+    this.#isLeading = true;
+    const ended = this.outage;
+    ended.endLine = line;
+    const minRounds = this.longestOutage === null ? 3 : roundsOf(this.longestOutage);
+    if (isDefaultLog(this.#group) && this.#leaderTerm > 0 && roundsOf(ended) >= minRounds) this.longestOutage = ended;
+    this.#leaderTerm = term;
+    this.outage = newOutage();
+  }
+
+  /** Counts a sign of a campaign. `term` is 0 unless the sign shows a campaign for real votes. */
+  #countRound(node: NodeId, sign: string, term: number, line: number): Candidacy {
+    const candidacy = entryOf(this.outage.candidacies, node, (): Candidacy => ({
+      node,
+      firstLine: line,
+      term: 0,
+      last: null,
+      counts: new Map(),
+      terms: new Set(),
+      rounds: 0,
+      roundLines: [line, line],
+      voters: new Map(),
+      wonTerms: new Set(),
+      hasYielded: false,
+    }));
+    const seen = entryOf(candidacy.counts, sign, () => ({ count: 0, term: 0 }));
+    if (term > 0) {
+      if (term <= seen.term) return candidacy;
+      seen.term = term;
+      candidacy.term = Math.max(candidacy.term, term);
+      entryOf(entryOf(this.outage.terms, term, () => new Map()), node, () => line);
+    }
+    // Each voter's log may show different campaigns.
+    if (term > 0) candidacy.terms.add(term);
+    const rounds = Math.max(++seen.count, candidacy.terms.size);
+    if (rounds > candidacy.rounds) {
+      candidacy.rounds = rounds;
+      candidacy.roundLines = [candidacy.roundLines[1], line];
+    }
+    return candidacy;
+  }
+
+  #voter({ voters }: Candidacy, id: NodeId): Voter {
+    return entryOf(voters, id, () => ({ sent: 0, delivered: 0, failed: 0, requestLine: 0, answer: null }));
+  }
+
+  diagnose(outage: Outage): readonly Hint[] {
+    const group = this.#group;
+    // A node that is cut off campaigns in vain while the others work.
+    const isLeaderless = ({ roundLines }: Candidacy): boolean =>
+      Math.max(outage.leadingLine, outage.endLine > 0 ? 0 : this.#leaderActiveLine) < roundLines[0];
+    const losing = [...outage.candidacies.values()]
+      .filter((one) => isLeaderless(one) && (isDefaultLog(group) || !group.played.has(one.node)))
+      .sort((a, b) => b.rounds - a.rounds);
+    const hints = [
+      ...losing.flatMap((candidacy) => this.#unclaimedWin(candidacy)).slice(0, 1),
+      ...losing.length > 0 ? this.#splitVotes(outage) : [],
+    ];
+    if (hints.length === 0) hints.push(...losing.flatMap((candidacy) => this.#lostCampaigns(candidacy, outage)));
+    if (hints.length > 0 || outage.stepDown === null || outage.endLine > 0) return hints.slice(0, 2);
+    const { line, node } = outage.stepDown;
+    return [hint(
+      "no-quorum",
+      `leader ${group.nameOf(node)} steps down for lack of a quorum, and the log shows no later leader`,
+      [[line, "it steps down"]],
+      NO_QUORUM_CAUSE,
+    )];
+  }
+
+  nonVoterHints(): readonly Hint[] {
+    return [...this.#nonVoters].slice(0, 1).map(([node, line]) =>
+      hint(
+        "not-a-voter",
+        `${nodesIn(this.#group, node)} hears from no leader, and does not campaign because it is not a voter`,
+        [[line, "it does not campaign"]],
+        "This is normal for a non-voter, and for a node that is still joining. Otherwise the node was removed, or its " +
+          "id or address differs from the one in its stored configuration, as when a container gets a new host name.",
+      )
+    );
+  }
+
+  #unclaimedWin({ node, term, voters, wonTerms }: Candidacy): readonly Hint[] {
+    const group = this.#group;
+    if (isDefaultLog(group) || !wonTerms.has(term) || wonTerms.size < (hasFailed(group) ? 1 : 3)) return [];
+    return [hint(
+      "votes-without-leader",
+      `${nodesIn(group, node)} receives a majority of votes in term ${term}, but no append or heartbeat of it follows`,
+      [...voters].flatMap(([id, { answer }]): Quote[] =>
+        answer?.verdict === "granted" ? [[answer.line, `${nodesIn(group, id)} grants its vote`]] : []
+      ),
+      "The candidate does not count its own vote, needs too many votes, or sends nothing when it becomes leader.",
+    )];
+  }
+
+  #splitVotes({ candidacies, terms }: Outage): readonly Hint[] {
+    const group = this.#group;
+    const split = [...terms].filter(([, candidates]) => candidates.size > 1);
+    const answers = [...candidacies.values()].flatMap(({ voters }) => [...voters.values()].map(({ answer }) => answer));
+    // Nodes that cannot reach each other also campaign in the same terms.
+    const isContested = answers.some((answer) => answer?.verdict === "refused" || answer?.verdict === "voted");
+    if (
+      !isContested || split.length < (hasFailed(group) || isDefaultLog(group) ? 3 : 6) ||
+      3 * split.length < 2 * terms.size
+    ) return [];
+    return [hint(
+      "split-votes",
+      `${split.length} terms have several candidates and no winner`,
+      split.slice(-2).flatMap(([term, candidates]) =>
+        [...candidates].slice(0, 3).map((
+          [id, line],
+        ): Quote => [line, `${nodesIn(group, id)} campaigns in term ${term}`])
+      ),
+      "Election timeouts are equal or too close. Draw a new random timeout for every election, from a range that is well above the network latency.",
+    )];
+  }
+
+  #lostCampaigns(candidacy: Candidacy, { endLine, stepDown }: Outage): readonly Hint[] {
+    const group = this.#group;
+    const { firstLine, hasYielded, node, roundLines, rounds } = candidacy;
+    // hashicorp/raft does not log that a follower has found a leader.
+    if (hasYielded && group.format === "hashicorp-log" && rounds < 3) return [];
+    const peers = (this.#voters ?? (isDefaultLog(group) ? [...candidacy.voters.keys()] : group.nodes))
+      .filter((id) => id !== node).map((id) => ({ id, ...this.#voter(candidacy, id) }));
+    const isQuiet = ({ answer, delivered, failed, sent }: Voter): boolean =>
+      answer === null || Math.max(sent, delivered, failed) >= 2;
+    const deaf = peers.filter((peer) => isQuiet(peer) && peer.delivered >= Math.min(2, rounds) && !isDefaultLog(group));
+    // Where sends are logged, a peer without a request is not known to have been asked.
+    const silent = peers.filter((peer) =>
+      isQuiet(peer) && peer.delivered === 0 && (peer.requestLine > 0 || !isDefaultLog(group))
+    );
+    const refusing = peers.flatMap(({ answer, id }, i) =>
+      answer === null || answer.verdict === "granted" || isQuiet(peers[i])
+        ? []
+        : [{ id, line: answer.line, reason: answer.verdict }]
+    );
+    const blocks = (count: number): boolean => peers.length + 1 - count < majorityOf(peers.length + 1);
+    const unexplained = refusing.find(({ reason }) => reason === "unexplained");
+    const isSuspicious = hasFailed(group) && (deaf.length > 0 || unexplained !== undefined);
+    const isCutOff = isDefaultLog(group) && blocks(peers.filter(({ failed }) => failed > 0).length) && peers.length > 1;
+    const minRounds = isSuspicious || isCutOff ? 1 : hasFailed(group) || isDefaultLog(group) ? 2 : 6;
+    const opposed = deaf.length + silent.length + refusing.length;
+    if (
+      rounds < minRounds ||
+      (isDefaultLog(group)
+        ? opposed === 0 && (rounds < 3 || peers.some(({ answer }) => answer !== null))
+        : !blocks(opposed))
+    ) return [];
+
+    const ids = (list: readonly { readonly id: NodeId }[]): string => nodesIn(group, ...list.map(({ id }) => id));
+    const verb = (list: readonly unknown[], one: string, more: string): string => list.length === 1 ? one : more;
+    const clauses = [
+      ...silent.length > 0 ? [`${ids(silent)} ${verb(silent, "does", "do")} not answer`] : [],
+      ...deaf.length > 0
+        ? [`${ids(deaf)} ${verb(deaf, "receives", "receive")} its requests, but no answer arrives`]
+        : [],
+      ...refusing.slice(0, 4).map(({ id, reason }) => `${nodesIn(group, id)} refuses${REASONS[reason][0]}`),
+    ];
+    const [kind, cause] = deaf.length > 0
+      ? ["unanswered-requests", `${NO_ANSWER_CAUSE} etcd also ignores vote requests while it has a leader.`]
+      : refusing.length > 0 && (silent.length === 0 || !blocks(silent.length))
+      ? ["votes-refused", REASONS[(unexplained ?? refusing[0]).reason][1]]
+      : silent.length > 0
+      ? ["no-quorum", NO_QUORUM_CAUSE]
+      : ["lost-elections", "This log does not show the answers. Replay it together with the logs of the other nodes."];
+    const hasSteppedDown = stepDown?.node === node;
+    const campaigns = `${hasSteppedDown ? "steps down for lack of a quorum, then " : ""}campaigns ${
+      rounds === 1 ? "once" : `${rounds} times`
+    } without winning`;
+    return [hint(
+      kind,
+      `${nodesIn(group, node)} ${campaigns}${clauses.length > 0 ? `: ${clauses.join("; ")}` : ""}`,
+      [
+        [hasSteppedDown ? stepDown.line : 0, "it steps down"],
+        [endLine, "a leader is elected"],
+        ...refusing.slice(0, 2).map(({ id, line }): Quote => [line, `${nodesIn(group, id)} refuses`]),
+        ...[...deaf, ...silent].slice(0, 2).map(({ id, requestLine }): Quote => [
+          requestLine,
+          `${nodesIn(group, id)} does not answer`,
+        ]),
+        [firstLine, "its first campaign"],
+        [roundLines[1], "its last campaign"],
+      ],
+      cause,
+    )];
+  }
+}

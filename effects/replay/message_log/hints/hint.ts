@@ -1,0 +1,58 @@
+// The helpers and texts that several hints share.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Append, Heartbeat, InstallSnapshot, Message } from "../../../../core/message.ts";
+import { listInWords } from "../../../runtime/words.ts";
+import type { Hint, LogGroup } from "../log_event.ts";
+
+/** A line to quote and what it shows. Line 0 stands for a line that the log does not have. */
+export type Quote = readonly [line: number, note: string];
+
+const MAX_QUOTES = 6;
+
+export const NO_QUORUM_CAUSE: string =
+  "A node can lead only while it reaches a majority of the voters. Either the others are down, or this node is cut off " +
+  "from them: check their processes, peer addresses, firewalls and certificates.";
+export const NO_ANSWER_CAUSE =
+  "The handler sends no response or addresses it wrongly, or the link drops one direction.";
+export const LOST_DATA_CAUSE: string =
+  "The data directory was wiped or replaced, or writes were not fsynced. Raft cannot repair such a member under its " +
+  "old id: it must be removed from the cluster and added again as a new member.";
+
+export function hint(kind: string, message: string, quotes: readonly Quote[], cause: string): Hint {
+  const notes = new Map(quotes.filter(([line]) => line > 0).slice(0, MAX_QUOTES).reverse());
+  return {
+    kind,
+    message,
+    evidence: [...notes].sort(([a], [b]) => a - b).map(([line, note]) => ({ line, note })),
+    cause,
+  };
+}
+
+/** `node a`, `nodes a and b`, with the names that the log uses. */
+export function nodesIn({ nameOf }: LogGroup, ...ids: readonly NodeId[]): string {
+  return `${ids.length === 1 ? "node" : "nodes"} ${listInWords(ids.map(nameOf))}`;
+}
+
+export function hasFailed({ test }: LogGroup): boolean {
+  return test?.outcome === "failed";
+}
+
+/** Whether the log has only what a library logs by default, which excludes appends and heartbeats. */
+export function isDefaultLog({ format }: Pick<LogGroup, "format">): boolean {
+  return format.endsWith("-log");
+}
+
+export function majorityOf(voters: number): number {
+  return Math.floor(voters / 2) + 1;
+}
+
+export function isFromLeader(message: Message): message is Append | Heartbeat | InstallSnapshot {
+  return message.type === "Append" || message.type === "Heartbeat" || message.type === "InstallSnapshot";
+}
+
+/** The value for `key`, which is created on first use. */
+export function entryOf<K, V>(map: Map<K, V>, key: K, create: () => V): V {
+  const value = map.get(key) ?? create();
+  map.set(key, value);
+  return value;
+}

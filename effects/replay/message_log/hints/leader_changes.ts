@@ -1,0 +1,180 @@
+// Finds leaders that are replaced although nothing failed, and leaders that do not step down.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
+import type { Hint, LogGroup } from "../log_event.ts";
+import { isFromPeer } from "../../common/message_origin.ts";
+import { entryOf, hasFailed, hint, isDefaultLog, isFromLeader, nodesIn, type Quote } from "./hint.ts";
+
+/** Leader changes that are further apart than this, on average, are routine. */
+const MAX_MEAN_TERM_MS = 300_000;
+
+/** Shorter gaps come from a simulation, whose log has the times of the machine and not of the nodes. */
+const MIN_HEARTBEAT_MS = 5;
+
+/** What one follower has received from the current leader. */
+interface Contact {
+  count: number;
+  line: number;
+  at: number | null;
+  /** The longest time between two messages. */
+  maxGapMs: number;
+  /** The highest `count` of any follower when this one got its last message. */
+  round: number;
+}
+
+/** One leader's term, and how it ends. */
+interface Reign {
+  readonly leader: NodeId;
+  readonly term: number;
+  readonly line: number;
+  readonly contacts: Map<NodeId, Contact>;
+  rounds: number;
+  hasHeartbeats: boolean;
+  /** The first campaign in a later term. */
+  challenge: { readonly node: NodeId; readonly line: number; readonly heard: Contact | null } | null;
+  /** Whether the challenger's vote request reached the leader, which shows that the leader was up and connected. */
+  wasReachable: boolean;
+  isTransferred: boolean;
+  /** The challenger's time without a message, as a multiple of its longest earlier gap. Null without usable times. */
+  silenceRatio: number | null;
+}
+
+export function findLeaderChangeHints(group: LogGroup): readonly Hint[] {
+  if (isDefaultLog(group)) return findFrequentElections(group);
+  return [...findNeedlessCampaigns(group), ...findStaleLeaders(group)];
+}
+
+function reignsOf({ events }: LogGroup): readonly Reign[] {
+  const reigns: Reign[] = [];
+  for (const { at, happened, line } of events) {
+    if (!("message" in happened) || !isFromPeer(happened.message)) continue;
+    const { message } = happened;
+    const { from: leader, term } = message;
+    if (isFromLeader(message) && term > (reigns.at(-1)?.term ?? 0)) {
+      const ending = { challenge: null, wasReachable: false, isTransferred: false, silenceRatio: null };
+      reigns.push({ leader, term, line, contacts: new Map(), rounds: 0, hasHeartbeats: false, ...ending });
+    }
+    // The vote request to the old leader may be logged after the new leader's first append.
+    for (const reign of reigns.slice(-2)) addToReign(reign, message, line, at);
+  }
+  return reigns;
+}
+
+function addToReign(reign: Reign, message: PeerMessage, line: number, at: number | null): void {
+  const { from, term, to } = message;
+  if (message.type === "TimeoutNow" && from === reign.leader) reign.isTransferred = true;
+  if (isFromLeader(message) && term === reign.term && reign.challenge === null) {
+    const contact = entryOf(reign.contacts, to, () => ({ count: 0, line, at, maxGapMs: 0, round: 0 }));
+    if (at !== null && contact.at !== null) contact.maxGapMs = Math.max(contact.maxGapMs, at - contact.at);
+    reign.rounds = Math.max(reign.rounds, ++contact.count);
+    reign.hasHeartbeats ||= message.type === "Heartbeat" ||
+      (message.type === "Append" && message.entries.length === 0 && contact.count > 3);
+    Object.assign(contact, { line, at, round: reign.rounds });
+  }
+  if (message.type !== "RequestVote" || term <= reign.term) return;
+  if (reign.challenge === null) {
+    const contact = reign.contacts.get(from);
+    const isRecent = contact !== undefined && reign.rounds - contact.round <= 1 &&
+      contact.count >= Math.max(2, 0.75 * reign.rounds);
+    const isTimed = isRecent && at !== null && contact.at !== null && contact.maxGapMs >= MIN_HEARTBEAT_MS &&
+      contact.maxGapMs < 1_000;
+    if (isTimed) reign.silenceRatio = (at - (contact.at ?? at)) / contact.maxGapMs;
+    reign.challenge = { node: from, line, heard: isRecent ? contact : null };
+  }
+  reign.wasReachable ||= to === reign.leader && from !== to && term === reign.term + 1;
+}
+
+function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
+  const ended = reignsOf(group).filter(({ challenge, isTransferred }) => challenge !== null && !isTransferred);
+  // Without times, a restart of all nodes looks the same, and tests do that up to five times in a row.
+  const isTypical = (reigns: readonly Reign[]): boolean =>
+    reigns.length >= (hasFailed(group) || reigns.every(({ silenceRatio }) => silenceRatio !== null) ? 3 : 6) &&
+    5 * reigns.length >= 4 * ended.length;
+  const deposed = ended.filter(({ wasReachable }) => wasReachable);
+  const heard = deposed.filter(({ challenge, silenceRatio }) => challenge?.heard && (silenceRatio ?? 0) <= 2);
+  const sendsHeartbeats = ended.some(({ hasHeartbeats }) => hasHeartbeats);
+  // When timers are never reset, many terms end before their first heartbeat. The number of terms makes up for that.
+  const isChronic = sendsHeartbeats && heard.length >= 20 && 5 * heard.length >= 3 * ended.length;
+  const despite = isChronic ? heard : heard.filter(({ hasHeartbeats }) => hasHeartbeats);
+  const quotes = ({ challenge, leader, line, term }: Reign): readonly Quote[] =>
+    challenge === null ? [] : [
+      challenge.heard === null
+        ? [line, `${nodesIn(group, leader)} leads term ${term}`]
+        : [challenge.heard.line, `${nodesIn(group, challenge.node)} hears from the leader of term ${term}`],
+      [challenge.line, `${nodesIn(group, challenge.node)} campaigns`],
+    ];
+  if (isChronic || isTypical(despite)) {
+    return [hint(
+      "campaigns-despite-heartbeats",
+      `followers campaign although heartbeats reach them: this ends ${despite.length} terms whose leader is still reachable`,
+      despite.slice(0, 2).flatMap(quotes),
+      "Appends and heartbeats do not reset the election timer, or the election timeout is not well above the heartbeat interval.",
+    )];
+  }
+  // Unit tests start elections directly and tick no clock, but they do not run for this many terms.
+  if (isTypical(deposed) && deposed.length >= 5 && !sendsHeartbeats) {
+    return [hint(
+      "no-heartbeats",
+      `${deposed.length} leaders send no heartbeats, and are replaced while they are still reachable`,
+      deposed.slice(0, 2).flatMap(quotes),
+      "The leader's heartbeat timer never fires, or the heartbeat interval is longer than the election timeout.",
+    )];
+  }
+  return [];
+}
+
+function findStaleLeaders(group: LogGroup): readonly Hint[] {
+  const leaders = new Map<NodeId, { term: number; told: Quote | null; sent: Map<NodeId, number>; line: number }>();
+  for (const { happened, line } of group.events) {
+    if (!("message" in happened) || !isFromPeer(happened.message)) continue;
+    const { from, term, to, type } = happened.message;
+    const [sender, receiver] = [leaders.get(from), leaders.get(to)];
+    // With CheckQuorum a leader ignores vote requests, and pre-votes carry a future term.
+    if (receiver !== undefined && term > receiver.term && !type.includes("Vote")) {
+      receiver.told ??= [line, `it receives a message of term ${term}`];
+    }
+    if (sender !== undefined && term > sender.term && !type.includes("PreVote")) leaders.delete(from);
+    if (!isFromLeader(happened.message)) continue;
+    const leader = entryOf(leaders, from, () => ({ term, told: null, sent: new Map(), line }));
+    if (leader.told === null || term !== leader.term) continue;
+    leader.sent.set(to, (leader.sent.get(to) ?? 0) + 1);
+    leader.line = line;
+  }
+  // Messages that were already in flight arrive late.
+  const minCount = hasFailed(group) ? 4 : 20;
+  return [...leaders].flatMap(([node, { line, sent, term, told }]) =>
+    told === null || group.played.has(node) || ![...sent.values()].some((count) => count >= minCount) ? [] : [hint(
+      "stale-leader",
+      `${nodesIn(group, node)} keeps leading term ${term} after it has seen a higher term`,
+      [told, [line, `it still acts as the leader of term ${term}`]],
+      "A node must become a follower on any message with a higher term, including a response.",
+    )]
+  );
+}
+
+/** A default log shows no heartbeats, only the leaders and the warnings between them. */
+function findFrequentElections(group: LogGroup): readonly Hint[] {
+  let changes: { readonly term: number; readonly quote: Quote; readonly at: number | null }[] = [];
+  let longest = changes;
+  let slow: Quote | null = null;
+  for (const { at, happened, line, node } of group.events) {
+    if ("remark" in happened && happened.remark.type === "slow") slow = [line, "a node is slow"];
+    const isTransfer = "message" in happened && happened.message.type === "TimeoutNow";
+    const status = "status" in happened ? happened.status : {};
+    // Restarts and transfers explain the elections that follow them.
+    if (status.isStart || isTransfer) changes = [];
+    const { role, term = 0, leader = role === "leader" ? node : 0 } = status;
+    if (leader === 0 || term <= (changes.at(-1)?.term ?? 0)) continue;
+    const first = changes[0]?.at ?? null;
+    if (at !== null && first !== null && at - first > changes.length * MAX_MEAN_TERM_MS) changes = [];
+    changes.push({ term, at, quote: [line, `${nodesIn(group, leader)} leads term ${term}`] });
+    if (changes.length > longest.length) longest = changes;
+  }
+  if (longest.length < 5) return [];
+  return [hint(
+    "frequent-elections",
+    `leaders are elected ${longest.length} times in a row, with no restart or transfer in the log`,
+    [...longest.slice(0, 3).map(({ quote }) => quote), ...slow === null ? [] : [slow]],
+    "Heartbeats arrive late. Check the leaders' fsync latency, CPU load and packet loss, or raise the election timeout.",
+  )];
+}

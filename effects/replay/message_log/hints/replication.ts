@@ -1,0 +1,357 @@
+// Finds why the last leader of a log does not replicate or commit.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../../../core/message.ts";
+import type { Hint, LogEvent, LogGroup } from "../log_event.ts";
+import { isFromPeer } from "../../common/message_origin.ts";
+import {
+  entryOf,
+  hasFailed,
+  hint,
+  isDefaultLog,
+  isFromLeader,
+  LOST_DATA_CAUSE,
+  majorityOf,
+  NO_ANSWER_CAUSE,
+  NO_QUORUM_CAUSE,
+  nodesIn,
+  type Quote,
+} from "./hint.ts";
+
+/** The number of times in a row that something happened, with its first and last line. */
+class Streak {
+  count = 0;
+  first = 0;
+  last = 0;
+
+  add(line: number): void {
+    if (this.count++ === 0) this.first = line;
+    this.last = line;
+  }
+
+  reset(): void {
+    this.count = this.first = this.last = 0;
+  }
+}
+
+class Follower {
+  /** The highest acknowledged index, and its line. */
+  match = 0;
+  matchLine = 0;
+  /** The highest index that reached the follower since its last rejection. */
+  reached = 0;
+  /** The previous index of the latest append, and its line. */
+  prev = 0;
+  appendLine = 0;
+  /** The line of a rejection that no append has followed yet. */
+  openRejection = 0;
+  /** Whether the follower lagged when the latest heartbeat or empty append reached it. */
+  wasLagging = false;
+  lastResponseLine = 0;
+  /** The leader's messages since the last response, and the heartbeats among them. */
+  readonly unanswered = new Streak();
+  readonly unansweredBeats = new Streak();
+  /** Appends with entries since the last append response, and the heartbeats that were answered after the first. */
+  readonly unansweredAppends = new Streak();
+  answeredBeats = 0;
+  readonly failedCalls = new Streak();
+  /** Positive responses while the follower lags and gets no entries. */
+  readonly idle = new Streak();
+  /** Appends after a rejection that start no earlier than the rejected one. */
+  readonly repeats = new Streak();
+  readonly snapshots = new Streak();
+  /** Responses since the commit index last rose or covered the log. */
+  readonly sinceProgress = new Streak();
+  /** Messages that carry a commit index below an index that a majority acknowledged. */
+  readonly staleCommits = new Streak();
+}
+
+export function findReplicationHints(group: LogGroup): readonly Hint[] {
+  let leader: Leader | null = null;
+  for (const event of group.events) {
+    const { happened, line, node } = event;
+    const message = "message" in happened ? happened.message : null;
+    const claim = message !== null && isFromLeader(message)
+      ? { id: message.from, term: message.term }
+      : "status" in happened && happened.status.role === "leader"
+      ? { id: node, term: happened.status.term ?? 0 }
+      : null;
+    if (claim !== null && claim.term > (leader?.term ?? 0)) leader = new Leader(group, claim.id, claim.term, line);
+    leader?.take(event);
+  }
+  return leader === null || group.played.has(leader.id) ? [] : leader.diagnose();
+}
+
+class Leader {
+  readonly #group: LogGroup;
+  readonly id: NodeId;
+  readonly term: number;
+  readonly #firstLine: number;
+  readonly #followers = new Map<NodeId, Follower>();
+  #hasSteppedDown = false;
+  #sendsHeartbeats = false;
+  /** The highest index that the leader's appends show, and the first line that shows it. */
+  #lastIndex = 0;
+  #lastIndexLine = 0;
+  /** The lowest index that is known to belong to the leader's term. */
+  #ownIndex = Infinity;
+  #commit = 0;
+  /** The highest index that a majority acknowledged, and the line that completes that majority. */
+  #replicated = 0;
+  #replicatedLine = 0;
+  /** Proposals that the leader received since it last sent a new entry. */
+  readonly #unsent = new Streak();
+
+  constructor(group: LogGroup, id: NodeId, term: number, line: number) {
+    this.#group = group;
+    this.id = id;
+    this.term = term;
+    this.#firstLine = line;
+  }
+
+  take({ happened, line, node }: LogEvent): void {
+    if ("status" in happened && node === this.id) {
+      const { isStart, role = "leader" } = happened.status;
+      this.#hasSteppedDown ||= isStart === true || role !== "leader";
+    } else if ("remark" in happened && node === this.id) {
+      const { remark } = happened;
+      if (remark.type === "unreachable") this.#follower(remark.peer).failedCalls.add(line);
+      if (remark.type === "reachable") this.#follower(remark.peer).failedCalls.reset();
+    }
+    if (!("message" in happened)) return;
+    const { message } = happened;
+    if (message.type === "Propose" && node === this.id) this.#unsent.add(line);
+    if (!isFromPeer(message)) return;
+    const { from, term, to, type } = message;
+    if (term > this.term && !type.includes("PreVote") && (from === this.id || to === this.id)) {
+      this.#hasSteppedDown = true;
+    } else if (isFromLeader(message)) {
+      if (from === this.id && term === this.term) this.#takeRequest(message, this.#follower(to), line);
+    } else if (to === this.id && (type === "AppendResponse" || type === "HeartbeatResponse")) {
+      // Some implementations respond with no term, or with the one that they had before the request.
+      const follower = this.#follower(from);
+      if (term < this.term && follower.unanswered.count === 0) return;
+      follower.unanswered.reset();
+      follower.unansweredBeats.reset();
+      follower.answeredBeats = type === "HeartbeatResponse" && follower.unansweredAppends.count > 0
+        ? follower.answeredBeats + 1
+        : 0;
+      if (type === "AppendResponse") follower.unansweredAppends.reset();
+      follower.failedCalls.reset();
+      follower.lastResponseLine = line;
+      if (this.#commit < this.#lastIndex) follower.sinceProgress.add(line);
+      if (message.type === "AppendResponse") this.#takeAppendResponse(message, follower, line);
+      else if (follower.wasLagging) follower.idle.add(line);
+    }
+  }
+
+  #takeRequest(message: Append | Heartbeat | InstallSnapshot, follower: Follower, line: number): void {
+    follower.unanswered.add(line);
+    if (message.type === "Heartbeat") follower.unansweredBeats.add(line);
+    if (message.type === "Append" && message.entries.length > 0) follower.unansweredAppends.add(line);
+    this.#sendsHeartbeats ||= message.type === "Heartbeat";
+    if (message.type === "InstallSnapshot") {
+      if (message.snapshot.index <= follower.reached) follower.snapshots.add(line);
+      if (message.snapshot.term === this.term) this.#ownIndex = Math.min(this.#ownIndex, message.snapshot.index);
+      Object.assign(follower, { reached: message.snapshot.index, openRejection: 0, wasLagging: false });
+      return follower.idle.reset();
+    }
+    if (message.commit > this.#commit) {
+      this.#commit = message.commit;
+      for (const { sinceProgress, staleCommits } of this.#followers.values()) {
+        sinceProgress.reset();
+        staleCommits.reset();
+      }
+    }
+    // Some implementations put no commit index in heartbeats.
+    const hasCommit = message.type === "Append" || message.commit > 0;
+    if (hasCommit && this.#commit < this.#replicated && follower.match >= this.#replicated) {
+      follower.staleCommits.add(line);
+    }
+    if (message.type === "Append") this.#takeAppend(message, follower, line);
+    follower.wasLagging = Math.max(follower.match, follower.reached) < this.#lastIndex &&
+      (message.type === "Heartbeat" || message.entries.length === 0);
+  }
+
+  #takeAppend({ entries, prev }: Append, follower: Follower, line: number): void {
+    const last = prev.index + entries.length;
+    if (last > this.#lastIndex) {
+      [this.#lastIndex, this.#lastIndexLine] = [last, line];
+      this.#unsent.reset();
+    }
+    // Formats that omit the terms of entries give them as 0.
+    const own = prev.term === this.term ? prev : entries.find(({ term }) => term === this.term || term === 0);
+    this.#ownIndex = Math.min(this.#ownIndex, own?.index ?? Infinity);
+    if (prev.index < follower.prev) follower.repeats.reset();
+    else if (follower.openRejection > 0) follower.repeats.add(line);
+    if (entries.length > 0 || last >= this.#lastIndex) follower.idle.reset();
+    const reached = Math.max(follower.reached, last);
+    Object.assign(follower, { reached, prev: prev.index, appendLine: line, openRejection: 0 });
+  }
+
+  #takeAppendResponse({ hint, index }: AppendResponse, follower: Follower, line: number): void {
+    if (O.isSome(hint)) return void Object.assign(follower, { reached: 0, openRejection: line });
+    follower.repeats.reset();
+    follower.openRejection = 0;
+    if (index <= follower.match) return follower.wasLagging ? follower.idle.add(line) : undefined;
+    Object.assign(follower, { match: index, matchLine: line, wasLagging: false });
+    follower.idle.reset();
+    follower.snapshots.reset();
+    const matches = [...this.#followers.values()].map(({ match }) => match).sort((a, b) => b - a);
+    const replicated = Math.min(matches[majorityOf(this.#group.nodes.length) - 2] ?? 0, this.#lastIndex);
+    if (replicated > this.#replicated) [this.#replicated, this.#replicatedLine] = [replicated, line];
+  }
+
+  #follower(id: NodeId): Follower {
+    return entryOf(this.#followers, id, () => new Follower());
+  }
+
+  diagnose(): readonly Hint[] {
+    if (this.#hasSteppedDown) return [];
+    const followers = [...this.#followers].filter(([id, { failedCalls }]) =>
+      failedCalls.count > 0 || !this.#group.played.has(id)
+    );
+    const perFollower = followers.flatMap(([id, follower]) => this.#diagnoseFollower(id, follower));
+    const firstOfEachKind = perFollower.filter(({ kind }, i) =>
+      perFollower.findIndex((one) => one.kind === kind) === i
+    );
+    const commit = followers.length === 0 ? [] : this.#diagnoseCommit(followers.map(([, follower]) => follower));
+    return [...commit.filter(({ kind }) => kind !== "no-quorum" || perFollower.length === 0), ...firstOfEachKind];
+  }
+
+  /** The number of repetitions that a hint needs. */
+  #min(ifFailed: number, otherwise: number): number {
+    return hasFailed(this.#group) ? ifFailed : otherwise;
+  }
+
+  #diagnoseFollower(id: NodeId, follower: Follower): readonly Hint[] {
+    const { appendLine, failedCalls, idle, match, matchLine, openRejection, prev, repeats, snapshots, unanswered } =
+      follower;
+    const [node, leader] = [nodesIn(this.#group, id), `leader ${this.#group.nameOf(this.id)}`];
+    if (repeats.count >= this.#min(3, 8)) {
+      const quotes: Quote[] = [[repeats.first, "the leader retries"], [repeats.last, "it retries again"], [
+        openRejection,
+        `${node} rejects the append`,
+      ]];
+      return prev > 0 && prev <= match
+        ? [hint("lost-data", `${node} keeps rejecting appends after index ${prev}, which it had acknowledged`, [
+          [matchLine, `${node} acknowledges index ${match}`],
+          ...quotes,
+        ], LOST_DATA_CAUSE)]
+        : [hint(
+          "appends-rejected",
+          `${node} rejects ${repeats.count} appends in a row, and ${leader} does not go back from index ${prev}`,
+          quotes,
+          "The leader does not lower the next index after a rejection or send a snapshot, or the follower's check of the previous entry is wrong.",
+        )];
+    }
+    if (snapshots.count >= this.#min(3, 8)) {
+      return [hint(
+        "snapshot-repeated",
+        `${leader} sends ${node} ${snapshots.count + 1} snapshots that bring it no further`,
+        [[snapshots.first, "a snapshot is repeated"], [snapshots.last, "and again"]],
+        "The follower does not acknowledge the snapshot's index, or the leader does not advance the next index past it.",
+      )];
+    }
+    if (idle.count >= this.#min(1, 8)) {
+      return [hint(
+        "lagging-follower",
+        `${node} lacks entries up to index ${this.#lastIndex} and answers heartbeats, but ${leader} sends it no append`,
+        [
+          [matchLine, `${node} acknowledges index ${match}`],
+          [this.#lastIndexLine, `the leader has index ${this.#lastIndex}`],
+          [idle.last, `${node} answers a heartbeat, and no append follows`],
+        ],
+        "A heartbeat response from a follower that is behind must trigger an append, or a snapshot if the entries are compacted.",
+      )];
+    }
+    if (openRejection > 0 && hasFailed(this.#group) && match < this.#lastIndex && unanswered.count === 0) {
+      return [hint(
+        "lagging-follower",
+        `${node} rejects an append, and ${leader} sends it no other`,
+        [[appendLine, "the leader's last append"], [openRejection, `${node} rejects it`]],
+        "After a rejection the leader must lower the next index and retry.",
+      )];
+    }
+    if (follower.answeredBeats >= this.#min(3, 12)) {
+      const { first, last } = follower.unansweredAppends;
+      return [hint(
+        "unanswered-requests",
+        `${node} answers the heartbeats of ${leader}, but not its appends`,
+        [[first, "the first unanswered append"], [last, "the last one"]],
+        NO_ANSWER_CAUSE,
+      )];
+    }
+    // Appends come in bursts, so only heartbeats show that time passes.
+    if ((this.#sendsHeartbeats ? follower.unansweredBeats : unanswered).count >= this.#min(3, 12)) {
+      return [hint(
+        "unanswered-requests",
+        `${node} receives ${unanswered.count} messages in a row from ${leader}, but no answer arrives`,
+        [[unanswered.first, "the first unanswered message"], [unanswered.last, "the last one"]],
+        NO_ANSWER_CAUSE,
+      )];
+    }
+    if (failedCalls.count >= (isDefaultLog(this.#group) ? 5 : 20)) {
+      return [hint(
+        "unreachable-follower",
+        `${leader} fails to reach ${node} ${failedCalls.count} times in a row`,
+        [[failedCalls.first, "the first failure"], [failedCalls.last, "the last one"]],
+        "That node is down or cut off, or its address changed. The cluster works as long as a majority is reachable.",
+      )];
+    }
+    return [];
+  }
+
+  #diagnoseCommit(followers: readonly Follower[]): readonly Hint[] {
+    const group = this.#group;
+    const leader = `leader ${group.nameOf(this.id)}`;
+    const longest = (streaks: readonly Streak[]): Streak => streaks.reduce((a, b) => b.count > a.count ? b : a);
+    const waiting = longest(followers.map(({ sinceProgress }) => sinceProgress));
+    const hasResponses = followers.some(({ lastResponseLine }) => lastResponseLine > 0);
+    // Figure 2 has no empty entry after an election, but the tests of these libraries expect one.
+    const needsEmptyEntry = hasFailed(group) && hasResponses && ["tinykv", "etcd"].includes(group.format);
+    if (this.#ownIndex === Infinity && (needsEmptyEntry || waiting.count >= this.#min(3, 12))) {
+      const stuck = this.#commit < this.#lastIndex ? `, so it cannot commit index ${this.#lastIndex}` : "";
+      return [hint(
+        "no-entry-of-term",
+        `${leader} sends no entry of its term ${this.term}${stuck}`,
+        [[this.#firstLine, "it acts as leader"], [this.#lastIndexLine, `its log ends at index ${this.#lastIndex}`]],
+        "A leader commits older entries only with one of its own term (§5.4.2). Append an empty entry after each election, and send it.",
+      )];
+    }
+    const stale = longest(followers.map(({ staleCommits }) => staleCommits));
+    const isSettled = hasFailed(group) && followers.every(({ unanswered }) => unanswered.count === 0);
+    const isCommittable = group.nodes.length > 2 && this.#replicated >= this.#ownIndex;
+    if (isCommittable && this.#commit < this.#replicated && (isSettled || stale.count >= this.#min(3, 12))) {
+      return [hint(
+        "commit-stalled",
+        `a majority has acknowledged index ${this.#replicated}, but ${leader} announces only commit index ${this.#commit}`,
+        [[this.#replicatedLine, "this completes the majority"], [stale.last, "the commit index is still behind"]],
+        "The leader does not update its own or the followers' match index, needs too many copies, or does not tell the followers when the commit index rises.",
+      )];
+    }
+    const silent = group.nodes.filter((id) =>
+      id !== this.id && (this.#followers.get(id)?.lastResponseLine ?? 0) < waiting.first &&
+      (this.#followers.get(id)?.match ?? 0) < this.#lastIndex
+    );
+    const hasQuorum = group.nodes.length - silent.length >= majorityOf(group.nodes.length);
+    if (!hasQuorum && this.#replicated < this.#lastIndex && waiting.count >= this.#min(5, 20)) {
+      return [hint(
+        "no-quorum",
+        `${leader} cannot commit index ${this.#lastIndex}, because it hears nothing from ${nodesIn(group, ...silent)}`,
+        [[this.#lastIndexLine, "it sends the entry"], [waiting.last, "only a minority answers"]],
+        NO_QUORUM_CAUSE,
+      )];
+    }
+    const answersLater = followers.some(({ lastResponseLine }) => lastResponseLine > this.#unsent.first);
+    if (hasFailed(group) && this.#unsent.count > 0 && answersLater && this.#commit >= this.#lastIndex) {
+      return [hint(
+        "proposal-not-sent",
+        `${leader} receives a proposal, but sends no new entry`,
+        [[this.#unsent.first, "the proposal"]],
+        "The leader drops the proposal, as during a leadership transfer, or does not send appends after adding it to its log.",
+      )];
+    }
+    return [];
+  }
+}

@@ -1,0 +1,119 @@
+// The JSON codec of effects.
+import * as t from "io-ts";
+import type { Tagged } from "../../../../core/message.ts";
+import type * as core from "../../../../core/outbox.ts";
+import { type Codec, FLOAT64, type UnionCodec, VARINT } from "../../../runtime/wire/codec.ts";
+import { Enumeration } from "../../../runtime/wire/enumeration.ts";
+import { REJECT_REASONS, ROLE_NAMES } from "../../../runtime/wire/names.ts";
+import { FAULT_REASON, REFUSED_REASON, ROLE_CHANGE_REASON } from "../../../runtime/wire/reasons.ts";
+import { anyNumber, type JsonCodec, nonNegativeInteger, option, taggedUnion } from "../../recording/json_values.ts";
+import { LOG_CODECS } from "./dialect.ts";
+import { Message } from "./message.ts";
+import { type FieldsOf, required, struct } from "../../recording/json_struct.ts";
+import { bytes } from "./text_bytes.ts";
+
+/** An action that the reducer asks its host to perform. */
+export type Effect = core.Effect;
+
+/** The fields of each variant of `A`. */
+type Variants<A extends Tagged<string>> = {
+  readonly [T in A["type"]]: FieldsOf<Omit<Extract<A, Tagged<T>>, "type">>;
+};
+
+const { entries, snapshot } = LOG_CODECS;
+
+const hardState: JsonCodec<core.HardState> = struct("a hard state", {
+  term: required(nonNegativeInteger),
+  vote: required(option(nonNegativeInteger)),
+  commit: required(nonNegativeInteger),
+});
+
+/** The codec of an effect: `outbox.map(Effect.encode)` is JSON. */
+export const Effect: t.Type<Effect, unknown> = unionCodec("an effect", {
+  Persist: {
+    hardState: required(option(hardState)),
+    entries: required(entries),
+    snapshot: required(option(snapshot)),
+    sync: required(t.boolean),
+    then: required(t.readonlyArray(restrictedMessageCodec<core.Persist["then"][number]>(isSendable))),
+  },
+  Send: { message: required(restrictedMessageCodec<core.Send["message"]>((message) => "from" in message)) },
+  Apply: { entries: required(entries) },
+  RestoreSnapshot: { snapshot: required(snapshot) },
+  SnapshotWanted: { to: required(nonNegativeInteger) },
+  ReadReady: { ticket: required(nonNegativeInteger), index: required(nonNegativeInteger) },
+  ForwardedReadReady: { context: required(bytes), index: required(nonNegativeInteger) },
+  Appended: {
+    ticket: required(nonNegativeInteger),
+    first: required(nonNegativeInteger),
+    count: required(nonNegativeInteger),
+  },
+  Rejected: { ticket: required(option(nonNegativeInteger)), reason: required(enumCodec(REJECT_REASONS)) },
+  RoleChanged: {
+    from: required(enumCodec(ROLE_NAMES)),
+    to: required(enumCodec(ROLE_NAMES)),
+    term: required(nonNegativeInteger),
+    lead: required(option(nonNegativeInteger)),
+    reason: required(reasonCodec(ROLE_CHANGE_REASON)),
+  },
+  Refused: { reason: required(reasonCodec(REFUSED_REASON)) },
+  Fault: { reason: required(reasonCodec(FAULT_REASON)) },
+});
+
+function isSendable(message: Message): boolean {
+  return "from" in message || message.type === "Persisted";
+}
+
+/** The message codec, restricted to messages that satisfy `is`. */
+function restrictedMessageCodec<A extends Message>(is: (message: Message) => boolean): JsonCodec<A> {
+  return Message.pipe(
+    new t.Type<A, Message, Message>(
+      "message",
+      (value): value is A => Message.is(value) && is(value),
+      (message, context) =>
+        is(message)
+          ? t.success(message as A)
+          : t.failure(message, context, `${message.type} is a host message and cannot be sent`),
+      (message) => message,
+    ),
+  );
+}
+
+function enumCodec<A extends string>({ names }: Enumeration<A>): JsonCodec<A> {
+  const is = (value: unknown): value is A => names.some((name) => name === value);
+  return new t.Type<A, unknown>(
+    "name",
+    is,
+    (value, context) => is(value) ? t.success(value) : t.failure(value, context, `expected one of ${names.join(", ")}`),
+    (value) => value,
+  );
+}
+
+/** Derives the JSON codec of a reason from its binary codec. */
+function reasonCodec<A extends Tagged<string>>({ variants }: UnionCodec<A>): JsonCodec<A> {
+  const members = (codecs: object) =>
+    Object.fromEntries(Object.entries(codecs).map(([name, codec]) => [name, required(numberOrEnumCodec(codec))]));
+  return unionCodec(
+    "a reason",
+    Object.fromEntries(Object.entries(variants).map(([type, codecs]) => [type, members(codecs)])) as Variants<A>,
+  );
+}
+
+function numberOrEnumCodec(codec: Codec<unknown>): t.Mixed {
+  if (codec instanceof Enumeration) return enumCodec(codec);
+  if (codec === VARINT) return nonNegativeInteger;
+  if (codec === FLOAT64) return anyNumber;
+  throw new Error("Cannot write a reason as JSON: its fields must be numbers or enumerations.");
+}
+
+function unionCodec<A extends Tagged<string>>(name: string, variants: Variants<A>): JsonCodec<A> {
+  return taggedUnion(
+    name.replace(/^an? /, ""),
+    Object.fromEntries(
+      Object.entries<object>(variants).map(([type, members]) => [
+        type,
+        struct<A>(type, { type: required(t.literal(type)), ...members } as FieldsOf<A>),
+      ]),
+    ),
+  );
+}

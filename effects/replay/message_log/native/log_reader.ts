@@ -1,0 +1,188 @@
+// Reads a message log in this library's own format.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import { DEFAULT_OPTIONS } from "../../../../core/options.ts";
+import { isPeerType, MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
+import { listInWords } from "../../../runtime/words.ts";
+import { RecordingError } from "../../recording/record.ts";
+import { type JsonObject, JsonObjectSplitter } from "./json_objects.ts";
+import { type EventReader, type LogEvent, SUPPORTED_FORMATS } from "../log_event.ts";
+import {
+  decodeLine,
+  type DiskMode,
+  type EventLine,
+  eventLineCodec,
+  HEADER_EXAMPLE,
+  headerCodec,
+  INVALID_NODES,
+  MESSAGE_EXAMPLE,
+} from "./log_line.ts";
+import { Message } from "./message.ts";
+import { type BootstrapArguments, partialNodeCodec } from "./node.ts";
+import { expandShorthand } from "./shorthand.ts";
+import { isObject, previewJson } from "../../recording/json_struct.ts";
+
+/** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
+const MAX_TICKS = 10_000;
+
+const PEER_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter(isPeerType));
+const LOCAL_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter((type) => !isPeerType(type)));
+
+export class LogReader implements EventReader {
+  readonly format = "raftfold";
+  readonly skippedLines = 0;
+  messages = 0;
+  /** The header's `disk` field, if present. */
+  disk: DiskMode | null = null;
+  /** Whether the log involves several nodes but has no header, so that their initial states are unknown. */
+  lacksHeader = false;
+  readonly #file: string;
+  readonly #objects = new JsonObjectSplitter((reason, line) => this.#failure(reason, line));
+  #linesRead = 0;
+  /** The first line of the current object. */
+  #line = 1;
+  #cluster: Pick<BootstrapArguments, "options" | "voters"> | null = null;
+  /** The node that a log without a header starts with. It is a single-node cluster until another node appears. */
+  #soleNode: NodeId | null = null;
+  #hasImplicitReceiver = false;
+  readonly #started = new Set<NodeId>();
+  /** The last index of the latest append on each link, keyed by `from>to`. */
+  readonly #appended = new Map<string, number>();
+
+  /** `file` is used in error messages. */
+  constructor(file: string) {
+    this.#file = file;
+  }
+
+  /** Whether the first node's initial state is a guess, because no header or state line gives it. */
+  get isStartAssumed(): boolean {
+    return this.#soleNode !== null;
+  }
+
+  take(text: string): readonly LogEvent[] {
+    const objects = this.#objects.take(text, ++this.#linesRead);
+    return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
+  }
+
+  finish(): void {
+    this.#objects.finish();
+  }
+
+  #read({ line, value }: JsonObject): readonly LogEvent[] {
+    this.#line = line;
+    if ("nodes" in value) return this.#readHeader(value);
+    if ("message" in value || "state" in value) return this.#readEvent(this.#unwrap(decodeLine(eventLineCodec, value)));
+    if (!("type" in value)) {
+      const hint = this.#started.size === 0 ? `. ${SUPPORTED_FORMATS}` : "";
+      throw this.#failure(`expected a header such as ${HEADER_EXAMPLE} or a message such as ${MESSAGE_EXAMPLE}${hint}`);
+    }
+    const { at, node, ...message } = value;
+    return this.#readEvent(this.#unwrap(decodeLine(eventLineCodec, { at, node, message })));
+  }
+
+  #readHeader(value: unknown): readonly LogEvent[] {
+    if (this.#started.size > 0) throw this.#failure("another log begins here. Put each log in its own file");
+    const { disk, nodes, options } = this.#unwrap(decodeLine(headerCodec, value));
+    this.disk = disk;
+    const voters = nodes.map((node) => isObject(node) ? node.id : node);
+    if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
+    this.#cluster = { options, voters };
+    return nodes.map((node, i) => this.#start(voters[i], isObject(node) ? node : {}, null));
+  }
+
+  #readEvent({ at, message: json, node, state }: EventLine): readonly LogEvent[] {
+    if (state !== null) {
+      return [this.#start(node ?? (isObject(state) && isId(state.id) ? state.id : this.#implicitNode()), state, at)];
+    }
+    const id = node ?? (isObject(json) && isId(json.to) ? json.to : this.#implicitNode());
+    const [message, count] = this.#decode(id, json);
+    if ("to" in message && message.to !== id) {
+      throw this.#failure(`"node" is ${id}, but the message is addressed to node ${message.to}`);
+    }
+    const events = this.#started.has(id) ? [] : [this.#addNode(id)];
+    if (this.#soleNode !== null && "from" in message && message.from !== this.#soleNode) {
+      this.#noteMissingHeader(message.from);
+    }
+    this.messages++;
+    for (let i = 0; i < count; i++) events.push({ node: id, at, line: this.#line, happened: { message } });
+    return events;
+  }
+
+  /** Returns the message and the number of times that it is delivered. */
+  #decode(id: NodeId, json: unknown): readonly [Message, number] {
+    let fields = expandShorthand(json);
+    if (isObject(fields) && fields.to === id && LOCAL_TYPES.has(fields.type)) {
+      // Only messages between peers have a receiver. On any other message, "to" stands for "node".
+      const { to: _, ...local } = fields;
+      fields = local;
+    }
+    if (isObject(fields) && fields.type === "Tick") {
+      const { ticks = 1, times = ticks, count = times, ...tick } = fields;
+      if (!isId(count) || count > MAX_TICKS) {
+        throw this.#failure(`the count of a Tick must be an integer from 1 to ${MAX_TICKS}, got ${previewJson(count)}`);
+      }
+      return [this.#unwrap(decodeLine(Message, tick)), count];
+    }
+    if (isObject(fields) && fields.to === undefined && PEER_TYPES.has(fields.type)) fields = { ...fields, to: id };
+    if (isObject(fields) && isObject(json) && json.success === true && isId(fields.from)) {
+      // The paper's response has no index: it acknowledges the request that it answers.
+      fields = { index: this.#appended.get(`${id}>${fields.from}`), ...fields };
+    }
+    const message = this.#unwrap(decodeLine(Message, fields));
+    if (message.type === "Append") {
+      this.#appended.set(`${message.from}>${id}`, message.prev.index + message.entries.length);
+    }
+    return [message, 1];
+  }
+
+  #addNode(id: NodeId): LogEvent {
+    if (this.#cluster !== null) {
+      const known = listInWords([...this.#started]);
+      throw this.#failure(
+        `node ${id} is not in the header (${known}). If it joins later, add {"node":${id},"state":{}} before this line`,
+      );
+    }
+    if (this.#started.size === 0) this.#soleNode = id;
+    else this.#noteMissingHeader(id);
+    return this.#start(id, {}, null);
+  }
+
+  #noteMissingHeader(id: NodeId): void {
+    this.lacksHeader = true;
+    if (!this.#hasImplicitReceiver && isId(id)) return;
+    throw this.#failure(
+      `this line involves node ${id}, but the log does not list its nodes. Start it with a header such as ${HEADER_EXAMPLE} ` +
+        'and give each message a "node" (docs/reference/message-logs.md describes the formats)',
+    );
+  }
+
+  /** The node of a line that names none. */
+  #implicitNode(): NodeId {
+    const [id = 1] = this.#started;
+    this.#hasImplicitReceiver = true;
+    if (this.#started.size <= 1) return id;
+    throw this.#failure(`the receiver is missing. Add "node", as in ${MESSAGE_EXAMPLE}`);
+  }
+
+  #start(id: NodeId, state: unknown, at: number | null): LogEvent {
+    const { options = DEFAULT_OPTIONS, voters = [id] } = this.#cluster ?? {};
+    const node = this.#unwrap(decodeLine(this.#unwrap(partialNodeCodec({ id, options, voters })), state));
+    if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
+    this.#started.add(id);
+    return { node: id, at, line: this.#line, happened: { state: node } };
+  }
+
+  #unwrap<A>(result: Either<string, A>): A {
+    if (E.isLeft(result)) throw this.#failure(result.left);
+    return result.right;
+  }
+
+  #failure(reason: string, line: number = this.#line): RecordingError {
+    return new RecordingError({ file: this.#file, at: line, unit: "line" }, reason);
+  }
+}
+
+function isId(value: unknown): value is NodeId {
+  return typeof value === "number" && Number.isSafeInteger(value) && value > 0;
+}

@@ -1,0 +1,63 @@
+// Writes a message log, line by line.
+import * as E from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import { DEFAULT_OPTIONS, type Options } from "../../../../core/options.ts";
+import { bootstrap } from "../../../../core/start.ts";
+import { anyNumber } from "../../recording/json_values.ts";
+import { LOG_VERSION } from "./log_line.ts";
+import { Message } from "./message.ts";
+import { Node } from "./node.ts";
+
+/** Writes a log with `"disk":"logged"`, so the caller must pass every reducer input. */
+export class LogWriter {
+  #first: Pick<Node, "configuration" | "options"> | null = null;
+  readonly #begun = new Set<NodeId>();
+
+  /**
+   * Returns the lines that set the state of `node`. There are none if the header implies the state, unless `late` says
+   * that the node started after the others.
+   */
+  begin(node: Node, at: number | null = null, late = false): readonly string[] {
+    const { configuration: { voters }, id, options } = node;
+    const isFirst = this.#first === null;
+    const { configuration, options: usual } = this.#first ??= node;
+    const isFresh = !this.#begun.has(id) && configuration.voters.includes(id) &&
+      isBootstrapped(node, configuration.voters, usual);
+    this.#begun.add(id);
+    if (!isFirst) {
+      if (isFresh && !late) return [];
+      return [JSON.stringify({ node: id, at: at ?? undefined, state: isFresh ? {} : Node.encode(node) })];
+    }
+    const version = `${LOG_VERSION.major}.${LOG_VERSION.minor}`;
+    const first = isFresh ? { nodes: voters, options: nonDefaultOptions(options) } : { nodes: [Node.encode(node)] };
+    return [JSON.stringify({ version, ...first, disk: "logged" })];
+  }
+
+  /** Returns the line that delivers `message` to node `id`. */
+  message(id: NodeId, message: Message, at: number | null = null): string {
+    return JSON.stringify({ node: id, at: at ?? undefined, message: Message.encode(message) });
+  }
+}
+
+/** Whether `node` is a freshly bootstrapped member of `voters`. */
+function isBootstrapped(node: Node, voters: readonly NodeId[], options: Options): boolean {
+  return node.log.length === 0 && pipe(
+    bootstrap({ id: node.id, options }, voters),
+    E.exists((fresh) => isSameState(fresh, node)),
+  );
+}
+
+/** Structural equality of states. */
+export function isSameState(a: Node, b: Node): boolean {
+  return a === b || JSON.stringify(Node.encode(a)) === JSON.stringify(Node.encode(b));
+}
+
+/** The options that differ from the defaults, or undefined if none do. */
+function nonDefaultOptions(options: Options): object | undefined {
+  const others = Object.entries(options).filter(([name, value]) => value !== Reflect.get(DEFAULT_OPTIONS, name));
+  if (others.length === 0) return undefined;
+  return Object.fromEntries(
+    others.map(([name, value]) => [name, typeof value === "number" ? anyNumber.encode(value) : value]),
+  );
+}

@@ -1,0 +1,66 @@
+// Records a message log for a program that calls `step` directly.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Node } from "../../../../core/node.ts";
+import { type Step, step as coreStep } from "../../../../core/step.ts";
+import { Message } from "./message.ts";
+import { isSameState, LogWriter } from "./log_writer.ts";
+
+/** Options for {@linkcode recordLog}. */
+export interface RecordLogOptions {
+  /** Returns the timestamp for each message in milliseconds, like `Date.now`. Default: no timestamps. */
+  readonly now?: () => number;
+  /** Receives each line as it is produced. Default: lines are kept in memory. */
+  readonly write?: (line: string) => void;
+  /** The reducer to wrap. Default: the core's `step`. */
+  readonly step?: (node: Node, message: Message) => Step;
+}
+
+/** A log that is being recorded. */
+export interface RecordedLog {
+  /** The reducer, wrapped to log each message. Use it for all nodes. */
+  readonly step: (node: Node, message: Message) => Step;
+  /** The lines so far; empty if the `write` option is set. */
+  readonly lines: readonly string[];
+  /** The log as the text of a file. */
+  text(): string;
+}
+
+/**
+ * Creates a message log. Call its `step` instead of the core's.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import * as E from "fp-ts/lib/Either.js";
+ * import { bootstrap, DEFAULT_OPTIONS as options } from "../../../../core/mod.ts";
+ * import { recordLog } from "./record_log.ts";
+ *
+ * const log = recordLog();
+ * const node = bootstrap({ id: 1, options }, [1, 2, 3]);
+ * if (E.isRight(node)) log.step(node.right, { type: "Campaign" });
+ * assertEquals(log.lines, [
+ *   '{"version":"1.1","nodes":[1,2,3],"disk":"logged"}',
+ *   '{"node":1,"message":{"type":"Campaign"}}',
+ * ]);
+ * ```
+ */
+export function recordLog({ now, step = coreStep, write }: RecordLogOptions = {}): RecordedLog {
+  const writer = new LogWriter();
+  const nodes = new Map<NodeId, Node>();
+  const lines: string[] = [];
+  const add = write ?? ((line: string): void => void lines.push(line));
+  return {
+    lines,
+    text: () => lines.map((line) => `${line}\n`).join(""),
+    step: (before, message) => {
+      const at = now?.() ?? null;
+      const last = nodes.get(before.id);
+      // Log the state if it is not the result of the previous step, as after a restart.
+      if (last === undefined || !isSameState(last, before)) writer.begin(before, at).forEach(add);
+      const isMessage = Message.is(message); // untyped callers may pass anything, which the reducer refuses
+      if (isMessage) add(writer.message(before.id, message, at));
+      const stepped = step(before, message);
+      nodes.set(before.id, isMessage ? stepped[0] : before);
+      return stepped;
+    },
+  };
+}

@@ -1,0 +1,77 @@
+// Rewrites what people write by hand into the form that the message codec reads: the message and field names of the
+// Raft paper's Figure 2, and any JSON value as a command.
+import { isObject } from "../../recording/json_struct.ts";
+
+type Json = Readonly<Record<string, unknown>>;
+
+const FIELD_NAMES: ReadonlyMap<string, string> = new Map([
+  ["leaderId", "from"],
+  ["candidateId", "from"],
+  ["leaderCommit", "commit"],
+  ["voteGranted", "granted"],
+  ["matchIndex", "index"],
+]);
+
+/** The paper's fields that are one half of a log position. */
+const POSITION_FIELDS: ReadonlyMap<string, readonly [field: string, part: string]> = new Map([
+  ["prevLogIndex", ["prev", "index"]],
+  ["prevLogTerm", ["prev", "term"]],
+  ["lastLogIndex", ["last", "index"]],
+  ["lastLogTerm", ["last", "term"]],
+]);
+
+const ENTRY_FIELDS: ReadonlySet<string> = new Set(["index", "term", "type", "size"]);
+const ENTRY_TYPES: ReadonlySet<unknown> = new Set([undefined, "normal", "confChange", "confChangeV2", "empty"]);
+
+/** Expands the shorthand in a message. Anything else is left for the codec to accept or reject. */
+export function expandShorthand(message: unknown): unknown {
+  if (!isObject(message) || typeof message.type !== "string") return message;
+  const type = message.type.replace(/^AppendEntries/, "Append").replace(/(?:Reply|Result)$/, "Response").replace(
+    /(?:Args|Request|RPC)$/,
+    "",
+  );
+  const expanded: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(message)) {
+    const position = POSITION_FIELDS.get(name);
+    if (position !== undefined) {
+      const [field, part] = position;
+      expanded[field] = { index: 0, term: 0, ...Object(expanded[field]), [part]: value };
+    } else if (name === "success" && type === "AppendResponse" && typeof value === "boolean") {
+      if (value) continue;
+      expanded.hint ??= { index: 0, term: 0 };
+      expanded.index ??= 0;
+    } else if (name === "command" && type === "Propose") expanded.entries = [commandText(value)];
+    else if (name === "entries" && Array.isArray(value)) expanded.entries = value.map(expandEntry);
+    else if (name === "__proto__") return message;
+    else expanded[FIELD_NAMES.get(name) ?? name] = value;
+  }
+  expanded.type = type;
+  return expanded;
+}
+
+/** Expands an entry that is, or contains, a command other than a string. */
+export function expandEntry(entry: unknown): unknown {
+  if (!isObject(entry) || !ENTRY_TYPES.has(entry.type)) return commandText(entry);
+  if ("change" in entry || typeof entry.data === "string") return entry;
+  const { command, data, ...position } = entry;
+  const hasOwnFields = Object.keys(position).some((name) => !ENTRY_FIELDS.has(name));
+  // With a term it is meant as an entry, and the codec reports the misspelled field.
+  if (hasOwnFields) return "term" in entry ? entry : commandText(entry);
+  if (command !== undefined) return { ...position, data: commandText(command) };
+  return data === undefined || (isObject(data) && isEncodedBytes(data))
+    ? entry
+    : { ...position, data: commandText(data) };
+}
+
+function isEncodedBytes(data: Json): boolean {
+  return "base64" in data || "length" in data || data.type === "Buffer" ||
+    Object.keys(data).every((key) => /^\d+$/.test(key));
+}
+
+function commandText(command: unknown): unknown {
+  try {
+    return typeof command === "string" || command === null ? command : JSON.stringify(command);
+  } catch {
+    return null; // nested too deeply; the codec rejects null
+  }
+}

@@ -1,0 +1,78 @@
+// Encodes bytes as a string if they are printable UTF-8, and otherwise as `{"base64":"AP8="}`.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import * as t from "io-ts";
+import type { Bytes } from "../../../../core/entry.ts";
+import { bytes as base64, hash, type JsonCodec, nonNegativeInteger, option } from "../../recording/json_values.ts";
+import { LeftOut } from "../../recording/payload.ts";
+import { isObject, optional, previewJson, required, struct } from "../../recording/json_struct.ts";
+
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** Control characters other than tab and line breaks. */
+// deno-lint-ignore no-control-regex
+const CONTROL_CHARACTERS = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f]/;
+
+const base64Object = struct<{ readonly base64: Bytes }>("data", { base64: required(base64) });
+
+/** A payload that was recorded only by length and hash. */
+const omittedPayload = struct<Pick<LeftOut, "length" | "of">>("data", {
+  length: required(nonNegativeInteger),
+  of: optional(option(hash), O.none),
+});
+
+/** A string or a base64 object. Also accepts what `JSON.stringify` writes for a byte array. */
+export const bytes: JsonCodec<Bytes> = new t.Type<Bytes, unknown>(
+  "bytes",
+  (value): value is Bytes => value instanceof Uint8Array,
+  (value, context) => {
+    if (typeof value === "string") {
+      // TextEncoder would silently replace a lone surrogate.
+      return value.isWellFormed()
+        ? t.success(ENCODER.encode(value))
+        : t.failure(value, context, "the string contains a lone surrogate");
+    }
+    if (isObject(value) && "base64" in value) {
+      return E.map(({ base64 }: { readonly base64: Bytes }) => base64)(base64Object.validate(value, context));
+    }
+    const numbers = stringifiedBytes(value);
+    if (numbers?.every(isByte)) return t.success(Uint8Array.from(numbers));
+    return t.failure(value, context, `expected a string or {"base64":"…"}, got ${previewJson(value)}`);
+  },
+  (value) => E.toUnion(printableText(value)),
+);
+
+/** An entry's data: bytes, or the length and hash of an unrecorded payload. */
+export const payload: JsonCodec<Bytes> = new t.Type<Bytes, unknown>(
+  "data",
+  bytes.is,
+  (value, context) =>
+    isObject(value) && "length" in value
+      ? E.map(({ length, of }: Pick<LeftOut, "length" | "of">): Bytes => new LeftOut(length, of))(
+        omittedPayload.validate(value, context),
+      )
+      : bytes.validate(value, context),
+  (value) => value instanceof LeftOut ? omittedPayload.encode(value) : bytes.encode(value),
+);
+
+/** The bytes of a stringified `Uint8Array` (`{"0":97}`) or Node.js `Buffer` (`{"type":"Buffer","data":[97]}`). */
+function stringifiedBytes(value: unknown): readonly unknown[] | undefined {
+  if (!isObject(value)) return undefined;
+  if (value.type === "Buffer" && Array.isArray(value.data)) return value.data;
+  return Object.keys(value).every((key, i) => key === `${i}`) ? Object.values(value) : undefined;
+}
+
+function isByte(value: unknown): value is number {
+  return Number.isInteger(value) && Number(value) >= 0 && Number(value) <= 255;
+}
+
+function printableText(value: Bytes): Either<unknown, string> {
+  try {
+    const text = DECODER.decode(value);
+    return CONTROL_CHARACTERS.test(text) ? E.left(base64Object.encode({ base64: value })) : E.right(text);
+  } catch {
+    return E.left(base64Object.encode({ base64: value }));
+  }
+}

@@ -1,0 +1,122 @@
+// Identifies messages by content, so that receipts can be matched to sends.
+//
+// Entries are hashed without their data, because index and term determine it. Snapshot data is excluded, because the
+// host replaces it in transit.
+import * as O from "fp-ts/lib/Option.js";
+import type { Entry, NodeId } from "../../../core/entry.ts";
+import type { PeerMessage, Persisted } from "../../../core/message.ts";
+import { hashHeader, hashPosition } from "./hash_parts.ts";
+import { Hasher } from "./hash.ts";
+import { PayloadStripper } from "./payload.ts";
+import { typeCode } from "../../runtime/wire/entry.ts";
+import { writeMessage } from "../../runtime/wire/message.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { Writer } from "../../runtime/wire/writer.ts";
+
+/** The tag for messages that are hashed through their wire encoding. */
+const ENCODED = 0;
+const APPEND = MESSAGE_TYPES.code("Append");
+const APPEND_RESPONSE = MESSAGE_TYPES.code("AppendResponse");
+const HEARTBEAT = MESSAGE_TYPES.code("Heartbeat");
+const HEARTBEAT_RESPONSE = MESSAGE_TYPES.code("HeartbeatResponse");
+const INSTALL_SNAPSHOT = MESSAGE_TYPES.code("InstallSnapshot");
+const PERSISTED = MESSAGE_TYPES.code("Persisted");
+
+const INITIAL_SLOTS = 1 << 14;
+
+/** Assigns consecutive keys from 0. Equal messages get the same key. */
+export class MessageKeys {
+  /** The number of distinct messages. */
+  size = 0;
+  /** Messages of different epochs are never equal. */
+  epoch = 0;
+  readonly #hasher = new Hasher();
+  readonly #notes = new PayloadStripper("hash");
+  readonly #writer = new Writer(64);
+  /** An open-addressing table with three words per slot: both halves of the hash, and the key plus 1. */
+  #table = new Int32Array(3 * INITIAL_SLOTS);
+  #mask = INITIAL_SLOTS - 1;
+
+  /** Returns the key of `message`. `self` identifies the node for `Persisted`, which has no sender. */
+  of(message: PeerMessage | Persisted, self: NodeId): number {
+    const hasher = this.#hasher;
+    hasher.reset();
+    hasher.word(this.epoch);
+    this.#hash(hasher, message, self);
+    return this.#numberOf(hasher.high(), hasher.low());
+  }
+
+  #hash(hasher: Hasher, message: PeerMessage | Persisted, self: NodeId): void {
+    switch (message.type) {
+      case "Append":
+        hashHeader(hasher, APPEND, message);
+        hashPosition(hasher, message.prev);
+        hasher.number(message.commit);
+        return hashEntryPositions(hasher, message.entries);
+      case "AppendResponse":
+        hashHeader(hasher, APPEND_RESPONSE, message);
+        hasher.number(message.index);
+        return O.isSome(message.hint) ? hashPosition(hasher, message.hint.value) : hasher.boolean(false);
+      case "Heartbeat":
+        hashHeader(hasher, HEARTBEAT, message);
+        hasher.number(message.commit);
+        return hasher.optional(message.read);
+      case "HeartbeatResponse":
+        hashHeader(hasher, HEARTBEAT_RESPONSE, message);
+        return hasher.optional(message.read);
+      case "InstallSnapshot":
+        hashHeader(hasher, INSTALL_SNAPSHOT, message);
+        return hashPosition(hasher, message.snapshot);
+      case "Persisted":
+        hasher.word(PERSISTED);
+        hasher.number(self);
+        hasher.number(message.term);
+        hashPosition(hasher, message.last);
+        return hasher.optional(message.snapshot);
+    }
+    hasher.word(ENCODED); // the remaining types are rare, so speed does not matter
+    this.#writer.reset();
+    writeMessage(this.#writer, this.#notes.message(message));
+    hasher.bytes(this.#writer.view());
+  }
+
+  #numberOf(high: number, low: number): number {
+    const table = this.#table;
+    let at = low & this.#mask;
+    while (table[3 * at + 2] !== 0) {
+      if (table[3 * at] === high && table[3 * at + 1] === low) return table[3 * at + 2] - 1;
+      at = (at + 1) & this.#mask;
+    }
+    table[3 * at] = high;
+    table[3 * at + 1] = low;
+    table[3 * at + 2] = ++this.size;
+    if (2 * this.size > this.#mask) this.#grow();
+    return this.size - 1;
+  }
+
+  #grow(): void {
+    const before = this.#table;
+    this.#mask = 2 * this.#mask + 1;
+    const table = new Int32Array(3 * (this.#mask + 1));
+    for (let from = 0; from < before.length; from += 3) {
+      if (before[from + 2] === 0) continue;
+      let at = before[from + 1] & this.#mask;
+      while (table[3 * at + 2] !== 0) at = (at + 1) & this.#mask;
+      table[3 * at] = before[from];
+      table[3 * at + 1] = before[from + 1];
+      table[3 * at + 2] = before[from + 2];
+    }
+    this.#table = table;
+  }
+}
+
+function hashEntryPositions(hasher: Hasher, entries: readonly Entry[]): void {
+  hasher.word(entries.length);
+  for (let i = 0; i < entries.length; i++) {
+    const { index, term, type, size } = entries[i];
+    hasher.number(index);
+    hasher.number(term);
+    hasher.word(typeCode(type));
+    hasher.number(size);
+  }
+}
