@@ -2,23 +2,55 @@
 import { importsOf, listFiles } from "./cycles.ts";
 
 /** A layer may import only itself and the layers before it. See docs/guides/architecture.md. */
-const LAYERS = ["core", "effects/runtime", "effects/kv", "effects/replay", "effects/testing", "effects/cli"];
+const LAYERS = ["core/", "effects/runtime/", "effects/kv/", "effects/replay/", "effects/testing/", "effects/cli/"];
+
+/** The same rule inside `effects/replay/`. A file belongs to the longest entry that its path starts with. */
+const REPLAY_LAYERS = [
+  "common/",
+  "recording/",
+  "checks/",
+  "message_log/log_event.ts",
+  "message_log/native/",
+  "message_log/foreign/",
+  "message_log/hints/",
+  "message_log/",
+  "etcd/",
+  "open/",
+  "timeline/",
+  "findings/",
+  "cluster/",
+  "edit/",
+  "explain/",
+  "viewer/",
+  "mod.ts",
+];
 
 /** Describes each import from a layer into a later one. */
 export async function findWrongImports(root: URL): Promise<string[]> {
   const problems: string[] = [];
-  for (const [at, layer] of LAYERS.entries()) {
-    for (const file of await listFiles(new URL(`${layer}/`, root))) {
-      for (const imported of importsOf(await Deno.readTextFile(new URL(file)), file)) {
-        const path = imported.slice(root.href.length);
-        const allowed = LAYERS.slice(0, at + 1).some((open) => path.startsWith(`${open}/`));
-        if (!allowed) problems.push(`Cannot import ${path} in ${file.slice(root.href.length)}: ${explain(layer)}`);
+  for (const layer of LAYERS) {
+    for (const file of await listFiles(new URL(layer, root))) {
+      const path = file.slice(root.href.length);
+      for (const url of importsOf(await Deno.readTextFile(new URL(file)), file)) {
+        const imported = url.slice(root.href.length);
+        const why = whyForbidden(path, imported, "", LAYERS) ??
+          whyForbidden(path, imported, "effects/replay/", REPLAY_LAYERS);
+        if (why !== null) problems.push(`Cannot import ${imported} in ${path}: ${why}`);
       }
     }
   }
   return problems;
 }
 
-function explain(layer: string): string {
-  return `${layer} imports only ${LAYERS.slice(0, LAYERS.indexOf(layer) + 1).join(", ")}.`;
+/** Null if `path` may import `imported`, or if one of them is outside `directory`. */
+function whyForbidden(path: string, imported: string, directory: string, layers: readonly string[]): string | null {
+  if (!path.startsWith(directory) || !imported.startsWith(directory)) return null;
+  const [from, to] = [path, imported].map((file) => layerOf(file.slice(directory.length), layers));
+  if (from < 0) return "its directory is not listed in tests/structure/layers.ts.";
+  return to >= 0 && to <= from ? null : `${layers[from]} imports only ${layers.slice(0, from + 1).join(", ")}.`;
+}
+
+function layerOf(path: string, layers: readonly string[]): number {
+  const [longest] = layers.filter((layer) => path.startsWith(layer)).sort((a, b) => b.length - a.length);
+  return layers.indexOf(longest);
 }

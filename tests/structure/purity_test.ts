@@ -114,6 +114,16 @@ const violations: Record<string, Violation> = {
     files: { "effects/testing/a.ts": `export const a = import("../cli/command.tsx");` },
     says: { layers: "Cannot import effects/cli/command.tsx in effects/testing/a.ts" },
   },
+  "a timeline that imports a view": {
+    code: "",
+    files: { "effects/replay/timeline/a.ts": `export type { A } from "../explain/b.ts";` },
+    says: { layers: "Cannot import effects/replay/explain/b.ts in effects/replay/timeline/a.ts" },
+  },
+  "a replay directory that has no place in the order": {
+    code: "",
+    files: { "effects/replay/other/a.ts": `export type { A } from "../common/b.ts";` },
+    says: { layers: "its directory is not listed" },
+  },
   "a layer that imports the entry point": {
     code: "",
     files: { "effects/kv/a.ts": `import type { A } from "../mod.ts"; export type B = A;` },

@@ -345,3 +345,8 @@ function describePersist({ hardState, entries, snapshot, sync, then }: Persist):
 function article(word: string): string {
   return /^[AEIOU]/.test(word) ? "an" : "a";
 }
+
+/** Why a voter ignores a vote request. */
+export function whyVoteIgnored(before: Node, message: RequestVote | RequestPreVote): string {
+  return describeNoVote(before, message) ?? "it cannot answer";
+}

@@ -1,5 +1,6 @@
-// Classifies a received message by origin: a peer, the node itself, or its host.
+// Lists the messages that a step sends, and classifies a received one by origin: a peer, the node itself, or its host.
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
+import type { Outbox } from "../../../core/outbox.ts";
 
 /** Whether a message comes from a peer of the node that receives it. */
 export function isFromPeer(message: Message): message is PeerMessage {
@@ -9,4 +10,16 @@ export function isFromPeer(message: Message): message is PeerMessage {
 /** Whether a node sent a message to itself: its own vote or acknowledgement, or `Persisted`. */
 export function isSelfAddressed(message: Message): message is PeerMessage | Persisted {
   return message.type === "Persisted" || ("from" in message && message.from === message.to);
+}
+
+/**
+ * Calls `take` for every message in an outbox, including those to the node itself. `waits` is true for messages that
+ * are held until a disk write completes.
+ */
+export function forEachSent(outbox: Outbox, take: (message: PeerMessage | Persisted, waits: boolean) => void): void {
+  for (let i = 0; i < outbox.length; i++) {
+    const effect = outbox[i];
+    if (effect.type === "Send") take(effect.message, false);
+    else if (effect.type === "Persist") { for (let j = 0; j < effect.then.length; j++) take(effect.then[j], true); }
+  }
 }

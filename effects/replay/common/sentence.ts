@@ -1,5 +1,4 @@
 // Explanations are lists of indented sentences, each linked to the steps that it mentions.
-import type { Timeline } from "../timeline/timeline.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 /** One line of an explanation. */
@@ -44,29 +43,4 @@ export function formatSteps(steps: readonly number[]): string {
   if (steps.length === 1) return `step ${steps[0]}`;
   if (steps.length <= 5) return `steps ${listInWords(steps)}`;
   return `steps ${steps.slice(0, 3).join(", ")} and ${steps.length - 3} more up to ${steps[steps.length - 1]}`;
-}
-
-/** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
-const MIN_UNIX_MS = 1e11;
-
-/** Formats the time of a step as ` (at 1.250 s)` or as a time of day. Empty if no times are recorded. */
-export function formatStepTime(timeline: Timeline, step: number): string {
-  const at = timeline.step(step).at;
-  if (at === null || timeline.length === 0) return "";
-  if (at > MIN_UNIX_MS) return ` (at ${new Date(at).toISOString().slice(11, 23)})`;
-  const since = at - (timeline.step(1).at ?? 0);
-  return since === 0 && timeline.step(timeline.length).at === at ? "" : ` (at ${(since / 1000).toFixed(3)} s)`;
-}
-
-/** Formats the start of a timeline: ` from 2026-03-01T02:13:00.000Z on`. Empty if no dates are recorded. */
-export function formatStartTime(timeline: Timeline): string {
-  const at = timeline.length === 0 ? null : timeline.step(1).at;
-  return at === null || at <= MIN_UNIX_MS ? "" : ` from ${new Date(at).toISOString()} on`;
-}
-
-/** Formats the distance between two steps: `12 steps, 0.310 s`. */
-export function formatStepDistance(timeline: Timeline, from: number, to: number): string {
-  const steps = `${(to - from).toLocaleString("en")} ${to - from === 1 ? "step" : "steps"}`;
-  const [a, b] = [timeline.step(from).at, timeline.step(to).at];
-  return a === null || b === null || a === b ? steps : `${steps}, ${((b - a) / 1000).toFixed(3)} s`;
 }

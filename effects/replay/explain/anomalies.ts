@@ -14,7 +14,8 @@ import { pushTo } from "../common/push_to.ts";
 import { MARKS, type Timeline, type TimelineStep } from "../timeline/timeline.ts";
 import { collectElections } from "./elections.ts";
 import { describeAbsence } from "./run_end.ts";
-import { formatSteps, formatStepTime, Narrator, type Sentence } from "../common/sentence.ts";
+import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
+import { formatStepTime } from "./format_time.ts";
 
 /** The maximum number of anomalies of one kind that are described in full. */
 const MAX_LISTED = 5;

@@ -7,8 +7,9 @@ import { describeConfiguration, many } from "../common/describe.ts";
 import type { EntryCopy, EntryHistory, IndexHistory } from "./entry_history.ts";
 import { voteResult } from "../../../core/quorum.ts";
 import { unrecordedMembers } from "./unrecorded.ts";
-import { formatStepTime, type Narrator } from "../common/sentence.ts";
+import type { Narrator } from "../common/sentence.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
+import { formatStepTime } from "./format_time.ts";
 
 export function narrateCommit(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {
   const committed = history.copies.filter((copy) => copy.committed !== null);

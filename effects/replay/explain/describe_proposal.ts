@@ -6,9 +6,10 @@ import { narrateOutcome } from "./entry.ts";
 import { indexHistory } from "./entry_history.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
-import { formatStepTime, type Narrator } from "../common/sentence.ts";
+import type { Narrator } from "../common/sentence.ts";
 import { describeRoute, HOST_NOT_NOTIFIED, narrateLost, narrateSubmitter } from "./describe_route.ts";
 import { capital } from "../../runtime/words.ts";
+import { formatStepTime } from "./format_time.ts";
 
 /** The maximum number of entries described per proposal. */
 const MAX_LISTED = 3;

@@ -4,9 +4,10 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { describeRejection, many } from "../common/describe.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
 import { readAt, type ReadHistory, type ReadOutcome, type SentHeartbeat } from "./read.ts";
-import { formatSteps, formatStepTime, type Narrator } from "../common/sentence.ts";
+import { formatSteps, type Narrator } from "../common/sentence.ts";
 import { describeRoute, HOST_NOT_NOTIFIED, narrateLost, narrateSubmitter } from "./describe_route.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
+import { formatStepTime } from "./format_time.ts";
 
 /** Reports the origin of the read in step `number`. Does nothing for other steps. */
 export function narrateReadOrigin(timeline: Timeline, number: number, narrator: Narrator): void {

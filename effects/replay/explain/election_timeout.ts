@@ -8,7 +8,8 @@ import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { describeObjection, many, WHY_IGNORED } from "../common/describe.ts";
 import type { Delivery, Timeline } from "../timeline/timeline.ts";
 import { describeAbsence, describeRunEnd } from "./run_end.ts";
-import { formatStepDistance, formatSteps, type Narrator } from "../common/sentence.ts";
+import { formatSteps, type Narrator } from "../common/sentence.ts";
+import { formatStepDistance } from "./format_time.ts";
 
 export function narrateElectionTimeout(timeline: Timeline, node: NodeId, step: number, narrator: Narrator): void {
   const before = timeline.before(step);

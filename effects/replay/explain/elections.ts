@@ -2,13 +2,12 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, RequestPreVote, RequestVote } from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
 import type { RoleChanged, RoleChangeReason } from "../../../core/outbox.ts";
 import { type WhyNoVote, whyNoVote } from "../../../core/vote.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { countUpTo } from "../common/binary_search.ts";
-import { describeNoVote, position } from "../common/describe.ts";
+import { describeNoVote, position, whyVoteIgnored } from "../common/describe.ts";
 import { type Delivery, type Fate, MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
 import { hasStopped } from "./run_end.ts";
 import { unrecordedMembers } from "./unrecorded.ts";
@@ -346,9 +345,4 @@ function isVoteResponse(
   message: { readonly type: string },
 ): message is Extract<PeerMessage, { readonly granted: boolean }> {
   return message.type === "RequestVoteResponse" || message.type === "RequestPreVoteResponse";
-}
-
-/** Why a voter ignores a vote request. */
-export function whyVoteIgnored(before: Node, message: RequestVote | RequestPreVote): string {
-  return describeNoVote(before, message) ?? "it cannot answer";
 }

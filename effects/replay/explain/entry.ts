@@ -10,7 +10,8 @@ import { describeRoute } from "./describe_route.ts";
 import { type EntryCopy, type EntryHistory, type IndexHistory, indexHistory } from "./entry_history.ts";
 import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
 import { narrateReplication } from "./replication.ts";
-import { formatStepTime, Narrator, type Sentence } from "../common/sentence.ts";
+import { Narrator, type Sentence } from "../common/sentence.ts";
+import { formatStepTime } from "./format_time.ts";
 
 /** Explains every entry that any node held at `index`: its origin, replication, commit and application. */
 export function explainIndex(timeline: Timeline, index: number, options: DescribeOptions = {}): readonly Sentence[] {

@@ -41,3 +41,25 @@ export function formatExtent(extent: TimeRange): string {
 export function formatDate(at: number): string {
   return new Date(at).toISOString().slice(0, 10);
 }
+
+/** Formats the time of a step as ` (at 1.250 s)` or as a time of day. Empty if no times are recorded. */
+export function formatStepTime(timeline: Timeline, step: number): string {
+  const at = timeline.step(step).at;
+  if (at === null || timeline.length === 0) return "";
+  if (at > MIN_UNIX_MS) return ` (at ${new Date(at).toISOString().slice(11, 23)})`;
+  const since = at - (timeline.step(1).at ?? 0);
+  return since === 0 && timeline.step(timeline.length).at === at ? "" : ` (at ${(since / 1000).toFixed(3)} s)`;
+}
+
+/** Formats the start of a timeline: ` from 2026-03-01T02:13:00.000Z on`. Empty if no dates are recorded. */
+export function formatStartTime(timeline: Timeline): string {
+  const at = timeline.length === 0 ? null : timeline.step(1).at;
+  return at === null || at <= MIN_UNIX_MS ? "" : ` from ${new Date(at).toISOString()} on`;
+}
+
+/** Formats the distance between two steps: `12 steps, 0.310 s`. */
+export function formatStepDistance(timeline: Timeline, from: number, to: number): string {
+  const steps = `${(to - from).toLocaleString("en")} ${to - from === 1 ? "step" : "steps"}`;
+  const [a, b] = [timeline.step(from).at, timeline.step(to).at];
+  return a === null || b === null || a === b ? steps : `${steps}, ${((b - a) / 1000).toFixed(3)} s`;
+}

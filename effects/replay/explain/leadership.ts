@@ -19,14 +19,8 @@ import {
   type VoteRound,
 } from "./elections.ts";
 import { describeAbsence, describeRunEnd, hasStopped } from "./run_end.ts";
-import {
-  formatStartTime,
-  formatStepDistance,
-  formatSteps,
-  formatStepTime,
-  Narrator,
-  type Sentence,
-} from "../common/sentence.ts";
+import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
+import { formatStartTime, formatStepDistance, formatStepTime } from "./format_time.ts";
 
 /**
  * Explains every term that had a campaign or a leader. Only the last `limit` are explained in full; the default is all.

@@ -9,8 +9,8 @@ import { type LogEvent, peerMessageOf } from "../message_log/log_event.ts";
 import { addressed, many, position } from "../common/describe.ts";
 import { describeStatus, type LoggedTimeline } from "../timeline/logged_timeline.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import type { TimeRange } from "./format_time.ts";
-import { formatStepTime, Narrator, type Sentence } from "../common/sentence.ts";
+import { formatStepTime, type TimeRange } from "./format_time.ts";
+import { Narrator, type Sentence } from "../common/sentence.ts";
 
 /** Limits the sentences of one term. */
 const MAX_FACTS = 40;

@@ -17,6 +17,7 @@ import {
   leaderInWords,
   position,
   roleInWords,
+  whyVoteIgnored,
 } from "../common/describe.ts";
 import type { Delivery, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
@@ -24,8 +25,8 @@ import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { narrateProposalOrigin, narrateProposalOutcome } from "./describe_proposal.ts";
 import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
 import { isTimerExpired, whyNoCampaign } from "./election_timeout.ts";
-import { whyVoteIgnored } from "./elections.ts";
-import { formatStepTime, Narrator, type Sentence } from "../common/sentence.ts";
+import { Narrator, type Sentence } from "../common/sentence.ts";
+import { formatStepTime } from "./format_time.ts";
 
 /** Explains a step: its input, the state changes, the effects, and the delivery of its messages. */
 export function explainStep(timeline: Timeline, number: number, options: DescribeOptions = {}): readonly Sentence[] {

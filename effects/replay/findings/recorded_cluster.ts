@@ -9,8 +9,9 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { countUpTo } from "../common/binary_search.ts";
+import { forEachSent } from "../common/message_origin.ts";
 import { MARKS, type Timeline, type TimelineEvidence, type TimelineRun } from "../timeline/timeline.ts";
-import { forEachSent, unappliedKibOf } from "../timeline/track.ts";
+import { unappliedKibOf } from "../timeline/track.ts";
 
 /** One run of a node's process. */
 export interface Uptime extends Span {

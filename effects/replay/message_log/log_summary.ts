@@ -2,7 +2,6 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect } from "../../../core/outbox.ts";
-import { whyVoteIgnored } from "../explain/elections.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "../recording/summary.ts";
 import {
   describeMessage,
@@ -10,6 +9,7 @@ import {
   describeRejection,
   describeRoleChange,
   roleInWords,
+  whyVoteIgnored,
 } from "../common/describe.ts";
 import type { LogStep } from "./log_fold.ts";
 import type { LogEvent } from "./log_event.ts";

@@ -19,8 +19,8 @@ import { checkLeader } from "../checks/safety/elections.ts";
 import { initialEvidence } from "../checks/safety/evidence.ts";
 import { type SafetyViolation, violation } from "../checks/safety/rules.ts";
 import { addressed, roleInWords } from "../common/describe.ts";
+import { forEachSent } from "../common/message_origin.ts";
 import { MessageKeys } from "../recording/message_keys.ts";
-import { forEachSent } from "../timeline/track.ts";
 import type { LogStep } from "./log_fold.ts";
 
 /** Refused inputs are reported separately, and queue lengths depend on the host. */

@@ -3,9 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
 import type { ProofLine, SafetyRule, SafetyViolation } from "../checks/safety/rules.ts";
-import { countUpTo } from "../common/binary_search.ts";
 import { many } from "../common/describe.ts";
-import type { Timeline } from "../timeline/timeline.ts";
 import { type GroupViolation, MAX_VIOLATIONS } from "./check_group.ts";
 import { type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "./check_log.ts";
 import type { GoTest } from "./go_tests.ts";
@@ -273,14 +271,4 @@ function narrateEvidence(report: LogReport, evidence: LogViolation["evidence"], 
     narrator.say(1, `${file === report.file ? "line " : `${file}:`}${line}: ${note}`);
     narrator.say(2, text);
   }
-}
-
-/** The step that delivers the message on `line`, or else the nearest earlier step, in the timeline of a single log. */
-export function stepAtLine(timeline: Timeline, line: number): number {
-  const last = Math.max(1, countUpTo(timeline.length, (i) => timeline.step(i + 1).place.at, line));
-  for (let number = last; number > 0 && timeline.step(number).place.at === line; number--) {
-    const { message } = timeline.step(number);
-    if ("from" in message && message.from !== message.to) return number;
-  }
-  return last;
 }

@@ -1,10 +1,9 @@
 // Translates a message log into one recording per node, so that the other replay tools handle a single kind of input.
 import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import type { PlacedRecord } from "../recording/record.ts";
+import type { OrderedPlace, PlacedRecord } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";
 import { recordsOf } from "../recording/write_run.ts";
-import type { OrderedPlace } from "../timeline/order.ts";
 import type { Node } from "./native/node.ts";
 import type { LogStory } from "./check_log.ts";
 import { noMessagesError } from "./choose_reader.ts";

@@ -124,6 +124,9 @@ export type WrittenRecord = SegmentRecord | KeyframeRecord | EntriesRecord | Ste
 /** Any record that a reader yields. */
 export type RecordingRecord = WrittenRecord | CutRecord;
 
+/** Several records of a message log can share a line, so they carry an explicit order. */
+export type OrderedPlace = Place & { readonly order?: number };
+
 /** A record with its file position. */
 export interface PlacedRecord {
   /** The decoded record. */

@@ -352,3 +352,13 @@ function nodeOf(id: NodeId, { commit, last, lead, role, term, vote }: Shown): No
   if (role === "leader") return { ...shown, role, own: { ...becomeLeader(becomeCandidate(blank)).own, progress: [] } };
   return role === "follower" ? { ...shown, role, own: null } : { ...shown, role, own: [] };
 }
+
+/** The step that delivers the message on `line`, or else the nearest earlier step, in the timeline of a single log. */
+export function stepAtLine(timeline: Timeline, line: number): number {
+  const last = Math.max(1, countUpTo(timeline.length, (i) => timeline.step(i + 1).place.at, line));
+  for (let number = last; number > 0 && timeline.step(number).place.at === line; number--) {
+    const { message } = timeline.step(number);
+    if ("from" in message && message.from !== message.to) return number;
+  }
+  return last;
+}

@@ -1,9 +1,9 @@
 // Merges the steps of all nodes into a total order that preserves each node's order and puts sends before receipts.
 // Timestamps order the remaining steps.
-import type { Place } from "../recording/record.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import { alignToMedianClock, clockOffsets, localTimes, type SendReceivePair } from "./clocks.ts";
 import { pushTo } from "../common/push_to.ts";
+import type { OrderedPlace } from "../recording/record.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
 import { NO_KEY, type Track, type TrackRun } from "./track.ts";
 
@@ -44,9 +44,6 @@ export function orderSteps(tracks: readonly Track[], keys: number): StepOrder {
     sends.matched(times, isExact ? TIME_TOLERANCE_MS.exact : TIME_TOLERANCE_MS.coarse),
   ).run();
 }
-
-/** Several records of a message log can share a line, so they carry an explicit order. */
-export type OrderedPlace = Place & { readonly order?: number };
 
 /** Orders the steps by their position in a single file. */
 export function orderByPlaces(tracks: readonly Track[], keys: number): StepOrder {

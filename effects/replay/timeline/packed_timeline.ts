@@ -7,6 +7,7 @@ import type { Step } from "../../../core/step.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Place } from "../recording/record.ts";
 import { countUpTo, lastUpTo } from "../common/binary_search.ts";
+import { forEachSent } from "../common/message_origin.ts";
 import { BlockReplayer } from "./block.ts";
 import type { ClusterTracks } from "./clusters.ts";
 import { columnsOf, evidenceOf } from "./columns.ts";
@@ -22,7 +23,7 @@ import type {
   TimelineRun,
   TimelineStep,
 } from "./timeline.ts";
-import { forEachSent, type PackedTrack, type Track } from "./track.ts";
+import type { PackedTrack, Track } from "./track.ts";
 
 /** The number of replayed blocks cached per node. */
 const MAX_CACHED_BLOCKS = 2;

@@ -9,6 +9,7 @@ import type { ReplayedStep } from "../recording/replayed.ts";
 import { recordUpdateIn } from "../../runtime/node/cluster_record.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
+import { forEachSent } from "../common/message_origin.ts";
 import { MARKS, type RunEnd } from "./timeline.ts";
 import { type Block, BlockWriter } from "./block.ts";
 import {
@@ -236,18 +237,6 @@ export class Track {
   #endBlock(): void {
     const block = this.#writer.end();
     if (block !== null) this.blocks.push(block);
-  }
-}
-
-/**
- * Calls `take` for every message in an outbox, including those to the node itself. `waits` is true for messages that
- * are held until a disk write completes.
- */
-export function forEachSent(outbox: Outbox, take: (message: PeerMessage | Persisted, waits: boolean) => void): void {
-  for (let i = 0; i < outbox.length; i++) {
-    const effect = outbox[i];
-    if (effect.type === "Send") take(effect.message, false);
-    else if (effect.type === "Persist") { for (let j = 0; j < effect.then.length; j++) take(effect.then[j], true); }
   }
 }
 

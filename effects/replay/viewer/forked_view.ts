@@ -14,9 +14,10 @@ import {
   type TimelineRun,
   type TimelineStep,
 } from "../timeline/timeline.ts";
-import { forEachSent, marksOf } from "../timeline/track.ts";
+import { marksOf } from "../timeline/track.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
+import { forEachSent } from "../common/message_origin.ts";
 
 /** A forked step that has a message. A restart is merged into the node's next step. */
 type AddedStep = ForkedStep & { readonly message: Message };

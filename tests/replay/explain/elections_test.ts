@@ -1,8 +1,8 @@
 /** Explaining elections: ignored vote requests, failed pre-votes and leader crashes. */
 import { assert, assertEquals, assertExists, assertStringIncludes } from "@std/assert";
 import type { RequestPreVote } from "../../../core/mod.ts";
+import { whyVoteIgnored } from "../../../effects/replay/common/describe.ts";
 import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
-import { whyVoteIgnored } from "../../../effects/replay/explain/elections.ts";
 import { describeRunEnd } from "../../../effects/replay/explain/run_end.ts";
 import { explainLeadership, explainTerm, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";

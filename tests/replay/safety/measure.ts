@@ -4,8 +4,8 @@
 import process from "node:process";
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, proposal } from "../../../core/mod.ts";
 import { main } from "../../../effects/cli.ts";
+import { forEachSent } from "../../../effects/replay/common/message_origin.ts";
 import { recordLog } from "../../../effects/replay/message_log/mod.ts";
-import { forEachSent } from "../../../effects/replay/timeline/track.ts";
 import { right } from "../../either.ts";
 import { etcdJson, etcdText } from "../foreign/go_formats.ts";
 

@@ -16,9 +16,8 @@ import { DEFAULT_OPTIONS } from "../../../../core/options.ts";
 import { bootstrap } from "../../../../core/start.ts";
 import { step as reduce } from "../../../../core/step.ts";
 import { nodesInWords } from "../../../runtime/words.ts";
-import { isFromPeer } from "../../common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
 import { addressed } from "../../common/describe.ts";
-import { forEachSent } from "../../timeline/track.ts";
 import { describePosition, isNewer } from "./leader_logs.ts";
 import type { ProofLine } from "./rules.ts";
 
