@@ -126,6 +126,7 @@ export function kvStateMachine(
       wasCorrupt: durability.wasCorrupt,
       notices: durability.notices,
       durable: () => durability.durable(),
+      size: durability.size?.bind(durability),
       sync: async () => (await scheduler.run(between(() => durability.sync())))[0],
     },
   };

@@ -150,6 +150,9 @@ interface Closable {
   close(): unknown;
 }
 
+const UNKNOWN_SPACE = "The free disk space is unknown, so a full disk would stop this node. " +
+  "Pass --allow-sys=statfs to Deno, or use a volume that reports its size.";
+
 /** Opens the components in order, adding each to `opened` for cleanup. */
 function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]): TaskEither<Problem, RaftKvNode> {
   const { logger } = context;
@@ -196,6 +199,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         attempt(() => startNode({ ...placed, ...nodeSettings(settings, { ...context, ...parts, clients }) })),
       );
     }),
+    TE.tapIO(({ node }) => () => node.status().disk ?? logger.log("warn", UNKNOWN_SPACE, { data: settings.data })),
     TE.bindW("http", ({ bound, meters, node, security: { adminToken, readToken, tls, token }, tracer }) => {
       const metrics = (): readonly Metric[] => meters.metrics();
       const options = {

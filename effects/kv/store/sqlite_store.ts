@@ -122,6 +122,7 @@ class OpenSqliteStore implements SqliteStore {
       notices,
       durable: () => this.#status.durable,
       sync: () => this.#sync(),
+      size: () => this.#status.fileBytes,
     };
     this.#vacuum = new Vacuum({
       clock: this.#clock,

@@ -12,6 +12,7 @@ import { dateOf, wait } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../problem.ts";
 import { encodeEnvelope } from "../session/envelope.ts";
+import { MAY_STREAM } from "./snapshots.ts";
 import type { SnapshotFile } from "../storage/storage.ts";
 import { QueryTimeout } from "./apply.ts";
 import { ClientSession } from "./client_session.ts";
@@ -178,7 +179,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
           type: "Unknown",
           message: "Cannot create a snapshot. See the log for the cause.",
         }))(
-          await snapshots.file(),
+          await (MAY_STREAM in options ? snapshots.file() : snapshots.seekableFile()),
         )
       ),
     )();

@@ -6,17 +6,24 @@ import type { DiskSpace } from "../disk/disk.ts";
 import type { OpenStorage, SnapshotFile } from "../storage/storage.ts";
 import type { DiskStatus } from "./raft_node.ts";
 
-const RESERVE_SHARE = 0.1;
+/** Two log segments and a command of the largest size. */
+const BASE_RESERVE_BYTES = 40 << 20;
 const MAX_RESERVE_BYTES = 512 << 20;
 
-export function withReserve({ freeBytes, totalBytes }: DiskSpace): DiskStatus {
-  return { freeBytes, totalBytes, reserveBytes: Math.floor(Math.min(totalBytes * RESERVE_SHARE, MAX_RESERVE_BYTES)) };
+/** A larger state needs more room to change: for its write-ahead log, or because its next snapshot is larger. */
+const STATE_SHARE = 1 / 4;
+const MAX_VOLUME_SHARE = 1 / 10;
+
+/** Adds the reserve of a node whose state takes `stateBytes`. */
+export function withReserve({ freeBytes, totalBytes }: DiskSpace, stateBytes: number): DiskStatus {
+  const needed = Math.min(BASE_RESERVE_BYTES + stateBytes * STATE_SHARE, MAX_RESERVE_BYTES);
+  return { freeBytes, totalBytes, reserveBytes: Math.floor(Math.min(needed, totalBytes * MAX_VOLUME_SHARE)) };
 }
 
 /** Measures a storage's volume. Returns undefined if its size is unknown. */
-export function diskOf(storage: Pick<OpenStorage, "space">): DiskStatus | undefined {
+export function diskOf(storage: Pick<OpenStorage, "space">, stateBytes: number): DiskStatus | undefined {
   const space = storage.space?.() ?? null;
-  return space === null ? undefined : withReserve(space);
+  return space === null ? undefined : withReserve(space, stateBytes);
 }
 
 /** The bytes that a snapshot may take if the node cannot do without it. The rest of the reserve is for the log. */
@@ -29,7 +36,7 @@ export function openToRestore(storage: OpenStorage, at: EntryId, isDurable: bool
   const file = storage.openSnapshot(at);
   if (O.isNone(file) || !isDurable || storage.takeSnapshot === undefined) return file;
   // The state machine's own format may well be larger than the snapshot.
-  if (roomForSnapshot(diskOf(storage)) >= 2 * file.value.size) return file;
+  if (roomForSnapshot(diskOf(storage, file.value.size)) >= 2 * file.value.size) return file;
   file.value.close();
   return storage.takeSnapshot(at);
 }

@@ -12,6 +12,7 @@ import type { NodeContext } from "./engine.ts";
 import type { PeerProbes } from "./peer_probes.ts";
 import type { Persistence } from "./persistence.ts";
 import type { DiskStatus } from "./raft_node.ts";
+import type { Durability } from "./state_machine.ts";
 
 /** Writes resume only at this multiple of the reserve, because logs grow and shrink all the time. */
 const RESUME_FACTOR = 1.125;
@@ -22,7 +23,12 @@ const AMPLIFICATION = 2;
 /** A voter that has been silent for this long takes no writes, so its disk must not block them. */
 const MAX_SILENCE_MS = 5_000;
 
+/** An idle node measures its volume before another program that writes this fast could reach the reserve. */
+const FOREIGN_BYTES_PER_MS = 256 << 10;
+const MAX_SAMPLE_AGE_MS = 5_000;
+
 interface DiskWatchParts extends NodeContext {
+  readonly machine: { readonly durability?: Durability };
   readonly persistence: Persistence;
   readonly probes: PeerProbes;
 }
@@ -39,21 +45,37 @@ interface Sample {
 }
 
 export class DiskWatch {
-  /** This node's volume at the last tick, if its size is known. */
+  /** This node's volume at the last measurement, if its size is known. */
   own: DiskStatus | undefined;
+  /** The size of the latest snapshot. */
+  snapshotBytes = 0;
   /** The voters that are below their reserve. */
   full: readonly NodeId[] = [];
   readonly #parts: DiskWatchParts;
   #samples = new Map<NodeId, Sample>();
   /** The total size of the entries that this node has written to its log. */
   #writtenBytes = 0;
+  #measureAt = -Infinity;
   /** The voter that has the least room, and the value of `#writtenBytes` at which half of its reserve is gone. */
   #limit = { id: 0, writtenBytes: Infinity };
 
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
-    this.own = diskOf(parts.storage);
-    if (this.own !== undefined) this.#samples.set(parts.identity.id, this.#sample(this.own, undefined));
+    const own = this.measure();
+    if (own !== undefined) this.#samples.set(parts.identity.id, this.#sample(own, undefined));
+  }
+
+  /** Measures this node's volume now. */
+  measure(): DiskStatus | undefined {
+    const own = this.own = diskOf(this.#parts.storage, this.#stateBytes);
+    const room = own === undefined ? Infinity : own.freeBytes - own.reserveBytes;
+    this.#measureAt = this.#parts.clock.now() + Math.min(room / FOREIGN_BYTES_PER_MS, MAX_SAMPLE_AGE_MS);
+    return own;
+  }
+
+  /** The state is replicated, so its size also determines the peers' reserves. */
+  get #stateBytes(): number {
+    return this.#parts.machine.durability?.size?.() ?? this.snapshotBytes;
   }
 
   /** Whether this node is below its reserve. */
@@ -64,6 +86,7 @@ export class DiskWatch {
   /** Call with the size of the entries that are appended to the log. */
   written(bytes: number): void {
     this.#writtenBytes += bytes;
+    this.#measureAt = -Infinity;
   }
 
   /**
@@ -90,8 +113,8 @@ export class DiskWatch {
   }
 
   tick(): void {
-    const { engine: { node }, journal, logger, persistence, probes, storage } = this.#parts;
-    this.own = diskOf(storage);
+    const { clock, engine: { node }, journal, logger, persistence, probes } = this.#parts;
+    if (clock.now() >= this.#measureAt) this.measure();
     const before = this.#samples;
     this.#samples = new Map();
     this.#limit = { id: 0, writtenBytes: Infinity };
@@ -130,7 +153,7 @@ export class DiskWatch {
 
   #sample(space: DiskSpace, before: Sample | undefined): Sample {
     if (space === before?.space) return before;
-    const disk = withReserve(space);
+    const disk = withReserve(space, this.#stateBytes);
     const isFull = disk.freeBytes < disk.reserveBytes * (before?.isFull ? RESUME_FACTOR : 1);
     const { commit } = this.#parts.engine.node;
     return { space, disk, isFull, writtenBytes: this.#writtenBytes, commit, earlierCommit: before?.commit ?? 0 };

@@ -170,8 +170,11 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     );
     const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
     const probes = this.probes = new PeerProbes({ ...context, cluster, rpc });
-    const disk = this.disk = new DiskWatch({ ...context, persistence, probes });
-    const snapshots = this.snapshots = new MachineSnapshots({ ...context, applier, machine, network }, node.snapshot);
+    const disk = this.disk = new DiskWatch({ ...context, machine, persistence, probes });
+    const snapshots = this.snapshots = new MachineSnapshots(
+      { ...context, applier, disk, machine, network },
+      node.snapshot,
+    );
     this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
     const integrity = this.integrity = new Integrity({ ...context, applier, cluster, machine, network, snapshots });
 

@@ -129,7 +129,7 @@ export type StalledComponent = "disk" | "stateMachine";
 
 /** The volume that holds a node's data directory. */
 export interface DiskStatus extends DiskSpace {
-  /** The bytes that the node keeps free: a tenth of the volume, at most 512 MiB. */
+  /** The bytes that the node keeps free: 40 MiB and a quarter of its state, up to a tenth of the volume or 512 MiB. */
   readonly reserveBytes: number;
 }
 

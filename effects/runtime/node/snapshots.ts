@@ -22,14 +22,18 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Node } from "../../../core/node.ts";
 import { reasonOf } from "../problem.ts";
 import { StreamedSnapshot } from "../storage/snapshots/streamed_snapshot.ts";
-import { diskOf, roomForSnapshot } from "./disk_reserve.ts";
+import { roomForSnapshot } from "./disk_reserve.ts";
 import { type DiskWatch, formatMib } from "./disk_space.ts";
 
 interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly applier: Applier<Command, Reply, Query, Answer>;
+  readonly disk: DiskWatch;
   readonly network: PeerNetwork;
 }
+
+/** The key of an internal option of `backup`, for a caller that uses `prefetch` and so can do without a file. */
+export const MAY_STREAM: unique symbol = Symbol("raftfold.mayStream");
 
 /** The delay before retrying after the state machine failed to produce a snapshot. */
 const RETRY_DELAY_MS = 60_000;
@@ -61,8 +65,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   /** The earliest time for an automatic retry after a failed snapshot. */
   #retryAt = 0;
   readonly #sending = new Map<NodeId, EntryId>();
-  /** The size of the last snapshot, which avoids starting a file that cannot fit. */
-  #expectedBytes = 0;
+  /** The number of callers that wait for a file and cannot use a stream. */
+  #fileReaders = 0;
   /** Whether the last file failed for lack of space. */
   #lackedRoom = false;
   readonly #streams = new Map<StreamedSnapshot, OpenStream>();
@@ -78,6 +82,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   constructor(parts: SnapshotParts<Command, Reply, Query, Answer>, made: Option<Snapshot>) {
     this.#parts = parts;
     this.#latest = made;
+    if (O.isSome(made)) parts.disk.snapshotBytes = this.#storedBytes(made.value);
   }
 
   /** True unless a snapshot is in progress or has failed recently. */
@@ -120,10 +125,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Closes abandoned streams, and deletes a snapshot file that has become useless or takes up scarce space. */
   tick(): void {
-    const { applier, clock, engine: { node }, logger, machine: { durability }, storage } = this.#parts;
+    const { applier, clock, disk, engine: { node }, logger, machine: { durability }, storage } = this.#parts;
     const latest = durability === undefined || storage.dropSnapshots === undefined ? null : O.toNullable(this.#latest);
     if (latest === null && this.#streams.size === 0) return;
-    const { freeBytes = Infinity, reserveBytes = 0 } = diskOf(storage) ?? {};
+    const { freeBytes = Infinity, reserveBytes = 0 } = disk.own ?? {};
     for (const [stream, open] of this.#streams) {
       const isIdle = stream.progress === open.progress && clock.now() - open.progressAt > MAX_STREAM_IDLE_MS;
       const fillsDisk = freeBytes < Math.min(reserveBytes / 4, open.freeAtStart / 2);
@@ -142,8 +147,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     }
     if (latest === null || this.isMaking || applier.isRestoring || this.#sending.size > 0) return;
     // The file is a second copy of the state, but it can be restored only while the log continues from it.
-    const isWanted = latest.index >= node.log.snapshot.index && freeBytes >= 2 * reserveBytes && this.#isStored(latest);
-    if (isWanted || applier.corruption !== null) return;
+    const isWanted = latest.index >= node.log.snapshot.index && freeBytes >= 2 * reserveBytes;
+    if (isWanted && this.#storedBytes(latest) > 0 || applier.corruption !== null) return;
     this.#latest = O.none;
     this.compactedTo(node.log.snapshot.index);
     this.#drop(latest.index).catch((error) => this.failed(error));
@@ -170,7 +175,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     size: number,
     { isRepair, beforeFinish }: { readonly isRepair: boolean; readonly beforeFinish: () => Promise<void> },
   ): Either<string, SnapshotReceiver> {
-    const { engine, identity, journal, machine, storage } = this.#parts;
+    const { disk, engine, identity, journal, machine, storage } = this.#parts;
     const failed = (error: unknown): never => {
       if (!isDiskFull(error)) engine.stop(stopReason(error, "Failed"));
       throw error;
@@ -185,7 +190,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const receiver = guarded(() => storage.receiveSnapshot(from, at, size, isRepair));
     guarded(() => this.#removeOthers()); // Abandoned transfers may be in the way.
     const needed = size * (machine.durability === undefined ? 1 : 1 + RESTORE_OVERHEAD) - receiver.offset;
-    if (needed > roomForSnapshot(diskOf(storage))) {
+    if (needed > roomForSnapshot(disk.measure())) {
       receiver.pause();
       const what =
         "its disk has no room for the snapshot that it needs. Enlarge its volume, or replace it with an empty node";
@@ -271,6 +276,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   /** Call when a leader's snapshot has replaced the log. */
   restored(snapshot: Snapshot): void {
     this.#latest = O.some(snapshot);
+    this.#parts.disk.snapshotBytes = this.#storedBytes(snapshot);
     this.#offered = true;
     this.#removeOthers();
     this.#parts.events.emit({ type: "SnapshotRestored", index: snapshot.index });
@@ -300,6 +306,12 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const made = await this.make();
     if (O.isSome(made)) return this.#parts.storage.openSnapshot(made.value);
     return this.#lackedRoom ? O.fromNullable(await this.#stream()) : O.none;
+  }
+
+  /** Like `file`, for a reader that may not call `prefetch`. It gets a stream only if a file cannot fit at all. */
+  async seekableFile(): Promise<Option<SnapshotFile>> {
+    this.#fileReaders++;
+    return await this.file().finally(() => this.#fileReaders--);
   }
 
   /** Opens a snapshot that includes `index`, taking a new one if necessary. */
@@ -359,15 +371,15 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   }
 
   async #makeNow(): Promise<Option<Snapshot>> {
-    const { applier, clock, events, logger, signal } = this.#parts;
+    const { applier, clock, disk, events, logger, signal } = this.#parts;
     const snapshot = applier.corruption === null ? this.#describeState() : null;
     if (snapshot === null) return O.none;
     const { index } = snapshot;
     const latest = O.toNullable(this.#latest);
-    if (latest?.index === index && this.#isStored(latest)) return this.#offer(latest);
+    if (latest?.index === index && this.#storedBytes(latest) > 0) return this.#offer(latest);
     const began = clock.now();
     try {
-      const size = this.#expectedBytes = await this.#write(() => this.#parts.storage.createSnapshot(snapshot));
+      const size = disk.snapshotBytes = await this.#write(() => this.#parts.storage.createSnapshot(snapshot));
       this.#lackedRoom = false;
       this.counters.snapshotsMade++;
       logger.log("info", "A snapshot was made", { index, bytes: size, ms: Math.round(clock.now() - began) });
@@ -380,7 +392,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       if (signal.aborted || applier.suspendIfCorrupt(error)) return O.none;
       const fields = { index, error: String(error) };
       if (this.#lackedRoom) {
-        logger.log("warn", "The disk has no room for a snapshot file", { index, ...diskOf(this.#parts.storage) });
+        logger.log("warn", "The disk has no room for a snapshot file", { index, ...disk.own });
         this.#retryAt = clock.now() + NO_ROOM_DELAY_MS;
       } else if (error instanceof StorageFailure) {
         logger.log("error", "A snapshot could not be made", fields);
@@ -395,8 +407,9 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Writes the current state to a file and resolves with its size. A file that fails is deleted. */
   async #write(create: () => SnapshotWriter): Promise<number> {
-    // Only a durable state machine can afford a wrong guess, because its log is compacted without a snapshot.
-    if (this.#parts.machine.durability !== undefined) this.#checkRoom(this.#expectedBytes, this.#expectedBytes);
+    const { snapshotBytes } = this.#parts.disk;
+    // The last size avoids starting a file that cannot fit, but it may be outdated.
+    if (this.#isFileOptional) this.#checkRoom(snapshotBytes, snapshotBytes);
     const writer = create();
     try {
       let [size, checked] = [0, 0];
@@ -412,19 +425,24 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     }
   }
 
+  /** A durable state machine's log is compacted without a snapshot. */
+  get #isFileOptional(): boolean {
+    return this.#parts.machine.durability !== undefined && this.#fileReaders === 0;
+  }
+
   /** Throws unless `bytes` more fit on the disk, for a file that then has `size` bytes. */
   #checkRoom(bytes: number, size: number): void {
-    const disk = diskOf(this.#parts.storage);
+    const disk = this.#parts.disk.measure();
     if (disk === undefined) return;
     // A large file that the node can do without must stay clear of the reserve, or it would block writes.
-    const isOptional = this.#parts.machine.durability !== undefined && size > disk.reserveBytes / 16;
+    const isOptional = this.#isFileOptional && size > disk.reserveBytes / 16;
     if (bytes <= (isOptional ? disk.freeBytes - 2 * disk.reserveBytes : roomForSnapshot(disk))) return;
     throw new StorageFailure({ type: "DiskFull", path: "", message: "The disk has no room for the snapshot." });
   }
 
   /** Opens a stream of the current state. Resolves with null if that fails. */
   async #stream(): Promise<StreamedSnapshot | null> {
-    const { applier, clock, logger, signal, storage } = this.#parts;
+    const { applier, clock, disk, logger, signal } = this.#parts;
     try {
       const stream = await this.#atRest(async () => {
         const snapshot = applier.corruption === null ? this.#describeState() : null;
@@ -432,8 +450,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       });
       if (stream === null) return null;
       if (signal.aborted) stream.close();
-      this.#expectedBytes = stream.size;
-      this.#streams.set(stream, { progress: 0, progressAt: clock.now(), freeAtStart: diskOf(storage)?.freeBytes ?? 0 });
+      disk.snapshotBytes = stream.size;
+      this.#streams.set(stream, { progress: 0, progressAt: clock.now(), freeAtStart: disk.measure()?.freeBytes ?? 0 });
       logger.log("info", "A snapshot is streamed without a file", { index: stream.snapshot.index, bytes: stream.size });
       return stream;
     } catch (error) {
@@ -456,11 +474,11 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     this.compactedTo(this.#parts.engine.node.log.snapshot.index);
   }
 
-  /** False if restoring the snapshot has deleted its file. */
-  #isStored(at: EntryId): boolean {
+  /** The size of a snapshot's file, or 0 if restoring the snapshot has deleted it. */
+  #storedBytes(at: EntryId): number {
     const file = O.toNullable(this.#parts.storage.openSnapshot(at));
     file?.close();
-    return file !== null;
+    return file?.size ?? 0;
   }
 
   #offer(snapshot: Snapshot): Option<Snapshot> {
@@ -550,7 +568,8 @@ export class Compaction<Command, Reply, Query, Answer> {
   /** A snapshot transfer can postpone compaction, and the disk can fill up, without any entry being applied. */
   tick(): void {
     this.#compactIfDue();
-    if (!this.#parts.disk.isLow || this.#isFreeingSpace) return;
+    const { freeBytes = 0, reserveBytes = 0 } = this.#parts.disk.own ?? {};
+    if (freeBytes >= 2 * reserveBytes || this.#isFreeingSpace) return;
     this.#isFreeingSpace = true;
     this.#freeSpace().catch((error) => this.#parts.snapshots.failed(error)).finally(() => this.#isFreeingSpace = false);
   }
@@ -585,18 +604,18 @@ export class Compaction<Command, Reply, Query, Answer> {
   }
 
   /**
-   * Compacts a nearly full disk's log regardless of the thresholds. A member that needed a snapshot would probably have
-   * no room for it either, so its entries are kept until half of the reserve is gone.
+   * Compacts the log regardless of the thresholds, before it grows into the reserve. A member that needed a snapshot
+   * would probably have no room for it either, so its entries are kept until half of the reserve is gone.
    */
   async #freeSpace(): Promise<void> {
-    const { applier, disk: { own }, engine, machine, snapshots } = this.#parts;
+    const { applier, disk: { isLow, own }, engine, machine, snapshots } = this.#parts;
     if (own === undefined || applier.corruption !== null || (machine.durability === undefined && !snapshots.isReady)) {
       return;
     }
     const compacted = (): number => Math.max(engine.node.log.snapshot.index, this.#compacted);
     const limit = Math.min(applier.index, own.freeBytes < own.reserveBytes / 2 ? Infinity : this.#appliedByPeers());
     const entryBytes = ENTRY_OVERHEAD_BYTES + this.#bytes / Math.max(1, applier.index - compacted());
-    if ((limit - compacted()) * entryBytes < own.reserveBytes / 16) return;
+    if ((limit - compacted()) * entryBytes < own.reserveBytes / (isLow ? 16 : 2)) return;
     const covered = Math.min(await this.#makeDurable(), engine.node.applied);
     if (Math.min(limit, covered) > compacted()) this.#discard(Math.min(limit, covered), covered);
   }

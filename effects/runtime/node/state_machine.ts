@@ -185,6 +185,8 @@ export interface Durability {
   durable(): number;
   /** Makes all applied batches durable without blocking the event loop, and resolves with the durable index. */
   sync(): Promise<number>;
+  /** Returns the bytes that the state takes on disk, which size the node's disk reserve. Default: the last snapshot's. */
+  size?(): number;
 }
 
 /**

@@ -2,6 +2,27 @@
 import { statfsSync } from "node:fs";
 import type { DiskSpace } from "../disk/disk.ts";
 
+const FUSE_TYPE = 0x65735546;
+const [VIRTIOFS_TRANSFER_BYTES, VIRTIOFS_BLOCK_BYTES] = [1 << 20, 4_096];
+
+interface VolumeFigures {
+  readonly type: number;
+  readonly blocks: number;
+  readonly bavail: number;
+  /** The preferred size of a transfer, which is usually also the size of a block. */
+  readonly bsize: number;
+  /** The size of a block. Older runtimes do not report it. */
+  readonly frsize?: number;
+}
+
+/** Converts the result of `statfs` to bytes. Returns null if the figures contradict each other. */
+export function spaceOf({ bavail, blocks, bsize, frsize, type }: VolumeFigures): DiskSpace | null {
+  const unit = frsize || (type === FUSE_TYPE && bsize === VIRTIOFS_TRANSFER_BYTES ? VIRTIOFS_BLOCK_BYTES : bsize);
+  // BSD counts below zero when root has used its reserved blocks, which reads as a huge unsigned number.
+  const free = bavail < 0 || bavail >= 2 ** 63 ? 0 : bavail;
+  return blocks * unit > 0 && free <= blocks ? { freeBytes: free * unit, totalBytes: blocks * unit } : null;
+}
+
 /** Measures the volume that holds `path`. Returns null if the platform or a missing permission hides it. */
 export function volumeSpace(path: string): DiskSpace | null {
   // The query must not trigger a permission prompt.
@@ -9,8 +30,7 @@ export function volumeSpace(path: string): DiskSpace | null {
     return null;
   }
   try {
-    const { bavail, blocks, bsize } = statfsSync(path);
-    return blocks > 0 ? { freeBytes: bavail * bsize, totalBytes: blocks * bsize } : null;
+    return spaceOf(statfsSync(path));
   } catch {
     return null;
   }

@@ -1,3 +1,4 @@
+import { MAY_STREAM } from "../../../effects/runtime/node/snapshots.ts";
 import { assertEquals, assertGreater, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { assertProblem, connect, serverTest } from "./client.ts";
@@ -15,7 +16,7 @@ serverTest("/backup streams the snapshot file unchanged and closes it", async ({
     assertEquals(await response.bytes(), bytes);
     assertEquals(node.file.closed, 1);
   }
-  assertEquals(node.asked[0], { type: "backup", options: { timeoutMs: 50 } });
+  assertEquals(node.asked[0], { type: "backup", options: { timeoutMs: 50, [MAY_STREAM]: true } });
 });
 
 serverTest("a truncated snapshot file fails the download", async ({ ask, node }) => {

@@ -4,6 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { openBackup } from "../../../effects/runtime/backup/backup_file.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { Restored } from "../../../effects/runtime/node/state_machine.ts";
+import { spaceOf } from "../../../effects/runtime/platform/volume.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../either.ts";
@@ -76,6 +77,13 @@ describe("a cluster on small disks", () => {
     for (const [i, capacity] of capacities.entries()) await start(i + 1, capacity);
     right(await add(0));
     await cluster.waitFor(cluster.node(1).transferLeadership(1));
+  }
+
+  async function setUpLarge(freeBytes: () => number): Promise<void> {
+    const disk = { ...memoryDisk(), space: () => ({ freeBytes: freeBytes(), totalBytes: 2 ** 38 }) };
+    [cluster, disks, machines] = [new Cluster(1), [disk, disk], []];
+    await start(1);
+    right(await add(0));
   }
 
   const add = (by: number, id = 1) => cluster.waitFor(cluster.node(id).propose(by));
@@ -164,6 +172,37 @@ describe("a cluster on small disks", () => {
     ]);
   });
 
+  it("writes a backup file whenever it fits, so that a program can read it without prefetch", async () => {
+    await setUp(CAPACITY);
+    right(await add(9));
+    const file = right(await cluster.waitFor(cluster.node(1).backup()));
+    await cluster.clock.advance(500);
+    assertEquals([file.read(new Uint8Array(10), file.size - 10), file.read(new Uint8Array(10), 0)], [10, 10]);
+    file.close();
+  });
+
+  it("sizes the reserve by the state, so that a small program works with 100 MiB free on a large volume", async () => {
+    await setUpLarge(() => 100 << 20);
+    right(await add(1));
+    assertEquals(cluster.node(1).status().disk?.reserveBytes, 40 << 20);
+    Object.assign(machines[1].durability, { size: () => 400 << 20 });
+    await cluster.clock.advance(500);
+    assertEquals([cluster.node(1).status().disk?.reserveBytes, E.isLeft(await add(1))], [140 << 20, true]);
+  });
+
+  it("rarely measures an idle volume, but does so after each write", async () => {
+    let [measurements, freeBytes] = [0, 2 ** 36];
+    await setUpLarge(() => (measurements++, freeBytes));
+    await cluster.clock.advance(500);
+    measurements = 0;
+    await cluster.clock.advance(10_500);
+    assertEquals(measurements, 2);
+    freeBytes = 1 << 20;
+    right(await add(0));
+    await cluster.clock.advance(200);
+    assertEquals(cluster.node(1).status().diskFull, [1]);
+  });
+
   it("closes a stream that nobody reads", async () => {
     await setUp(CAPACITY);
     right(await add(16));
@@ -213,4 +252,13 @@ describe("a cluster on small disks", () => {
     disks[2].resize(3 * CAPACITY);
     await cluster.counts(2, 16);
   });
+});
+
+Deno.test("statfs figures are counted in blocks, and ignored if they are impossible", () => {
+  const virtiofs = { type: 0x65735546, blocks: 100, bavail: 10, bsize: 1 << 20 };
+  const real = { freeBytes: 40_960, totalBytes: 409_600 };
+  assertEquals([spaceOf({ ...virtiofs, type: 1, frsize: 4_096 }), spaceOf(virtiofs)], [real, real]);
+  assertEquals(spaceOf({ ...virtiofs, type: 0x6969 })?.freeBytes, 10 << 20);
+  assertEquals(spaceOf({ ...virtiofs, bavail: 2 ** 64 - 4_096 })?.freeBytes, 0);
+  assertEquals([spaceOf({ ...virtiofs, bavail: 101 }), spaceOf({ ...virtiofs, blocks: 0, bavail: 0 })], [null, null]);
 });

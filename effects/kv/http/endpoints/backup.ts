@@ -8,11 +8,13 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { parseQuery } from "../../../runtime/http/query_string.ts";
 import { streamReply } from "../../../runtime/http/reply.ts";
 import { readOptions } from "../../../runtime/http/request_options.ts";
+import { MAY_STREAM } from "../../../runtime/node/snapshots.ts";
 import type { SnapshotFile } from "../../../runtime/storage/storage.ts";
 import { callNode } from "../call_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 
 const CHUNK_BYTES = 262_144;
+const STREAMED = { [MAY_STREAM]: true };
 
 export function getBackup(call: Call): HttpResult {
   return pipe(
@@ -21,7 +23,12 @@ export function getBackup(call: Call): HttpResult {
     E.match(TE.left, ({ timeoutMs }) =>
       call.request.method === "HEAD" // skip the snapshot, so HEAD has no Content-Length
         ? TE.right(streamReply(new ReadableStream({ start: (controller) => controller.close() }), {}))
-        : callNode(call, "read", (node) => node.backup({ timeoutMs }), (file) => E.right(fileReply(file)))),
+        : callNode(
+          call,
+          "read",
+          (node) => node.backup({ timeoutMs, ...STREAMED }),
+          (file) => E.right(fileReply(file)),
+        )),
   );
 }
 

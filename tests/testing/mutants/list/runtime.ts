@@ -150,8 +150,8 @@ export const RUNTIME: readonly Mutant[] = [
     replace: 'if (why !== "" || ',
     also: [{
       file: "effects/runtime/node/snapshots.ts",
-      find: "if (!this.#parts.disk.isLow || ",
-      replace: "if (this.#parts.disk.own !== null || ",
+      find: "if (freeBytes >= 2 * reserveBytes || ",
+      replace: "if (freeBytes >= 0 * reserveBytes || ",
     }],
     description: "A nearly full disk neither rejects writes nor has its log compacted, so its node stops.",
     detector: only({}, {
