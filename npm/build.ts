@@ -5,13 +5,14 @@ import { withPlainImports } from "../effects/replay/viewer/bundle.ts";
 
 const ROOT = new URL("../", import.meta.url);
 const DIST = new URL("dist/", ROOT);
-const SOURCES = ["core/", "effects/", "npm/", "deno.json", "import_map.json", "mod.ts"];
+const SOURCES = ["core/", "effects/", "npm/", "deno.json", "deno.lock", "import_map.json", "mod.ts"];
 /** The entry points of processes and workers. */
 const PROGRAMS = {
   cli: "effects/cli.ts",
   sqlite_worker: "effects/kv/store/sqlite/sqlite_worker.ts",
   seed_worker: "effects/testing/sim/batch/seed_worker.ts",
 };
+const BUNDLE = ["bundle", "--lock", "--frozen", "--quiet", "--output"];
 /** Written last, so that a failed or interrupted build is never mistaken for a current one. */
 const STAMP = new URL(".built", DIST);
 
@@ -32,7 +33,7 @@ async function build(): Promise<void> {
   await rewrite(DIST, (text) => text.replace(/(new URL\("[^"]+)\.ts(", import\.meta\.url\))/g, "$1.js$2"));
 
   for (const [name, source] of Object.entries(PROGRAMS)) {
-    await run(Deno.execPath(), "bundle", "--quiet", "--output", `dist/command/${name}.js`, source);
+    await run(Deno.execPath(), ...BUNDLE, `dist/command/${name}.js`, source);
   }
   // The bundles share one directory, so their relative URLs change.
   await rewrite(
@@ -48,7 +49,7 @@ async function build(): Promise<void> {
       .replaceAll(/deno (task|run -A effects\/cli\.ts)/g, "raftfold"));
   // Bundling pins the Lua interpreter, whose behavior is part of the log format.
   const lua = "effects/kv/lua/fengari_modules";
-  await run(Deno.execPath(), "bundle", "--quiet", "--output", `dist/${lua}.js`, `${lua}.ts`);
+  await run(Deno.execPath(), ...BUNDLE, `dist/${lua}.js`, `${lua}.ts`);
   await Deno.writeTextFile(STAMP, "");
 }
 

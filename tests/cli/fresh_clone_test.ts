@@ -22,7 +22,7 @@ longTest(
         copyAll(`${denoFolder()}/${registry}/${name}`, `${clone}/cache/${registry}/${name}`);
       }
 
-      // Any other package would have to come from the network, which these commands may not use.
+      // Any other package would have to come from the network, which the node may not use.
       const run = (command: string, ...args: readonly string[]): NodeProcess =>
         new NodeProcess({
           command: ["env", "-C", clone, `DENO_DIR=${clone}/cache`, Deno.execPath(), ...cachedOnly(command), ...args],
@@ -40,11 +40,13 @@ longTest(
         "127.0.0.1:0",
       ];
       const node = run(project.tasks.start.replace(/ start$/, ""), ...serve, "--data", `${clone}/1`);
-      const beside = run(project.tasks.explain, "--help");
+      const beside = run("task explain", "--help");
       try {
         assertEquals(await beside.exited, { code: 0, signal: null });
         assertEquals(E.isRight(await node.ready), true, Deno.readTextFileSync(`${clone}/serve.log`));
         assertEquals(exists(`${clone}/node_modules`), false, "commands would wait for each other to fill it");
+        const cached = [...Deno.readDirSync(`${clone}/cache/${registry}`)].map(({ name }) => name);
+        assertEquals(cached.sort(), NEEDED.toSorted(), "the task downloaded packages that it does not need");
       } finally {
         await node.kill();
       }

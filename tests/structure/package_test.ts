@@ -1,5 +1,5 @@
 /** The npm and JSR packages must match. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import imports from "../../import_map.json" with { type: "json" };
 import project from "../../deno.json" with { type: "json" };
 import npm from "../../package.json" with { type: "json" };
@@ -50,9 +50,11 @@ testsThatNeed("read", "write", "run")("the output of an interrupted npm build is
   }
 });
 
-Deno.test("every command uses the frozen lock file", () => {
-  assertEquals(project.lock, { frozen: true });
-  assertEquals(Object.values(project.tasks).filter((task) => /--(no-)?lock/.test(task)), []);
+// `deno task` downloads every package of a lock file that deno.json names, including those of the tests.
+Deno.test("each task names the frozen lock file itself, and other commands resolve versions as of a fixed date", () => {
+  assertEquals(project.lock, false);
+  assertEquals(Object.values(project.tasks).filter((task) => /\bdeno (?!task |\w+ --lock --frozen )/.test(task)), []);
+  assertMatch(project.minimumDependencyAge, /^\d{4}-\d\d-\d\d$/);
 });
 
 // A project that links a clone installs every package that the import map names, in its scopes too.
