@@ -1,26 +1,25 @@
 // The replicated log (§5.3), as a persistent data structure.
 //
-// Entries are stored in fixed-size chunks. The spine holds the full chunks. The tail is an append-only array shared
-// between versions of the log, each of which knows its own last index. A version that ends at the end of the tail
-// appends in place; any other version copies the tail first. Appends and lookups take constant time, and old versions
-// stay valid.
+// Entries are stored in chunks of 16, and full chunks in blocks of 256. No array is written once it is part of a log:
+// an append copies the unfinished chunk, and each 16th entry also copies the last block and the list of blocks. With a
+// million entries, that is about 30 words for each entry. A lookup takes three steps, and versions share the rest.
 import { type Entry, type EntryId, NO_ENTRIES, ORIGIN } from "./entry.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-const CHUNK_BITS = 10;
-const CHUNK = 1 << CHUNK_BITS;
-const MASK = CHUNK - 1;
+const CHUNK_SIZE = 16;
+const BLOCK_SIZE = 256;
 
-/** Storage shared between versions until a chunk fills up or the log is truncated or compacted. */
-interface Chunks {
+type Chunk = readonly Entry[];
+type Blocks = readonly (readonly Chunk[])[];
+
+/** The part of a log that changes only when a chunk fills up, or when the log is truncated or compacted. */
+interface Body {
   /** The position just before the first entry. */
   readonly snapshot: EntryId;
-  /** The index of the first slot of the first chunk. */
+  /** The index of slot 0, the start of the first block. */
   readonly base: number;
   /** The full chunks. */
-  readonly spine: readonly (readonly Entry[])[];
-  /** The last chunk. Slots after a version's last index belong to other versions. */
-  readonly tail: Entry[];
+  readonly blocks: Blocks;
 }
 
 /**
@@ -31,7 +30,9 @@ interface Chunks {
  */
 export class Log {
   private constructor(
-    private readonly chunks: Chunks,
+    private readonly body: Body,
+    /** The entries after the last full chunk. */
+    private readonly tail: Chunk,
     /** The index of the last entry, or of the snapshot if the log is empty. */
     readonly lastIndex: number,
     private readonly lastTerm: number,
@@ -41,8 +42,8 @@ export class Log {
 
   /** An empty log that starts after `snapshot`. */
   static after(snapshot: EntryId = ORIGIN): Log {
-    const chunks = { snapshot, base: snapshot.index + 1, spine: [], tail: [] };
-    return new Log(chunks, snapshot.index, snapshot.term, NO_ENTRIES);
+    const body = { snapshot, base: snapshot.index + 1, blocks: [] };
+    return new Log(body, NO_ENTRIES, snapshot.index, snapshot.term, NO_ENTRIES);
   }
 
   /** A log of `entries`, which follow `snapshot` without gaps. */
@@ -52,7 +53,7 @@ export class Log {
 
   /** The index and term of the last compacted entry (§7). */
   get snapshot(): EntryId {
-    return this.chunks.snapshot;
+    return this.body.snapshot;
   }
 
   /** The index and term of the last entry, or of the snapshot if the log is empty. */
@@ -100,8 +101,8 @@ export class Log {
 
   /** The entry at `index`, which must be between `first` and `lastIndex`. */
   at(index: number): Entry {
-    const slot = index - this.chunks.base;
-    return chunkAt(this.chunks, slot)[slot & MASK];
+    const slot = index - this.body.base;
+    return (fullChunk(this.body.blocks, slot) ?? this.tail)[slot % CHUNK_SIZE];
   }
 
   /** The entries from `from` to `to`, inclusive. Both must be in the log. */
@@ -109,14 +110,8 @@ export class Log {
     if (from > to) return NO_ENTRIES;
     const { written } = this;
     if (written.length === to - from + 1 && written[0].index === from) return written;
-    if (from === to) return [this.at(from)];
-    const first = from - this.chunks.base;
-    const last = to - this.chunks.base;
-    if (first >> CHUNK_BITS === last >> CHUNK_BITS) {
-      return chunkAt(this.chunks, first).slice(first & MASK, (last & MASK) + 1);
-    }
-    const entries = [this.at(from)];
-    for (let index = from + 1; index <= to; index++) entries.push(this.at(index));
+    const entries = new Array<Entry>(to - from + 1);
+    for (let index = from; index <= to; index++) entries[index - from] = this.at(index);
     return entries;
   }
 
@@ -150,31 +145,18 @@ export class Log {
   /** Appends consecutive entries, first truncating any existing entries from their first index on. */
   append(entries: readonly Entry[]): Log {
     if (entries.length === 0) return this;
-    const { base } = this.chunks;
-    let { spine, tail } = this.chunks;
+    const { snapshot, base } = this.body;
     const slot = entries[0].index - base;
-    const chunk = slot >> CHUNK_BITS;
-    let length = slot & MASK;
-    if (chunk < spine.length) { // truncation inside a full chunk
-      tail = spine[chunk].slice(0, length);
-      spine = spine.slice(0, chunk);
-    } else if (chunk > spine.length) { // the tail is full
-      spine = [...spine, tail];
-      tail = [];
-    } else if (tail.length !== length) { // another version has appended to the tail, or this is a truncation
-      tail = tail.slice(0, length);
+    const truncated = fullChunk(this.body.blocks, slot);
+    let blocks = truncated === undefined ? this.body.blocks : chunksBefore(this.body.blocks, slot);
+    let tail = join(truncated ?? this.tail, slot % CHUNK_SIZE, entries);
+    if (tail.length >= CHUNK_SIZE) {
+      const full = tail.length - tail.length % CHUNK_SIZE;
+      for (let at = 0; at < full; at += CHUNK_SIZE) blocks = withChunk(blocks, tail.slice(at, at + CHUNK_SIZE));
+      tail = tail.slice(full);
     }
-    for (let i = 0; i < entries.length; i++) {
-      if (length === CHUNK) {
-        spine = [...spine, tail];
-        tail = [];
-        length = 0;
-      }
-      tail[length++] = entries[i];
-    }
-    const chunks = tail === this.chunks.tail ? this.chunks : { snapshot: this.chunks.snapshot, base, spine, tail };
     const { index, term } = entries[entries.length - 1];
-    return new Log(chunks, index, term, entries);
+    return new Log(blocks === this.body.blocks ? this.body : { snapshot, base, blocks }, tail, index, term, entries);
   }
 
   /** Discards the entries up to `index`, inclusive (§7). Requires `knows(index)`. */
@@ -182,14 +164,17 @@ export class Log {
     if (index <= this.snapshot.index) return this;
     const snapshot: EntryId = { index, term: this.termAt(index) };
     if (index === this.lastIndex) return Log.after(snapshot);
-    const { base, spine, tail } = this.chunks;
-    const gone = (index + 1 - base) >> CHUNK_BITS;
-    const [head, ...rest] = [...spine.slice(gone), tail];
-    // Overwrite the discarded slots of the first chunk, which would otherwise keep their entries' data alive.
-    const first = head.slice().fill(this.at(index + 1), 0, (index + 1 - base) & MASK);
-    const kept = rest.length === 0 ? { spine: [], tail: first } : { spine: [first, ...rest.slice(0, -1)], tail };
-    const chunks = { snapshot, base: base + (gone << CHUNK_BITS), spine: kept.spine, tail: kept.tail };
-    return new Log(chunks, this.lastIndex, this.lastTerm, NO_ENTRIES);
+    const gone = blockOf(index + 1 - this.body.base);
+    const base = this.body.base + gone * BLOCK_SIZE * CHUNK_SIZE;
+    // The first block keeps its slots. Its discarded entries are replaced, or they would keep their data alive.
+    const first = this.at(index + 1);
+    const release = (chunk: Chunk): Chunk => {
+      if (chunk.length === 0 || chunk[0].index > index + 1) return chunk;
+      const isDiscarded = chunk[chunk.length - 1].index <= index;
+      return isDiscarded ? NO_ENTRIES : chunk.map((entry) => entry.index > index ? entry : first);
+    };
+    const blocks = this.body.blocks.slice(gone).map((block, i) => i === 0 ? block.map(release) : block);
+    return new Log({ snapshot, base, blocks }, release(this.tail), this.lastIndex, this.lastTerm, NO_ENTRIES);
   }
 
   /** An empty log that starts after a received snapshot (§7). */
@@ -198,8 +183,38 @@ export class Log {
   }
 }
 
-/** The chunk that contains `slot`, an offset from `base`. */
-function chunkAt({ spine, tail }: Chunks, slot: number): readonly Entry[] {
-  const chunk = slot >> CHUNK_BITS;
-  return chunk < spine.length ? spine[chunk] : tail;
+/** The number of the block that contains `slot`, an offset from `base`. */
+function blockOf(slot: number): number {
+  return Math.floor(slot / (BLOCK_SIZE * CHUNK_SIZE));
+}
+
+/** The position within its block of the chunk that contains `slot`. */
+function chunkOf(slot: number): number {
+  return Math.floor(slot / CHUNK_SIZE) % BLOCK_SIZE;
+}
+
+/** The chunk that contains `slot`, unless the slot is in the tail. */
+function fullChunk(blocks: Blocks, slot: number): Chunk | undefined {
+  return blocks[blockOf(slot)]?.[chunkOf(slot)];
+}
+
+/** The chunks before the one that contains `slot`. */
+function chunksBefore(blocks: Blocks, slot: number): Blocks {
+  const whole = blocks.slice(0, blockOf(slot));
+  return chunkOf(slot) === 0 ? whole : [...whole, blocks[blockOf(slot)].slice(0, chunkOf(slot))];
+}
+
+function withChunk(blocks: Blocks, chunk: Chunk): Blocks {
+  const last = blocks.at(-1);
+  return last === undefined || last.length === BLOCK_SIZE
+    ? [...blocks, [chunk]]
+    : blocks.with(-1, last.concat([chunk]));
+}
+
+/** The first `length` entries of `chunk`, followed by `entries`. A loop is several times faster than `concat` here. */
+function join(chunk: Chunk, length: number, entries: readonly Entry[]): Chunk {
+  const joined = new Array<Entry>(length + entries.length);
+  for (let i = 0; i < length; i++) joined[i] = chunk[i];
+  for (let i = 0; i < entries.length; i++) joined[length + i] = entries[i];
+  return joined;
 }

@@ -1,12 +1,14 @@
 // Tests the log against an array model, under appends, truncations, compactions and forks.
-import { assertEquals, assertStrictEquals } from "@std/assert";
+import { assertEquals, assertLess, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { type Entry, entryAt, type EntryId, Log, NO_MEMBERS, ORIGIN, proposal } from "../../core/mod.ts";
 import { times } from "../long.ts";
+import { deepFreeze } from "./properties/freeze.ts";
 
-/** The log's chunk size. Edge cases occur near its multiples. */
-const CHUNK = 1024;
+/** The entries in a chunk and in a block of the log. Edge cases occur near their multiples. */
+const CHUNK = 16;
+const BLOCK = 4096;
 
 interface Model {
   readonly snapshot: EntryId;
@@ -37,7 +39,7 @@ const operations: fc.Arbitrary<Operation> = fc.oneof(
     arbitrary: fc.record({
       type: fc.constant("append" as const),
       of: fc.nat({ max: 30 }),
-      back: fc.oneof(fc.constant(0), fc.nat({ max: 4 }), fc.nat({ max: 1100 })),
+      back: fc.oneof(fc.constant(0), fc.nat({ max: 4 }), fc.nat({ max: 3 * CHUNK }), fc.nat({ max: 1100 })),
       count: fc.oneof({ weight: 9, arbitrary: fc.integer({ min: 1, max: 4 }) }, {
         weight: 1,
         arbitrary: fc.integer({ min: CHUNK - 2, max: 2 * CHUNK + 2 }),
@@ -50,7 +52,7 @@ const operations: fc.Arbitrary<Operation> = fc.oneof(
     arbitrary: fc.record({
       type: fc.constant("compact" as const),
       of: fc.nat({ max: 30 }),
-      ahead: fc.oneof(fc.nat({ max: 4 }), fc.nat({ max: 1100 })),
+      ahead: fc.oneof(fc.nat({ max: 4 }), fc.nat({ max: 1100 }), fc.integer({ min: BLOCK - 2, max: BLOCK + 2 })),
     }),
   },
   {
@@ -66,7 +68,7 @@ describe("Log", () => {
       fc.assert(
         fc.property(
           fc.constantFrom(0, 7),
-          fc.constantFrom(0, 3, CHUNK - 2, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK),
+          fc.constantFrom(0, 3, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 1024, BLOCK - 1, BLOCK, BLOCK + CHUNK + 1),
           fc.array(operations, { maxLength: 25 }),
           (snapshotIndex, count, list) => {
             const snapshot = { index: snapshotIndex, term: snapshotIndex === 0 ? 0 : 1 };
@@ -76,10 +78,33 @@ describe("Log", () => {
             for (const version of versions) assertAgrees(version);
           },
         ),
-        { seed: 1, numRuns: times(400) },
+        { seed: 1, numRuns: times(400, 25) },
       );
     },
   );
+
+  it("no longer refers to the entries that it has compacted", () => {
+    const log = Log.of(ORIGIN, entriesFrom(1, BLOCK + 3 * CHUNK + 5, 1));
+    for (const index of [1, CHUNK, CHUNK + 1, BLOCK - 1, BLOCK, BLOCK + CHUNK + 1, log.lastIndex - 2]) {
+      const kept = entriesIn(log.compact(index - 1).compact(index)).map((entry) => entry.index);
+      assertEquals([Math.min(...kept), new Set(kept).size], [index + 1, log.lastIndex - index]);
+    }
+  });
+
+  it("copies a bounded amount for each append to a million entries", () => {
+    const [entry] = entriesFrom(1, 1, 1);
+    let log = Log.of(ORIGIN, new Array<Entry>(1_000_000).fill(entry).with(-1, { ...entry, index: 1_000_000 }));
+    const known = new Set<unknown>();
+    const newWords = (value: unknown): number => {
+      if (typeof value !== "object" || value === null || "data" in value || known.has(value)) return 0;
+      known.add(value);
+      return Object.values(value).reduce((sum, field) => sum + 1 + newWords(field), 0);
+    };
+    newWords(log);
+    let words = 0;
+    for (const next of entriesFrom(1_000_001, 1_000, 1)) words += newWords(log = log.append([next]));
+    assertLess(words / 1_000, 50);
+  });
 
   it("starts empty after its snapshot", () => {
     const log = Log.after({ index: 5, term: 2 });
@@ -146,6 +171,7 @@ describe("Log", () => {
 function operate({ log, model }: Version, operation: Operation): Version {
   const { snapshot, entries } = model;
   const last = snapshot.index + entries.length;
+  deepFreeze(log);
   switch (operation.type) {
     case "append": {
       const first = Math.max(last + 1 - operation.back, snapshot.index + 1);
@@ -198,4 +224,10 @@ function assertAgrees({ log, model: { snapshot, entries } }: Version): void {
 /** Creates distinct entry objects, so that identity comparisons can distinguish versions. */
 function entriesFrom(first: number, count: number, term: number): readonly Entry[] {
   return Array.from({ length: count }, (_, i) => entryAt(proposal(Uint8Array.of(i & 255)), first + i, term));
+}
+
+/** The entries that are reachable from `value`. */
+function entriesIn(value: unknown): readonly Entry[] {
+  if (typeof value !== "object" || value === null) return [];
+  return "data" in value ? [value as Entry] : Object.values(value).flatMap(entriesIn);
 }

@@ -47,11 +47,11 @@ describe("Old states of a long run stay unchanged", () => {
     assertUnchanged(kept);
   });
 
-  it("across the log's chunk boundary at 1,024 entries", () => {
+  it("across a boundary between chunks of the log", () => {
     const past = [1, 2, 3].map(() => pastOf(new Array<number>(1022).fill(1), 1, 1000));
     const kept = longRun({ ...PLAIN, past }, times(12, 5));
     const lengths = kept.map(({ node: { log } }) => log.last.index);
-    assert(Math.min(...lengths) < 1024 && Math.max(...lengths) > 1030, "the logs must cross the first chunk boundary");
+    assert(Math.min(...lengths) < 1024 && Math.max(...lengths) > 1030, "the logs must cross a chunk boundary");
     forkFrom(kept);
     assertUnchanged(kept);
   });

@@ -16,6 +16,7 @@ import {
 import { isForPeer } from "../../../effects/runtime/host/host.ts";
 import type { Action, Target } from "./action.ts";
 import type { Check } from "./check.ts";
+import { deepFreeze } from "./freeze.ts";
 import { Host } from "./host.ts";
 import { type Envelope, isIn, Network, shuffled } from "./network.ts";
 import { type Setup, sizeOf } from "./setup.ts";
@@ -63,7 +64,7 @@ export class World {
   tell(host: Host, message: Message): void {
     const before = host.node;
     if (before === null) return;
-    const [after, outbox] = this.reducer(before, message);
+    const [after, outbox] = deepFreeze(this.reducer(deepFreeze(before), deepFreeze(message)));
     host.become(after);
     for (const check of this.checks) check.stepped?.({ host, before, message, after, outbox }, this);
     this.#runEffects(host, outbox);
