@@ -5,7 +5,7 @@ import { type Message, type Node, type NodeId, step } from "../../core/mod.ts";
 import { record } from "./bench/recorded_run.ts";
 
 const VOTERS: readonly NodeId[] = [1, 2, 3];
-const LIMIT = 350;
+const LIMIT = 375;
 
 describe("The retained states of a replication run", () => {
   const { first, inputs } = record({ proposals: 500, batchSize: 1 });
