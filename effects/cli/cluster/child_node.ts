@@ -78,10 +78,27 @@ export function startChild(
     stderr: "piped",
   }).spawn();
   const log = `${folder}/node.log`;
-  const ended = Promise.all([child.status, writeLog(child.stderr, log)]).then(
-    ([{ code, signal }, error]) => ({ id, log, error, code, signal }),
-  );
-  return { pid: child.pid, ready: waitForReadyLine(child.stdout), ended, stop: (signal) => stop(child, signal) };
+  let sent: Deno.Signal | null = null;
+  const ended = Promise.all([child.status, writeLog(child.stderr, log)]).then(([{ code, signal }, error]) => (
+    { id, log, error, code, signal: Deno.build.os === "windows" ? windowsSignal(code, sent) : signal }
+  ));
+  function stop(signal: Deno.Signal): void {
+    try {
+      child.kill(signal);
+      sent = signal;
+    } catch {
+      // The process has already exited.
+    }
+  }
+  return { pid: child.pid, ready: waitForReadyLine(child.stdout), ended, stop };
+}
+
+/** Windows reports no signals. A killed process exits with 1, and one that did not handle Ctrl-C with this status. */
+const STATUS_CONTROL_C_EXIT = 0xc000_013a;
+
+function windowsSignal(code: number, sent: Deno.Signal | null): Deno.Signal | null {
+  if (code >>> 0 === STATUS_CONTROL_C_EXIT) return "SIGINT";
+  return code === 1 ? sent : null;
 }
 
 /** Describes a node's exit, including its error if it failed. */
@@ -124,12 +141,4 @@ async function waitForReadyLine(stream: ReadableStream<Uint8Array<ArrayBuffer>>)
     if (/^\{"ready":true.*\n/.test(text)) return;
   }
   return await new Promise(() => {});
-}
-
-function stop(child: Deno.ChildProcess, signal: Deno.Signal): void {
-  try {
-    child.kill(signal);
-  } catch {
-    // The process has already exited.
-  }
 }

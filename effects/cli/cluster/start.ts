@@ -53,6 +53,8 @@ function lockDataDir({ data, port }: StartOptions): Either<Problem, () => void> 
 }
 
 const LOCK_FILE = "start.lock";
+const IS_WINDOWS = Deno.build.os === "windows";
+const WINDOWS_SHUTDOWN_MS = 30_000;
 
 /** The port offset suggested for a second cluster. */
 const SECOND_CLUSTER_OFFSET = 10;
@@ -77,7 +79,9 @@ async function run(
   const page = hasStarted ? showCluster(all, options, { output, isOver: signals.first, pids: nodes.pids }) : undefined;
   const received = hasStarted ? await signals.first : first;
   // The nodes may have received the signal too, and repeating it would make them exit immediately.
-  const ends = await nodes.stop(received === "SIGTERM" ? "SIGINT" : "SIGTERM");
+  // On Windows every signal kills, so the nodes first get time to act on the console's Ctrl-C.
+  const graceMs = IS_WINDOWS && received === "SIGINT" ? WINDOWS_SHUTDOWN_MS : 0;
+  const ends = await nodes.stop(received === "SIGTERM" ? "SIGINT" : "SIGTERM", graceMs);
   await page;
   signals.close();
   const failed = ends.filter(({ code, signal }) => code !== 0 && signal === null);
@@ -162,11 +166,12 @@ function startupBanner(
   });
   const [first, last] = [all[0], all[all.length - 1]];
   const [, port] = first.resp.split(":");
+  const curl = IS_WINDOWS ? "curl.exe" : "curl"; // in Windows PowerShell, `curl` is an alias of another command
   return [
     `${all.length} nodes running, with their data and logs in ${data}:`,
     ...lines,
-    "Try:  " +
-    `curl -X PUT http://${first.http}/raw/default/greeting -d hello && curl http://${last.http}/raw/default/greeting`,
+    `Try:  ${curl} -X PUT http://${first.http}/raw/default/greeting -d hello`,
+    `      ${curl} http://${last.http}/raw/default/greeting`,
     `  or  redis-cli -p ${port} SET greeting hello`,
     ...viewer === null ? [] : [`Live view:  ${viewer}`],
     "A node that exits is restarted. Ctrl-C stops them all and keeps their data.",

@@ -42,11 +42,17 @@ export class Supervisor {
     return this.#nodes.map(({ pid }) => pid);
   }
 
-  /** Signals all nodes and returns the exit statuses of those that were running. */
-  async stop(signal: Deno.Signal = "SIGTERM"): Promise<readonly NodeExit[]> {
+  /** Signals the nodes that still run after `graceMs`, and returns the exit statuses of those that were running. */
+  async stop(signal: Deno.Signal = "SIGTERM", graceMs = 0): Promise<readonly NodeExit[]> {
     this.#stopping.abort();
+    const ends = Promise.all(this.#ends);
+    if (graceMs > 0) {
+      const timer = new AbortController();
+      await Promise.race([ends, wait(graceMs, this.#parts.clock, timer.signal)]);
+      timer.abort();
+    }
     for (const node of this.#nodes) node.stop(signal);
-    return (await Promise.all(this.#ends)).flatMap(O.match(() => [], (end) => [end]));
+    return (await ends).flatMap(O.match(() => [], (end) => [end]));
   }
 
   /** Restarts one node until shutdown. Resolves with its last exit status, or none if it was awaiting a restart. */

@@ -63,6 +63,18 @@ Deno.test("a node that exits is restarted while the others keep running", async 
   assertEquals(said, []);
 });
 
+Deno.test("a grace period lets nodes exit on their own, and only the others are signalled", async () => {
+  const { clock, nodes: [[quick], [stuck]], supervisor } = supervise(2);
+  quick.run();
+  stuck.run();
+  await supervisor.started;
+  const ends = supervisor.stop("SIGTERM", 30_000);
+  await clock.advance(29_000);
+  quick.end(7); // a signal would have ended it with 0
+  await clock.advance(1_000);
+  assertEquals((await ends).map(({ code }) => code), [7, 0]);
+});
+
 Deno.test("restarts of a failing node back off without affecting the others", async () => {
   const { clock, nodes: [[first], lives], said, supervisor } = supervise(2);
   first.run();
