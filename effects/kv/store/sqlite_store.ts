@@ -216,6 +216,8 @@ class OpenSqliteStore implements SqliteStore {
       this.#memtables.clear();
       this.#status = status;
       this.#limitFlushes();
+      // Not awaited: the caller must learn of the new state before a read sees it. The next call reports a failure.
+      this.#worker.call({ type: "RemoveReplaced" }).catch(() => {});
     });
   }
 

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
 import { describeFileError } from "../input/file_error.ts";
 import { type Disk, DiskError, type DiskFile } from "./disk.ts";
-import { fsyncDirectory } from "../platform/fsync.ts";
+import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
 import { volumeSpace } from "../platform/volume.ts";
 import { withSpareFiles } from "./spare_files.ts";
@@ -27,7 +27,7 @@ export function systemDisk(root: string): Disk {
       const flags = fs.constants.O_RDWR | (options?.create ? fs.constants.O_CREAT : 0);
       return new SystemFile(attempt(at(path), (path) => fs.openSync(path, flags, OWNER_FILE)), at(path));
     },
-    rename: (from, to) => attempt(at(from), (from) => fs.renameSync(from, at(to))),
+    rename: (from, to) => attempt(at(from), (from) => renameFile(from, at(to))),
     remove: (path) => attempt(at(path), fs.unlinkSync),
     syncFolder: (folder) => attempt(at(folder), fsyncDirectory),
     lock: (path) => attempt(at(path), (path) => lockFile(path, OWNER_FILE)),

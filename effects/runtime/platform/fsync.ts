@@ -1,4 +1,4 @@
-// Fsyncs by path on every operating system.
+// Makes changes to files durable by path, on every operating system: fsync and rename.
 import fs from "node:fs";
 import process from "node:process";
 
@@ -13,6 +13,26 @@ export function fsyncFile(path: string): void {
 /** Makes a directory's entries durable. Windows has no equivalent call and relies on the NTFS journal. */
 export function fsyncDirectory(path: string): void {
   if (process.platform !== "win32") fsyncPath(path, fs.constants.O_RDONLY);
+}
+
+/** The pauses between the attempts of a rename on Windows, about a second in all. */
+const RENAME_PAUSES_MS = [1, 4, 15, 30, 50, 100, 200, 300, 300];
+const SHARING_ERRORS: readonly unknown[] = ["EACCES", "EBUSY", "EPERM"];
+
+/**
+ * Renames a file. On Windows, a virus scanner or indexer that briefly opens a new file blocks its rename, so the call
+ * is retried there. The thread waits meanwhile, which is better than the failure that would stop the node.
+ */
+export function renameFile(from: string, to: string): void {
+  for (const ms of process.platform === "win32" ? RENAME_PAUSES_MS : []) {
+    try {
+      return fs.renameSync(from, to);
+    } catch (error) {
+      if (!(error instanceof Error && "code" in error && SHARING_ERRORS.includes(error.code))) throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+    }
+  }
+  fs.renameSync(from, to);
 }
 
 function fsyncPath(path: string, flags: number): void {

@@ -17,6 +17,7 @@ test("a restore creates a new database and deletes the old one", () =>
     await apply(kvStateMachine(store), 1, [set("b", "old")], [{ key: "old", value: bytes("1") }]);
     await store.restore(source.snapshot(), { index: 9, records: [{ key: "new", value: bytes("2") }] });
     assertEquals(store.durability.durable(), 9);
+    await collect(store.snapshot()); // On Windows the worker deletes it later, but before it serves another request.
     assertEquals(databasesIn(folder), ["pairs-2.db"]);
     store.crash(); // The restore alone must be durable.
     const again = await openSqlite(folder);

@@ -107,6 +107,20 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
     });
   }
 
+  for (const [platform, code, attempts] of [["win32", "EPERM", 3], ["win32", "ENOENT", 1], ["linux", "EPERM", 1]]) {
+    it(`a rename that fails twice with ${code} takes ${attempts} attempts on ${platform}`, () => {
+      let calls = 0;
+      replace(process, "platform", platform);
+      replace(fs, "renameSync", () => {
+        if (++calls < 3) throw Object.assign(new Error("blocked"), { code });
+      });
+      const rename = () => systemDisk(folder).rename("a", "b");
+      if (attempts === 1) assertThrows(rename, DiskError);
+      else rename();
+      assertEquals(calls, attempts);
+    });
+  }
+
   it("sync() calls fdatasync on the file and waits for its result", async () => {
     const file = systemDisk(folder).open("log", { create: true });
     restores.push(() => file.close());

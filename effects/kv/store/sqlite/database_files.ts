@@ -2,9 +2,9 @@
 //
 // The directory holds one database, `pairs-N.db`. A restore writes `pairs-N+1.db.part` and commits it by renaming. If a
 // crash leaves several databases, the highest number wins.
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import process from "node:process";
-import { fsyncDirectory, fsyncFile } from "../../../runtime/platform/fsync.ts";
+import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 
 const QUARANTINED = "corrupt.db";
 /** A mark without its database shows that the database was lost. */
@@ -61,7 +61,7 @@ export function removeOthers(folder: string, kept: number): void {
 /** Fsyncs a restored database and renames it into place. */
 export function completePart(folder: string, number: number): void {
   fsyncFile(partPath(folder, number));
-  renameSync(partPath(folder, number), databasePath(folder, number));
+  renameFile(partPath(folder, number), databasePath(folder, number));
   fsyncDirectory(folder);
 }
 
@@ -85,8 +85,8 @@ export function quarantine(folder: string, number: number): string {
 }
 
 function renameDatabase(from: string, to: string): void {
-  renameSync(from, to);
-  if (existsSync(`${from}-wal`)) renameSync(`${from}-wal`, `${to}-wal`);
+  renameFile(from, to);
+  if (existsSync(`${from}-wal`)) renameFile(`${from}-wal`, `${to}-wal`);
 }
 
 export function hasQuarantined(folder: string): boolean {

@@ -7,10 +7,12 @@ import { free } from "./blob.ts";
 
 /** Holds a read transaction, which in WAL mode does not see later commits. */
 export class PinnedSnapshot {
+  readonly path: string;
   readonly #database: DatabaseSync;
   readonly #chunks: Iterator<Uint8Array<ArrayBuffer>, void>;
 
   constructor(path: string) {
+    this.path = path;
     this.#database = connect(path, 2 << 10, (database) => {
       database.exec("BEGIN");
       database.prepare("SELECT * FROM facts").all(); // The first read fixes the snapshot.

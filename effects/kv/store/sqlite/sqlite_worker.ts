@@ -60,6 +60,8 @@ class DatabaseWorker {
         return this.#endLoad(request.at);
       case "AbandonLoad":
         return this.#abandonLoad();
+      case "RemoveReplaced":
+        return this.#removeReplaced();
       case "Close":
         return this.#close();
     }
@@ -124,8 +126,15 @@ class DatabaseWorker {
   }
 
   #unpin(snapshot: number): void {
-    this.#snapshots.get(snapshot)?.close();
+    const pinned = this.#snapshots.get(snapshot);
+    pinned?.close();
     this.#snapshots.delete(snapshot);
+    if (pinned !== undefined && pinned.path !== this.#path) this.#removeReplaced();
+  }
+
+  #removeReplaced(): void {
+    // A running load must keep its partial database, and cleans up when it ends.
+    if (this.#loader === null && this.#database !== null) removeOthers(this.#folder, this.#number);
   }
 
   #activeLoader(): SnapshotLoader {

@@ -15,7 +15,7 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import { StateCorruption } from "../../../runtime/node/state_machine.ts";
-import { fsyncDirectory, fsyncFile } from "../../../runtime/platform/fsync.ts";
+import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 
 /** "SQLi" in ASCII. */
@@ -63,7 +63,7 @@ export class WalGuard {
     checkHeader(path, mark.isComplete && (found !== null || end.bytes === 0));
     if (!lacksFrames || end.salt !== mark.salt) return;
     const kept = `${dirname(path)}/corrupt-${mark.durable}.wal`;
-    fs.renameSync(`${path}-wal`, kept);
+    renameFile(`${path}-wal`, kept);
     this.#end = EMPTY;
     this.notice = `The database continues from its last checkpoint, because ${damage}. The WAL was renamed to ${kept}.`;
   }

@@ -40,6 +40,8 @@ export type WorkerRequest =
   /** Replaces the current database with the new one. */
   | { readonly type: "EndLoad"; readonly at: Restored }
   | { readonly type: "AbandonLoad" }
+  /** Deletes replaced databases. Windows cannot do so until their last connection is closed. */
+  | { readonly type: "RemoveReplaced" }
   | { readonly type: "Close" };
 
 interface Results {
