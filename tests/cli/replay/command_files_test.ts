@@ -9,16 +9,18 @@ test("no command overwrites its input", async () => {
   await inFolder(async (folder) => {
     const [cut, path] = [`${folder}/cut`, `${folder}/cut/3.jsonl`];
     await Deno.copyFile(path, `${folder}/found-3.jsonl`);
-    await Deno.symlink(path, `${folder}/link.jsonl`);
+    // Windows needs a privilege for symlinks, so another spelling of the path stands in there.
+    const alias = Deno.build.os === "windows" ? path.replaceAll("/", "\\") : `${folder}/link.jsonl`;
+    if (Deno.build.os !== "windows") await Deno.symlink(path, alias);
     const before = await Deno.readTextFile(path);
     const check = ["--check", `${folder}/check.js`, "--out"];
     for (
       const args of [
         ["fork", path, "--at", "3", "--out", path],
-        ["fork", path, "--at", "3", "--out", `${folder}/link.jsonl`],
+        ["fork", path, "--at", "3", "--out", alias],
         ["fork", cut, "--at", "3", "--out", cut],
         ["export", path, "--out", path],
-        ["export", path, "--out", `${folder}/link.jsonl`],
+        ["export", path, "--out", alias],
         ["export", cut, "--out", `${folder}/nowhere/../cut`],
         ["shrink", path, ...check, `${cut}/3`],
         ["shrink", `${folder}/found-3.jsonl`, ...check, `${folder}/found`],

@@ -213,7 +213,7 @@ longTest(
       await Deno.writeTextFile(
         `${folder}/cluster.js`,
         `
-      import { Violation } from "${ROOT}/effects/testing/invariants/mod.ts";
+      import { Violation } from "${import.meta.resolve("../../../effects/testing/invariants/mod.ts")}";
       export default () => ({ name: "quiet", stepped({ host, after }) {
         if (after.role === "leader" && after.term === 2) throw new Violation("quiet", \`\${host.id} leads\`);
       } });`,

@@ -79,7 +79,7 @@ test("diff --with covers all runs of a file and numbers their steps separately",
   await inExamples(async (folder, examples) => {
     await Deno.writeTextFile(
       `${folder}/reads.js`,
-      `import { step as sound } from "${ROOT}/core/mod.ts";
+      `import { step as sound } from "${import.meta.resolve("../../../core/mod.ts")}";
       export function step(node, message) {
         const [after, outbox] = sound(node, message);
         return [after, message.type === "ReadIndex" ? [] : outbox];

@@ -181,7 +181,9 @@ test("a corrupt lock file is not reported as a held lock", () =>
     assertRefused(await sqliteStore({ folder }), `Cannot open the store in ${folder}: file is not a database.`);
   }));
 
-test("the store's files are readable only by their owner", () =>
+const withFileModes = Deno.build.os === "windows" ? Deno.test.ignore : test;
+
+withFileModes("the store's files are readable only by their owner", () =>
   withFolder(async (folder) => {
     const store = await openSqlite(`${folder}/kv`);
     const modes = [...Deno.readDirSync(`${folder}/kv`)].map(({ name }) => [name, modeOf(`${folder}/kv/${name}`)]);

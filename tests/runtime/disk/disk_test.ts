@@ -166,7 +166,8 @@ onDisk("systemDisk() reports other I/O errors as failures", () => {
   try {
     put(systemDisk(root), "file", bytes());
     assertEquals(assertThrows(() => systemDisk(root).makeFolder("file"), DiskError).kind, "Failed");
-    assertEquals(assertThrows(() => systemDisk(root).open("file/x"), DiskError).kind, "Failed");
+    const belowFile = Deno.build.os === "windows" ? "NotFound" : "Failed"; // Windows has no ENOTDIR for this
+    assertEquals(assertThrows(() => systemDisk(root).open("file/x"), DiskError).kind, belowFile);
     assertEquals(assertThrows(() => systemDisk(root).list("file"), DiskError).kind, "Failed");
   } finally {
     Deno.removeSync(root, { recursive: true });

@@ -7,13 +7,15 @@ testsThatNeed("read", "write")("an unusable data directory is reported with its 
   const folder = Deno.makeTempDirSync();
   try {
     Deno.writeTextFileSync(`${folder}/file`, "");
-    Deno.symlinkSync(`${folder}/nowhere`, `${folder}/link`);
-    const refused: readonly (readonly [path: string, cause: string])[] = [
+    const refused: (readonly [path: string, cause: string])[] = [
       ["", "--data must be a directory path"],
       [`${folder}/file`, "already has this name"],
-      [`${folder}/link`, "a dangling symlink"],
-      [`${folder}/file/1`, "part of the path is a file"],
     ];
+    // Windows needs a privilege for symlinks, and has no error code for a path below a file.
+    if (Deno.build.os !== "windows") {
+      Deno.symlinkSync(`${folder}/nowhere`, `${folder}/link`);
+      refused.push([`${folder}/link`, "a dangling symlink"], [`${folder}/file/1`, "part of the path is a file"]);
+    }
     for (const [path, cause] of refused) assertStringIncludes(left(createDataDir(path, "--data")).message, cause);
   } finally {
     Deno.removeSync(folder, { recursive: true });
