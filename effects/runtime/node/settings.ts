@@ -77,7 +77,10 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
    * drawn from one to two times that. Default: 1,000.
    */
   readonly electionMs?: number;
-  /** The heartbeat interval in milliseconds, at most half of `electionMs`. Default: 100, or that half if it is 75 to 100. */
+  /**
+   * The heartbeat interval in milliseconds, at most two thirds of `electionMs`. Default: 100, or half of an `electionMs`
+   * from 150 to 200.
+   */
   readonly heartbeatMs?: number;
   /** The timeout of requests without their own `timeoutMs`, in milliseconds. Default: 5,000. */
   readonly requestTimeoutMs?: number;
@@ -163,7 +166,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
   settings: NodeSettings<Command, Reply, Query, Answer>,
 ): CompleteSettings<Command, Reply, Query, Answer> {
   const { electionMs = 1_000, memoryBytes = containerMemory() } = settings;
-  // Released versions accepted an `electionMs` from 150 with the default heartbeat.
+  // An `electionMs` from 150 to 200 would otherwise be rounded up to 200.
   const { heartbeatMs = electionMs >= 150 ? Math.min(100, electionMs / 2) : 100 } = settings;
   const shares = memoryShares(memoryBytes);
   const { maxCommandBytes, maxWaiting } = requestLimitsOf(settings);
@@ -376,8 +379,8 @@ function findTimingError(
       return `\`${name}\` must be a positive number of milliseconds, got ${formatValue(ms)}.`;
     }
   }
-  if (2 * heartbeatMs <= electionMs && electionTick < Infinity) return null;
-  return `\`heartbeatMs\` must be at most half of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
+  if (electionMs / heartbeatMs >= 1.5 && electionTick < Infinity) return null;
+  return `\`heartbeatMs\` must be at most two thirds of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
 }
 
 function findLimitError({ compaction, maxCommandBytes, maxWaiting, sessions, skipEntries }: Pick<

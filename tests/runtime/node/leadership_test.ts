@@ -209,7 +209,7 @@ describe("leaderPriority", () => {
 });
 
 describe("electionMs", () => {
-  for (const heartbeatMs of [100, 410]) {
+  for (const heartbeatMs of [100, 410, 650]) {
     it(`passes between the last heartbeat and a campaign, with heartbeatMs ${heartbeatMs}`, async () => {
       for (let phase = 0; phase < 8; phase++) {
         const cluster = await ledByNode1(() => ({ electionMs: 1_000, heartbeatMs }));
