@@ -9,7 +9,7 @@ import { clueInWords } from "../findings/clue.ts";
 import { readAtMost } from "../http/read_at_most.ts";
 import { reasonOf } from "../problem.ts";
 import type { WhyNotServed } from "./client_error.ts";
-import { readHints, type RoutingHints } from "./routing_hints.ts";
+import { ACCEPTS_HEADER, readHints, type RoutingHints } from "./routing_hints.ts";
 
 /** The subset of the global `fetch` that the client uses. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
@@ -33,14 +33,14 @@ export interface Failure {
   readonly executed: "no" | "perhaps";
   /** Whether to retry: on another node, or after a backoff. */
   readonly retry: "never" | "elsewhere" | "later";
-  /** Whether the request was a batch and was refused as a whole, so that its commands may succeed singly. */
-  readonly refusesBatches?: boolean;
+  /** Whether the request may have failed only because it was a batch or used a session. */
+  readonly refusesFeature?: boolean;
 }
 
 export interface Attempt {
   readonly result: Either<Failure, Bytes>;
   /** Absent if there was no response. */
-  readonly hints?: RoutingHints;
+  readonly headers?: Headers;
 }
 
 export interface AttemptParts {
@@ -142,24 +142,25 @@ function networkFailure(url: string, error: unknown): Failure {
 const CONNECT_ERROR_PATTERN = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|client error \(Connect\)|ConnectionRefused/;
 
 async function read(url: string, response: Response, { isComplete, parameters }: NodeRequest): Promise<Attempt> {
-  const hints = readHints(response.headers);
+  const { headers } = response;
   const body = await bodyOf(response);
   if (O.isNone(body)) {
     const message = `The response from ${url} exceeds the limit of ${MAX_RESPONSE_BYTES} bytes.`;
-    return { result: E.left({ reason: "TooLarge", message, executed: "perhaps", retry: "never" }), hints };
+    return { result: E.left({ reason: "TooLarge", message, executed: "perhaps", retry: "never" }), headers };
   }
   if (response.ok && isComplete?.(body.value) === false) {
     const message = `The response from ${url} is truncated or malformed. Check that this URL serves \`clientHandler\`.`;
-    return { result: E.left({ reason: "NotServed", message, executed: "perhaps", retry: "elsewhere" }), hints };
+    return { result: E.left({ reason: "NotServed", message, executed: "perhaps", retry: "elsewhere" }), headers };
   }
-  if (response.ok) return { result: E.right(body.value), hints };
+  if (response.ok) return { result: E.right(body.value), headers };
   const failure = failureOf(url, response.status, body.value);
-  const refusesBatches = "batch" in parameters && failure.executed === "no" && BATCH_REFUSALS.has(response.status);
-  return { result: E.left(refusesBatches ? { ...failure, refusesBatches } : failure), hints };
+  const isUnsupported = "batch" in parameters || ("session" in parameters && !headers.has(ACCEPTS_HEADER));
+  const refusesFeature = isUnsupported && failure.executed === "no" && FEATURE_REFUSALS.has(response.status);
+  return { result: E.left({ ...failure, refusesFeature }), headers };
 }
 
-/** An older node does not know the query parameter. A proxy or a small body limit may refuse the body. */
-const BATCH_REFUSALS: ReadonlySet<number> = new Set([400, 404, 413, 415, 422]);
+/** An older node does not know the query parameters. A proxy or a small body limit may refuse a batch. */
+const FEATURE_REFUSALS: ReadonlySet<number> = new Set([400, 404, 413, 415, 422]);
 
 /** Reads the body, or returns none if it exceeds the size limit. */
 async function bodyOf(response: Response): Promise<Option<Bytes>> {

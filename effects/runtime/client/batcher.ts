@@ -1,15 +1,15 @@
-// Sends concurrent commands, or concurrent queries, in one HTTP request (`batch_format.ts`), because a request costs
-// far more than the command in it.
+// Sends a client's commands, or its queries. If the node accepts batches (`batch_format.ts`), concurrent calls with the
+// same token share one HTTP request, because a request costs far more than the command in it.
 //
 // A retry must not apply a command twice. A client's first commands carry idempotency keys, which need no preparation.
 // But the cluster keeps each key for 50 seconds, so a client that keeps writing switches to sessions (thesis §6.3): a
-// session takes constant space, because each batch acknowledges the replies of the previous one. A session serves one
-// batch at a time, so acknowledgements cannot overtake a retry.
+// session takes constant space, because each request acknowledges the replies of the previous one. A session serves one
+// command or batch at a time, so acknowledgements cannot overtake a retry.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Cancel, Clock } from "../clock/clock.ts";
-import { reasonOf } from "../problem.ts";
+import { type Cancel, type Clock, wait } from "../clock/clock.ts";
+import { groupBy } from "../group_by.ts";
 import { type Random, randomName } from "../random/random.ts";
 import { failureOf, type NodeRequest } from "./attempt.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
@@ -20,21 +20,19 @@ import { type AttemptHistory, errorOf, NO_ATTEMPTS, recordFailure, type Retrying
 export interface RequestKind {
   readonly path: "propose" | "read";
   readonly parameters: Readonly<Record<string, string>>;
-  /** The content type of a single request. */
-  readonly mediaType: string;
 }
 
 interface BatcherParts {
   readonly sender: RetryingSender;
   readonly clock: Pick<Clock, "now" | "after">;
   readonly random: Random;
-  /** Adds the token to a request's headers. It throws if the application's token function does. */
-  readonly headers: (extra: Readonly<Record<string, string>>) => Headers;
 }
 
 /** A command or query that a caller waits for. */
 interface Call {
   readonly body: Bytes;
+  /** The headers of a single request, with the caller's token and its own idempotency key, if any. */
+  readonly headers: Headers;
   readonly deadline: number;
   readonly signal: AbortSignal | undefined;
   /** Only the first result counts. */
@@ -51,6 +49,16 @@ interface Session {
   readonly name: string;
   /** The sequence number of the last command that has ended. */
   acknowledged: number;
+  /** Set once a node has refused the session. */
+  isLost?: true;
+}
+
+/** How nodes recognize a repeated command: by its place in the session if there is one, otherwise by the key. */
+interface Identity {
+  /** Absent for queries. */
+  readonly key?: string;
+  /** `new` asks the node to open a session for later requests. */
+  readonly session?: Session | "new";
 }
 
 const MAX_BATCH_BYTES = 256 * 1024;
@@ -67,19 +75,18 @@ const LINGER_MS = { first: 2, max: 100 };
 /** A client opens a session after this many commands. Short-lived clients never need one. */
 const COMMANDS_BEFORE_SESSION = 64;
 
-const MAX_IDLE_SESSIONS = 16;
-
-/** After a node has refused a batch, because it is too old or behind a strict proxy, calls are sent singly this long. */
-const UNBATCHED_MS = 60_000;
+/** Further calls wait, because a burst of many thousand connections would make all of them time out. */
+const MAX_REQUESTS = 1_024;
 
 export class Batcher {
   readonly #kind: RequestKind;
   readonly #parts: BatcherParts;
   #queue: Call[] = [];
   #inFlight = 0;
+  /** One for each call that waits for a request to end. Aborting it resumes the call. */
+  readonly #turns = new Set<AbortController>();
   #isFlushScheduled = false;
   #cancelLinger: Cancel | null = null;
-  #unbatchedUntil = -Infinity;
   #commands = 0;
   readonly #idleSessions: Session[] = [];
 
@@ -88,14 +95,28 @@ export class Batcher {
     this.#parts = parts;
   }
 
-  /** Resolves with the response body or an error within `timeoutMs`. A command with its own `key` is sent alone. */
-  send(body: Bytes, timeoutMs: number, signal?: AbortSignal, key?: string): Promise<Either<ClientError, Bytes>> {
-    const { clock } = this.#parts;
-    return new Promise((settle) => {
-      const call: Call = { body, deadline: clock.now() + timeoutMs, signal, settle };
+  /** Resolves with the response body or an error within `timeoutMs`. */
+  async send(
+    body: Bytes,
+    headers: Headers,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<Either<ClientError, Bytes>> {
+    const { clock, sender } = this.#parts;
+    const deadline = clock.now() + timeoutMs;
+    const hasOwnKey = headers.has("idempotency-key");
+    if (!hasOwnKey && (this.#inFlight >= MAX_REQUESTS || this.#turns.size > 0)) {
+      const turn = new AbortController();
+      this.#turns.add(turn);
+      await wait(timeoutMs, clock, AbortSignal.any([turn.signal, signal ?? turn.signal]));
+      this.#turns.delete(turn);
+    }
+    return await new Promise((settle) => {
+      const call: Call = { body, headers, deadline, signal, settle };
+      if (hasOwnKey) return void this.#sendAlone({ call, number: 1 }, {});
       // Short timeouts leave no time to linger.
-      const isAlone = key !== undefined || body.length > MAX_BATCH_BYTES || timeoutMs < 2 * LINGER_MS.max;
-      if (isAlone || clock.now() < this.#unbatchedUntil) return void this.#sendAlone(call, key);
+      const isAlone = body.length > MAX_BATCH_BYTES || deadline - clock.now() < 2 * LINGER_MS.max;
+      if (isAlone || !sender.accepts("batches")) return void this.#submit([call]);
       this.#queue.push(call);
       this.#scheduleFlush();
     });
@@ -107,22 +128,9 @@ export class Batcher {
     this.#cancelLinger = null;
     const calls = this.#queue.sort((a, b) => a.deadline - b.deadline);
     this.#queue = [];
-    let batch: Call[] = [];
-    let bytes = 0;
-    for (const call of calls) {
-      if (call.signal?.aborted) {
-        call.settle(E.left(errorOf(NO_ATTEMPTS, "Timeout")));
-        continue;
-      }
-      const isFull = batch.length === MAX_BATCH_ITEMS || bytes + call.body.length > MAX_BATCH_BYTES;
-      if (batch.length > 0 && (isFull || call.deadline - batch[0].deadline > MAX_DEADLINE_SPREAD_MS)) {
-        void this.#submit(batch);
-        [batch, bytes] = [[], 0];
-      }
-      batch.push(call);
-      bytes += call.body.length;
+    for (const sameToken of groupBy(calls, ({ headers }) => headers.get("authorization")).values()) {
+      for (const batch of splitIntoBatches(sameToken)) void this.#submit(batch);
     }
-    if (batch.length > 0) void this.#submit(batch);
   }
 
   /** A microtask lets the callers that one response has woken share the next request. */
@@ -141,60 +149,74 @@ export class Batcher {
 
   async #submit(calls: readonly Call[]): Promise<void> {
     const isWrite = this.#kind.path === "propose";
-    const wantsSession = isWrite && (this.#commands += calls.length) > COMMANDS_BEFORE_SESSION;
+    const keepsWriting = isWrite && (this.#commands += calls.length) > COMMANDS_BEFORE_SESSION;
+    const session = keepsWriting && this.#parts.sender.accepts("sessions")
+      ? this.#idleSessions.pop() ?? "new"
+      : undefined;
+    const identity: Identity = isWrite ? { key: randomName(this.#parts.random, 16), session } : {};
+    const items = calls.map((call, i): Item => ({ call, number: i + 1 }));
     this.#inFlight++;
-    if (calls.length === 1 && !wantsSession) await this.#sendAlone(calls[0]);
-    else await this.#sendBatch(calls, wantsSession);
+    await (items.length === 1 ? this.#sendAlone(items[0], identity) : this.#sendBatch(items, identity));
     this.#inFlight--;
+    if (typeof session === "object" && !session.isLost) {
+      this.#keepSession(session.name, session.acknowledged + calls.length);
+    }
     if (this.#queue.length > 0) this.#scheduleFlush();
+    for (const turn of this.#turns) {
+      if (this.#inFlight >= MAX_REQUESTS) return;
+      this.#turns.delete(turn);
+      turn.abort();
+      if (!this.#parts.sender.accepts("batches")) return; // in batches, all waiting calls fit
+    }
   }
 
-  async #sendAlone({ body, deadline, settle, signal }: Call, key?: string): Promise<void> {
-    const { mediaType, parameters, path } = this.#kind;
-    const request = this.#request(parameters, mediaType, body, path === "propose" ? key ?? this.#newKey() : undefined);
-    if (E.isLeft(request)) return settle(request);
-    const { result } = await this.#parts.sender.send(request.right, deadline, signal);
-    settle(E.isLeft(result) ? result : E.right(result.right.body));
+  async #sendAlone(item: Item, identity: Identity, before = NO_ATTEMPTS): Promise<void> {
+    const { call, number } = item;
+    const { key, session } = identity;
+    const request = this.#request(call, identity, typeof session === "object" ? { number: String(number) } : {});
+    const sent = await this.#parts.sender.send(request, call.deadline, call.signal, before);
+    const { history, result } = sent;
+    if (E.isRight(result)) {
+      if (session === "new" && result.right.session !== "") this.#keepSession(result.right.session, 0);
+      return call.settle(E.right(result.right.body));
+    }
+    if (session === "new" && sent.isRefused) return await this.#sendAlone(item, { key }, history);
+    if (typeof session === "object" && (sent.isRefused || history.last.reason === "SessionExpired")) {
+      session.isLost = true;
+      // Only the session can recognize a command that may have been applied in it.
+      if (history.uncertainSince === Infinity) return await this.#sendAlone(item, { key });
+    }
+    call.settle(result);
   }
 
   /** Settles every call. If a response has final results for only some calls, the next round repeats the others. */
-  async #sendBatch(calls: readonly Call[], wantsSession: boolean): Promise<void> {
+  async #sendBatch(items: readonly Item[], { key, session }: Identity): Promise<void> {
     const { clock, sender } = this.#parts;
-    let session = this.#idleSessions.pop();
-    let key = this.#kind.path === "propose" ? this.#newKey() : undefined;
-    let items = calls.map((call, i): Item => ({ call, number: i + 1 }));
+    const [{ call: first }] = items;
     let history = NO_ATTEMPTS;
-    const { signal, stopWatching } = abortWhenAbandoned(calls);
+    const { signal, stopWatching } = abortWhenAbandoned(items.map(({ call }) => call));
     while (items.length > 0) {
-      const parameters = {
-        ...this.#kind.parameters,
-        batch: "true",
-        ...session === undefined
-          ? wantsSession && { session: "new" }
-          : { session: session.name, acknowledged: String(session.acknowledged) },
-      };
       const body = encodeBatch(items.map(({ call, number }) => ({ tag: number, bytes: call.body })));
-      const request = this.#request(parameters, "application/octet-stream", body, session ? undefined : key);
-      if (E.isLeft(request)) {
-        const error: ClientError = history.uncertainSince < Infinity ? errorOf(history, "Unknown") : request.left;
-        for (const { call } of items) call.settle(E.left(error));
-        break;
-      }
+      const request = this.#request({ ...first, body }, { key, session }, { batch: "true" });
+      request.headers.set("content-type", "application/octet-stream");
       const startedAt = clock.now();
       const resultsIn = (response: Bytes): readonly BatchItem[] => decodeBatch(response, items.length + 1) ?? [];
       const isComplete = (response: Bytes): boolean => resultsIn(response).length >= items.length;
-      const sent = await sender.send({ ...request.right, isComplete }, calls[0].deadline, signal, history);
+      const sent = await sender.send({ ...request, isComplete }, first.deadline, signal, history);
       history = sent.history;
+      const isExpired = history.last.reason === "SessionExpired";
+      if (typeof session === "object" && isExpired) session.isLost = true;
       if (E.isRight(sent.result)) {
         const { body, url } = sent.result.right;
         [items, history] = this.#settleItems(items, resultsIn(body), { url, startedAt }, history);
-        wantsSession = false;
-      } else if (history.last.reason === "SessionExpired" && history.uncertainSince === Infinity) {
+        if (session === "new") session = undefined;
+      } else if (isExpired && history.uncertainSince === Infinity) {
         // The session expired while it was idle. None of these commands was applied, so they can start over.
-        [session, key, wantsSession, history] = [undefined, this.#newKey(), true, NO_ATTEMPTS];
-      } else if (sent.result.left.type === "Rejected" && history.last.refusesBatches) {
-        this.#unbatchedUntil = clock.now() + UNBATCHED_MS;
-        for (const { call } of items) void this.#sendAlone(call); // also settles an aborted call, without sending it
+        [session, history] = ["new", NO_ATTEMPTS];
+      } else if (sent.isRefused) {
+        // Each command keeps the identity that it had in the batch, which may have been applied.
+        const identityOf = ({ number }: Item): Identity => ({ key: key && `${key}.${number}`, session });
+        await Promise.all(items.map((item) => this.#sendAlone(item, identityOf(item), history)));
         break;
       } else {
         for (const { call } of items) call.settle(sent.result);
@@ -202,9 +224,6 @@ export class Batcher {
       }
     }
     stopWatching();
-    if (session === undefined || history.last.reason === "SessionExpired") return;
-    session.acknowledged += calls.length;
-    this.#keepSession(session);
   }
 
   /** Settles the items that have a final result. Returns the others, and the history that now applies to them. */
@@ -215,7 +234,7 @@ export class Batcher {
     before: AttemptHistory,
   ): [Item[], AttemptHistory] {
     const opened = results.at(items.length);
-    if (opened !== undefined) this.#keepSession({ name: new TextDecoder().decode(opened.bytes), acknowledged: 0 });
+    if (opened !== undefined) this.#keepSession(new TextDecoder().decode(opened.bytes), 0);
     let history = before;
     const remaining = items.filter(({ call }, i) => {
       const { bytes, tag } = results[i];
@@ -234,33 +253,39 @@ export class Batcher {
     return [[], history];
   }
 
-  #keepSession(session: Session): void {
-    if (this.#idleSessions.length < MAX_IDLE_SESSIONS) this.#idleSessions.push(session);
+  #keepSession(name: string, acknowledged: number): void {
+    if (this.#idleSessions.length < MAX_REQUESTS) this.#idleSessions.push({ name, acknowledged });
   }
 
-  #newKey(): string {
-    return randomName(this.#parts.random, 16);
-  }
-
-  #request(
-    parameters: NodeRequest["parameters"],
-    mediaType: string,
-    body: Bytes,
-    key: string | undefined,
-  ): Either<ClientError, NodeRequest> {
-    return E.tryCatch(() => {
-      const headers = this.#parts.headers({
-        "content-type": mediaType,
-        ...key !== undefined && { "idempotency-key": key },
-      });
-      return { path: this.#kind.path, parameters, headers, body };
-    }, invalidRequest);
+  #request(call: Call, { key, session }: Identity, extra: NodeRequest["parameters"]): NodeRequest {
+    const headers = new Headers(call.headers);
+    // A command in a session also has a key, because middleware may require or log one.
+    if (key !== undefined) headers.set("idempotency-key", key);
+    const parameters = { ...this.#kind.parameters, ...extra };
+    if (session !== undefined) parameters.session = session === "new" ? session : session.name;
+    if (typeof session === "object") parameters.acknowledged = String(session.acknowledged);
+    return { path: this.#kind.path, parameters, headers, body: call.body };
   }
 }
 
-/** The error for an exception while a request was being prepared. */
-export function invalidRequest(error: unknown): ClientError {
-  return { type: "Rejected", reason: "InvalidRequest", message: `Cannot send the request: ${reasonOf(error)}` };
+/** Splits calls that are sorted by deadline. A call that was aborted in the queue is rejected instead. */
+function* splitIntoBatches(calls: readonly Call[]): Generator<readonly Call[]> {
+  let batch: Call[] = [];
+  let bytes = 0;
+  for (const call of calls) {
+    if (call.signal?.aborted) {
+      call.settle(E.left(errorOf(NO_ATTEMPTS, "Timeout")));
+      continue;
+    }
+    const isFull = batch.length === MAX_BATCH_ITEMS || bytes + call.body.length > MAX_BATCH_BYTES;
+    if (batch.length > 0 && (isFull || call.deadline - batch[0].deadline > MAX_DEADLINE_SPREAD_MS)) {
+      yield batch;
+      [batch, bytes] = [[], 0];
+    }
+    batch.push(call);
+    bytes += call.body.length;
+  }
+  if (batch.length > 0) yield batch;
 }
 
 const NOT_IN_RESPONSE = {

@@ -16,12 +16,17 @@ import type { Logger } from "../logging/logger.ts";
 import { orThrow } from "../problem.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import { clientEndpoints, type ServedNode } from "./endpoints.ts";
-import { LEADER_HEADER, MEMBERS_FIELD, MEMBERS_HEADER, routingHints } from "./routing_hints.ts";
+import { ACCEPTS_HEADER, LEADER_HEADER, MEMBERS_FIELD, MEMBERS_HEADER, routingHints } from "./routing_hints.ts";
 
 /** Options of {@linkcode clientHandler}. */
 export interface ClientHandlerOptions<Command, Reply, Query = never, Answer = never> extends AccessOptions {
   /** Serializes commands, replies, queries and answers. Clients must use the same codec. */
   readonly codec: ClientCodec<Command, Reply, Query, Answer>;
+  /**
+   * Lets `connect` send concurrent commands or queries in one request, which is much faster. Middleware then sees a binary
+   * body, so it can check the token and the path, but not single commands. Default: false.
+   */
+  readonly batches?: boolean;
   /** Overrides for the default request limits. */
   readonly limits?: Partial<Omit<RequestLimits, "maxUrlLength" | "maxTimeoutMs">>;
   /** Receives log events. Default: errors go to standard error. */
@@ -51,7 +56,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
   node: ServedNode<Command, Reply, Query, Answer>,
   options: ClientHandlerOptions<Command, Reply, Query, Answer>,
 ): ClientHandler {
-  const { clock = systemClock, codec, logger = errorLogger } = options;
+  const { batches = false, clock = systemClock, codec, logger = errorLogger } = options;
   const limits: RequestLimits = { ...REQUEST_LIMITS, ...options.limits };
   const access = accessRules(options, clock, logger);
   const admission = new Admission(limits, clock);
@@ -59,7 +64,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
   const hints = routingHints(node, clock);
   const streams = new EventStreams(node, clock, limits.maxWatchers, () => MEMBERS_FIELD + hints().members);
   const replies = new LargeReplies(limits, clock);
-  const service = { node, codec, limits, admission, replies, streams };
+  const service = { node, codec, batches, limits, admission, replies, streams };
   const endpoints = clientEndpoints<Command, Reply, Query, Answer>();
   const handle = frontEnd({
     service,
@@ -76,6 +81,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
     const response = await handle(request, connection);
     if (response.status === 401 || response.status === 403 || request.method === "OPTIONS") return response;
     const { leader, members } = hints();
+    response.headers.set(ACCEPTS_HEADER, batches ? "sessions, batches" : "sessions");
     if (leader !== "") response.headers.set(LEADER_HEADER, leader);
     if (members !== "") response.headers.set(MEMBERS_HEADER, members);
     return response;

@@ -1,6 +1,6 @@
 // The client of a replicated state machine, for any runtime with `fetch`.
 //
-// A call is encoded here, joins a batch (`batcher.ts`), and is sent to node after node until one answers
+// A call is encoded here, may join a batch (`batcher.ts`), and is sent to node after node until one answers
 // (`retrying_sender.ts`). Every retry identifies the command in the same way, so the cluster applies it once.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
@@ -12,9 +12,10 @@ import type { Logger } from "../logging/logger.ts";
 import type { ReadOptions, RequestOptions, WatchOptions } from "../node/raft_node.ts";
 import { wrongOptions } from "../node/requests.ts";
 import type { Codec } from "../node/state_machine.ts";
+import { reasonOf } from "../problem.ts";
 import { type Random, systemRandom } from "../random/random.ts";
 import type { Fetch } from "./attempt.ts";
-import { Batcher, invalidRequest, type RequestKind } from "./batcher.ts";
+import { Batcher, type RequestKind } from "./batcher.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import type { ClientError } from "./client_error.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
@@ -30,7 +31,7 @@ export interface ClientOptions<Command, Reply, Query = never, Answer = never> {
   readonly nodes: readonly string[];
   /** Serializes commands, replies, queries and answers. The nodes must use the same codec. */
   readonly codec: ClientCodec<Command, Reply, Query, Answer>;
-  /** The bearer token, or a function that returns the current one. Default: none. */
+  /** The bearer token, or a function that returns it. Each `propose` and `read` calls it synchronously. Default: none. */
   readonly token?: string | (() => string);
   /**
    * The deadline of a request in milliseconds, including retries. Default: 10,000. A command that may have been applied
@@ -151,13 +152,16 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       const request = exchange();
       const body = request.requestCodec.encode(request.input);
       if (!(body instanceof Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
+      // The token is fetched now, because it may depend on the caller's async context.
+      const headers = this.#headers({ "content-type": request.requestCodec.mediaType ?? "application/octet-stream" });
+      if (request.key !== undefined) headers.set("idempotency-key", request.key);
       // A copy, because the call may wait in a queue while the codec reuses its buffer.
-      return { request, body: new Uint8Array(body), signal, timeoutMs };
+      return { request, body: new Uint8Array(body), headers, signal, timeoutMs };
     }, invalidRequest);
     if (E.isLeft(prepared)) return prepared;
-    const { body, request, signal, timeoutMs } = prepared.right;
+    const { body, headers, request, signal, timeoutMs } = prepared.right;
     const waitedMs = this.#startingWatches.size === 0 ? 0 : await this.#awaitWatches(timeoutMs / 2, signal);
-    const answer = await this.#batcherFor(request).send(body, timeoutMs - waitedMs, signal, request.key);
+    const answer = await this.#batcherFor(request).send(body, headers, timeoutMs - waitedMs, signal);
     if (E.isLeft(answer)) return answer;
     return pipe(
       decodeWith(request.responseCodec, answer.right),
@@ -169,15 +173,12 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     );
   }
 
-  #batcherFor<Input, Output>({ consistency, path, requestCodec }: Exchange<Input, Output>): Batcher {
+  #batcherFor<Input, Output>({ consistency, path }: Exchange<Input, Output>): Batcher {
     const name = consistency === undefined ? path : `${path} ${consistency}`;
     let batcher = this.#batchers.get(name);
     if (batcher === undefined) {
-      const { mediaType = "application/octet-stream" } = requestCodec;
-      batcher = new Batcher(
-        { path, parameters: consistency === undefined ? {} : { consistency }, mediaType },
-        { ...this.#parts, sender: this.#sender, headers: (extra) => this.#headers(extra) },
-      );
+      const parameters: RequestKind["parameters"] = consistency === undefined ? {} : { consistency };
+      batcher = new Batcher({ path, parameters }, { ...this.#parts, sender: this.#sender });
       this.#batchers.set(name, batcher);
     }
     return batcher;
@@ -201,6 +202,10 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     if (token !== undefined) headers.set("authorization", bearer(typeof token === "function" ? token() : token));
     return headers;
   }
+}
+
+function invalidRequest(error: unknown): ClientError {
+  return { type: "Rejected", reason: "InvalidRequest", message: `Cannot send the request: ${reasonOf(error)}` };
 }
 
 /** A request with the codecs for its body and its response. */

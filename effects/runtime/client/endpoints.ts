@@ -7,6 +7,13 @@
 // ```
 //
 // Bodies are encoded with the codec. With `?batch=true`, they hold several commands or queries (`batch_format.ts`).
+//
+// A client that keeps writing replaces idempotency keys with a session:
+//
+// ```text
+// POST propose?session=new                          also opens a session, named in the header Raftfold-Session
+// POST propose?session=S&acknowledged=A&number=N    command A + N of session S; replies up to A are dropped
+// ```
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -18,7 +25,7 @@ import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
 import type { Endpoint, HttpCall, HttpService } from "../http/front_end.ts";
 import { badRequest, type HttpProblem, problem, quote } from "../http/http_problem.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
-import { both, enumParameter, type Parameters, parseQuery } from "../http/query_string.ts";
+import { both, enumParameter, type Parameters, parseQuery, positiveIntParameter } from "../http/query_string.ts";
 import { readOptions, writeOptions } from "../http/request_options.ts";
 import type { ProposeError, RaftNode, RequestOptions } from "../node/raft_node.ts";
 import type { Codec } from "../node/state_machine.ts";
@@ -26,6 +33,7 @@ import { IN_SESSION, type SessionRequestOptions } from "../node/write_queue.ts";
 import { reasonOf } from "../problem.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
+import { SESSION_HEADER } from "./routing_hints.ts";
 import { encodeWatchEvents } from "./watch_codec.ts";
 
 /** The methods of a node that `clientHandler` uses. */
@@ -39,6 +47,7 @@ export type ServedNode<Command, Reply, Query, Answer> =
 interface Service<Command, Reply, Query, Answer> extends HttpService {
   readonly node: ServedNode<Command, Reply, Query, Answer>;
   readonly codec: ClientCodec<Command, Reply, Query, Answer>;
+  readonly batches: boolean;
 }
 
 type Call<Command, Reply, Query, Answer> = HttpCall<Service<Command, Reply, Query, Answer>>;
@@ -57,21 +66,29 @@ function propose<Command, Reply, Query, Answer>(
   call: Call<Command, Reply, Query, Answer>,
 ): TaskEither<HttpProblem, Response> {
   const { codec, node } = call.service;
-  const parameters = parseQuery(call.query, ["timeoutMs", "batch", "session", "acknowledged"]);
+  const parameters = parseQuery(call.query, ["timeoutMs", "batch", "session", "acknowledged", "number"]);
   if (E.isLeft(parameters)) return TE.left(parameters.left);
-  const parsed = both(writeOptions(call, parameters.right), isBatch(parameters.right));
+  const parsed = both(writeOptions(call, parameters.right), isBatch(call.service, parameters.right));
   if (E.isLeft(parsed)) return TE.left(parsed.left);
   const [options, batch] = parsed.right;
-  const codecs = { kind: "write", requestCodec: codec.command, responseCodec: codec.reply } as const;
-  if (!batch) return callNode(call, codecs, (command) => node.propose(command, options));
-  const numbering = numberingOf(node, parameters.right, options);
-  if (E.isLeft(numbering)) return TE.left(numbering.left);
-  return callNodeWithBatch(
-    call,
-    codecs,
-    (command, number) => node.propose(command, numbering.right(number)),
-    parameters.right.get("session") === "new" ? () => openSession(node, options) : undefined,
+  const place = both(
+    sessionOf(node, parameters.right),
+    positiveIntParameter(parameters.right, "number", MAX_BATCH_ITEMS),
   );
+  if (E.isLeft(place)) return TE.left(place.left);
+  const [session, singleNumber = 1] = place.right;
+  const send = (command: Command, number = singleNumber): Promise<Either<ProposeError, Reply>> => {
+    const { idempotencyKey: key, timeoutMs } = options;
+    const identified: SessionRequestOptions = {
+      timeoutMs,
+      idempotencyKey: key && batch ? `${key}.${number}` : key,
+      ...session && { [IN_SESSION]: { ...session, sequence: session.acknowledged + number } },
+    };
+    return node.propose(command, identified);
+  };
+  const codecs = { kind: "write", requestCodec: codec.command, responseCodec: codec.reply } as const;
+  const open = parameters.right.get("session") === "new" ? () => openSession(node, options) : undefined;
+  return (batch ? callNodeWithBatch : callNode)(call, codecs, send, open);
 }
 
 function read<Command, Reply, Query, Answer>(
@@ -81,7 +98,7 @@ function read<Command, Reply, Query, Answer>(
   if (answer === undefined || query === undefined) return TE.left(NO_QUERIES);
   const parameters = parseQuery(call.query, ["timeoutMs", "consistency", "batch"]);
   if (E.isLeft(parameters)) return TE.left(parameters.left);
-  const parsed = both(readOptions(call, parameters.right), isBatch(parameters.right));
+  const parsed = both(readOptions(call, parameters.right), isBatch(call.service, parameters.right));
   if (E.isLeft(parsed)) return TE.left(parsed.left);
   const [options, batch] = parsed.right;
   const codecs = { kind: "read", requestCodec: query, responseCodec: answer } as const;
@@ -142,24 +159,30 @@ interface Codecs<Input, Output> {
   readonly responseCodec: Codec<Output>;
 }
 
-/** Decodes the body, calls the node and encodes the result. Avoids `flatMap`, which adds 10 % to a small request. */
+/**
+ * Decodes the body, calls the node and encodes the result. `open` returns the name of a new session. Avoids `flatMap`,
+ * which adds 10 % to a small request.
+ */
 function callNode<Command, Reply, Query, Answer, Input, Output>(
   { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
   { requestCodec, kind, responseCodec }: Codecs<Input, Output>,
   node: (input: Input) => Promise<Either<ProposeError, Output>>,
+  open?: () => Promise<string | null>,
 ): TaskEither<HttpProblem, Response> {
   return admission.withBody(request, limits.maxBodySize, (body) => {
     const input = decodeWith(requestCodec, body);
     if (E.isLeft(input)) return TE.left(badRequest(`Cannot read the body: ${input.left}`));
     return admission.admit(async () => {
-      const result = await node(input.right);
-      if (E.isLeft(result)) return E.left(nodeProblem(result.left, kind));
+      const [result, session] = await Promise.all([node(input.right), open?.() ?? null]);
+      if (E.isLeft(result)) return E.left(attemptProblem(result.left, kind));
       const executed = kind === "write" ? "perhaps" : "no";
-      return pipe(
+      const response = pipe(
         encoded(responseCodec, result.right),
         E.match(E.left, (bytes) => replies.bytes(request, new Uint8Array(bytes), responseCodec.mediaType)),
         E.mapLeft((problem): HttpProblem => ({ ...problem, error: { ...problem.error, executed } })),
       );
+      if (session !== null && E.isRight(response)) response.right.headers.set(SESSION_HEADER, session);
+      return response;
     });
   });
 }
@@ -181,15 +204,18 @@ const MAX_BATCH_RESPONSE_BYTES = 4 * 1024 * 1024;
 
 const ENCODER = new TextEncoder();
 
-function isBatch(parameters: Parameters): Either<HttpProblem, boolean> {
+/** Without the option, a batch is refused, because it would carry commands past middleware that checks the body. */
+function isBatch({ batches }: { readonly batches: boolean }, parameters: Parameters): Either<HttpProblem, boolean> {
   const batch = enumParameter(parameters, "batch", ["false", "true"]);
   if (E.isLeft(batch)) return batch;
-  return batch.right === "false" && (parameters.has("session") || parameters.has("acknowledged"))
-    ? E.left(badRequest("session and acknowledged require batch=true."))
+  return batch.right === "true" && !batches
+    ? E.left(
+      badRequest("This node does not accept batches. Send single requests, or set `batches` in `clientHandler`."),
+    )
     : E.right(batch.right === "true");
 }
 
-/** Like {@linkcode callNode} for each item of the body. `open` returns the name of a new session. */
+/** Like {@linkcode callNode} for each item of the body. */
 function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
   { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
   { requestCodec, kind, responseCodec }: Codecs<Input, Output>,
@@ -206,7 +232,7 @@ function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
       const input = decodeWith(requestCodec, bytes.slice()); // a copy, because a codec may keep its input
       if (E.isLeft(input)) return E.left(badRequest(`Cannot read the body: ${input.left}`));
       const result = await node(input.right, tag);
-      return E.isLeft(result) ? E.left(itemProblem(result.left, kind)) : result;
+      return E.isLeft(result) ? E.left(attemptProblem(result.left, kind)) : result;
     };
     return admission.admit(async () => {
       const [results, session] = await Promise.all([Promise.all(items.map(call)), open?.() ?? null]);
@@ -236,7 +262,7 @@ function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
 }
 
 /** An expired session refuses this attempt. Only the client knows whether there was an earlier one. */
-function itemProblem(error: ProposeError, kind: RequestKind): HttpProblem {
+function attemptProblem(error: ProposeError, kind: RequestKind): HttpProblem {
   const problem = nodeProblem(error, kind);
   return problem.error.reason === "SessionExpired"
     ? { ...problem, error: { ...problem.error, executed: "no" } }
@@ -266,14 +292,13 @@ async function openSession<Command, Reply, Query, Answer>(
   return session === undefined || E.isLeft(session) ? null : `${session.right.id}.${history}`;
 }
 
-/** Returns the options that identify each command of a batch, so that a retry does not apply it again. */
-function numberingOf<Command, Reply, Query, Answer>(
+/** The session of the request's commands, or undefined if they use idempotency keys. */
+function sessionOf<Command, Reply, Query, Answer>(
   node: ServedNode<Command, Reply, Query, Answer>,
   parameters: Parameters,
-  { idempotencyKey: key, timeoutMs }: RequestOptions,
-): Either<HttpProblem, (number: number) => SessionRequestOptions> {
+): Either<HttpProblem, { readonly session: number; readonly acknowledged: number } | undefined> {
   const name = parameters.get("session") ?? "new";
-  if (name === "new") return E.right((number) => ({ timeoutMs, idempotencyKey: key && `${key}.${number}` }));
+  if (name === "new" && !parameters.has("acknowledged")) return E.right(undefined);
   const [, id, history] = /^(\d{1,15})\.(.+)$/.exec(name) ?? [];
   const count = parameters.get("acknowledged") ?? "";
   if (id === undefined || !/^\d{1,15}$/.test(count)) {
@@ -283,8 +308,7 @@ function numberingOf<Command, Reply, Query, Answer>(
   // A node that has not yet applied the cluster's first entries cannot tell, so the client should try another.
   if (history !== own) {
     const reason = own === null ? "NoLeader" : "SessionExpired";
-    return E.left(itemProblem({ type: "Rejected", reason, leader: O.none }, "write"));
+    return E.left(attemptProblem({ type: "Rejected", reason, leader: O.none }, "write"));
   }
-  const [session, acknowledged] = [Number(id), Number(count)];
-  return E.right((number) => ({ timeoutMs, [IN_SESSION]: { session, acknowledged, sequence: acknowledged + number } }));
+  return E.right({ session: Number(id), acknowledged: Number(count) });
 }

@@ -2,12 +2,16 @@
 import type { Clock } from "../clock/clock.ts";
 import { BadInput } from "../input/bad_input.ts";
 import type { Random } from "../random/random.ts";
+import type { Feature } from "./routing_hints.ts";
 
 /** Hints to a leader are ignored for this long after it failed. It may be reachable only by its peers, which forward. */
 const AVOID_FAILED_LEADER_MS = 30_000;
 
 /** A node that has not answered counts as failed only after this long, however soon its callers give up. */
 const MIN_SILENCE_MS = 250;
+
+/** After a refusal, a node gets only plain requests for this long. A proxy may refuse what the node announces. */
+const AVOID_FEATURES_MS = 60_000;
 
 const MAX_DISCOVERED_URLS = 64;
 
@@ -45,6 +49,8 @@ export class NodeSelector {
   readonly #failedAt = new Map<string, number>();
   /** By URL, the start of the first attempt that was abandoned since the node's last response. */
   readonly #silentSince = new Map<string, number>();
+  /** By URL, the features that the node's last response announced, and when it last refused one. */
+  readonly #features = new Map<string, { readonly announced: string; readonly refusedAt: number }>();
   #position: number;
   #current: string;
 
@@ -60,8 +66,20 @@ export class NodeSelector {
     return this.#current;
   }
 
+  /** Whether a request to the current node may use the feature. */
+  accepts(feature: Feature): boolean {
+    const { announced = "", refusedAt = -Infinity } = this.#features.get(this.#current) ?? {};
+    return announced.includes(feature) && this.#clock.now() - refusedAt > AVOID_FEATURES_MS;
+  }
+
+  markRefused(url: string): void {
+    this.#features.set(url, { announced: "", refusedAt: this.#clock.now() });
+  }
+
   /** Records a response from `source`, and switches to the `leader` that it reported, unless that failed recently. */
-  follow(source: string, leader: string): void {
+  follow(source: string, leader: string, announced: string): void {
+    if (this.#features.size > MAX_DISCOVERED_URLS + this.#urls.all.length) this.#features.clear(); // drops former members
+    this.#features.set(source, { announced, refusedAt: this.#features.get(source)?.refusedAt ?? -Infinity });
     this.#silentSince.delete(source);
     if (leader === "") return;
     const url = withHost(source, leader);

@@ -4,9 +4,10 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, wait } from "../clock/clock.ts";
 import type { Random } from "../random/random.ts";
-import { attempt, type Failure, type Fetch, type NodeRequest } from "./attempt.ts";
+import { type Attempt, attempt, type Failure, type Fetch, type NodeRequest } from "./attempt.ts";
 import type { ClientError } from "./client_error.ts";
 import { NodeSelector, type NodeUrls } from "./node_urls.ts";
+import { ACCEPTS_HEADER, type Feature, readHints, SESSION_HEADER } from "./routing_hints.ts";
 
 export interface SenderParts {
   readonly fetch: Fetch;
@@ -33,10 +34,13 @@ export const RETRY_WINDOW_MS = 40_000;
 /** The exponential backoff between rounds through the nodes. */
 const BACKOFF_MS = { first: 25, max: 1_000 };
 
-/** The response and the node that gave it, or an error, together with the attempts that failed. */
+/** A response or an error, together with the attempts that failed. */
 export interface Sent {
-  readonly result: Either<ClientError, { readonly body: Bytes; readonly url: string }>;
+  /** `url` is the node that responded, and `session` the session that it opened, or empty. */
+  readonly result: Either<ClientError, { readonly body: Bytes; readonly url: string; readonly session: string }>;
   readonly history: AttemptHistory;
+  /** Set if the node does not accept the request's batch or session. A simpler request may succeed. */
+  readonly isRefused?: true;
 }
 
 /** Sends requests to a cluster, with failover. */
@@ -61,23 +65,30 @@ export class RetryingSender {
       const left = Math.min(deadline, history.uncertainSince + RETRY_WINDOW_MS) - now;
       if (left <= (isDefinitelyRejected(history) ? MIN_RETRY_MS : 0)) break;
       const url = this.#selector.current;
-      const result = await this.#attempt(url, request, left, stop);
-      if (E.isRight(result)) return { result: E.right({ body: result.right, url }), history };
+      const refused = (): Sent => ({ result: E.left(errorOf(history, "Unknown")), history, isRefused: true });
+      if ("batch" in request.parameters && !this.accepts("batches")) return refused();
+      const { headers, result } = await this.#attempt(url, request, left, stop);
+      if (E.isRight(result)) {
+        return { result: E.right({ body: result.right, url, session: headers?.get(SESSION_HEADER) ?? "" }), history };
+      }
+      const { refusesFeature, retry } = result.left;
+      // A command that may have been applied in a session needs a node that accepts the session.
+      const needsSession = "number" in request.parameters && history.uncertainSince < Infinity;
+      if (refusesFeature) this.#selector.markRefused(url);
+      if (refusesFeature && !needsSession) return refused();
       history = recordFailure(history, result.left, request, now);
-      const { refusesBatches, retry } = result.left;
-      // Only a batch can repeat a batch that may have been applied, so it needs a node that accepts batches.
-      if (refusesBatches && history.uncertainSince < Infinity) this.#selector.markFailed(url);
+      if (refusesFeature) this.#selector.markFailed(url);
       else if (retry === "never") return { result: E.left(errorOf(history, "Unknown")), history };
       if (retry === "later" || (tries + 1) % this.#urls.all.length === 0) {
-        await backOff(
-          this.#parts,
-          Math.floor(tries / this.#urls.all.length),
-          stop,
-          deadline - clock.now(),
-        );
+        await backOff(this.#parts, Math.floor(tries / this.#urls.all.length), stop, deadline - clock.now());
       }
     }
     return { result: E.left(errorOf(history, "Timeout")), history };
+  }
+
+  /** Whether the node that gets the next request has announced the feature. */
+  accepts(feature: Feature): boolean {
+    return this.#selector.accepts(feature);
   }
 
   /** Aborts when the client is closed. */
@@ -89,25 +100,21 @@ export class RetryingSender {
     this.#closing.abort();
   }
 
-  async #attempt(
-    url: string,
-    request: NodeRequest,
-    left: number,
-    signal: AbortSignal,
-  ): Promise<Either<Failure, Bytes>> {
+  async #attempt(url: string, request: NodeRequest, left: number, signal: AbortSignal): Promise<Attempt> {
     const { clock, fetch } = this.#parts;
     const timeoutMs = Math.min(MAX_ATTEMPT_MS, left, Math.max(left / 2, MIN_ATTEMPT_MS));
     const startedAt = clock.now();
-    const { hints, result } = await attempt(url, request, { clock, fetch, signal, timeoutMs });
-    if (hints !== undefined) {
-      this.#urls.learn(url, hints.members);
-      this.#selector.follow(url, hints.leader);
+    const { headers, result } = await attempt(url, request, { clock, fetch, signal, timeoutMs });
+    if (headers !== undefined) {
+      const { leader, members } = readHints(headers);
+      this.#urls.learn(url, members);
+      this.#selector.follow(url, leader, headers.get(ACCEPTS_HEADER) ?? "");
     }
     if (E.isLeft(result) && result.left.retry === "elsewhere") {
-      if (hints === undefined && result.left.reason === "Aborted") this.#selector.markAbandoned(url, startedAt);
+      if (headers === undefined && result.left.reason === "Aborted") this.#selector.markAbandoned(url, startedAt);
       else this.#selector.markFailed(url);
     }
-    return result;
+    return { headers, result };
   }
 }
 
@@ -124,7 +131,7 @@ export async function backOff(
 
 const NOT_SENT: Failure = {
   reason: "Aborted",
-  message: "The request was aborted, or the client was closed, before it was sent.",
+  message: "The request timed out or was aborted, or the client was closed, before it was sent.",
   executed: "no",
   retry: "never",
 };

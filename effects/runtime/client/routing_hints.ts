@@ -1,10 +1,16 @@
-// Response headers that give clients the HTTP addresses of the leader and the other members.
+// Response headers that give clients the HTTP addresses of the leader and the other members, and the
+// kinds of request that the node accepts.
 import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../clock/clock.ts";
 import type { MemberStatus, Status } from "../node/raft_node.ts";
 
 export const LEADER_HEADER = "raftfold-leader";
 export const MEMBERS_HEADER = "raftfold-members";
+export const ACCEPTS_HEADER = "raftfold-accepts";
+export const SESSION_HEADER = "raftfold-session";
+
+/** What a request may use beyond one command with an idempotency key, if the node lists it in `ACCEPTS_HEADER`. */
+export type Feature = "batches" | "sessions";
 
 /** Watch keep-alives repeat the members in this field, which `EventSource` ignores. */
 export const MEMBERS_FIELD = "members: ";

@@ -68,7 +68,7 @@ async function startMap(id: number, addresses: readonly string[], directory: str
     storage: fileStorage(directory),
     stateMachine: mapMachine(),
   });
-  return { node, request: requestsTo(node), handler: clientHandler(node, { codec }) };
+  return { node, request: requestsTo(node), handler: clientHandler(node, { codec, batches: true }) };
 }
 
 async function startStore(id: number, cluster: readonly string[], dataDir: string): Promise<Program> {
