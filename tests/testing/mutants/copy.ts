@@ -12,10 +12,7 @@ const COPIED = [
   "deno.lock",
   "package.json",
   "import_map.json",
-  "tests/deps",
-  "tests/guard.ts",
-  "tests/std",
-  "tests/testing/mutants",
+  "tests",
 ];
 
 export class SourceCopy {
@@ -25,15 +22,8 @@ export class SourceCopy {
 
   static make(): SourceCopy {
     const copy = new SourceCopy(Deno.makeTempDirSync({ prefix: "raftfold-mutants-" }));
-    Deno.mkdirSync(copy.at("tests"));
     for (const name of COPIED) copyAll(new URL(name, ROOT), copy.at(name));
     return copy;
-  }
-
-  /** Copies one more file, given relative to the project root. */
-  add(name: string): void {
-    Deno.mkdirSync(this.at(name.slice(0, name.lastIndexOf("/"))), { recursive: true });
-    copyAll(new URL(name, ROOT), this.at(name));
   }
 
   /** The path of a file of the copy. */

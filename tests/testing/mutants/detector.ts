@@ -1,4 +1,4 @@
-// The simulator or model checker configuration that should catch a mutant.
+// The simulator run, model checker run or test that should catch a mutant.
 import type { Bounds } from "../../../effects/testing/explore/bounds.ts";
 import type { Faults } from "../../../effects/testing/trials/faults.ts";
 import type { PlanOptions } from "../../../effects/testing/sim/plan/make_plan.ts";
@@ -41,7 +41,16 @@ export interface Exploration {
   readonly limit: number;
 }
 
-export type Detector = Simulation | Exploration;
+/** Existing tests, for code that the simulator does not run. The violated check is the name of the failed test. */
+export interface Tests {
+  readonly by: "tests";
+  /** The test file, relative to the project root. */
+  readonly file: string;
+  /** A part of the tests' names. */
+  readonly filter: string;
+}
+
+export type Detector = Simulation | Exploration | Tests;
 
 /** The result of running a detector. */
 export interface Found {

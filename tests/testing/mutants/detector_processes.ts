@@ -1,6 +1,6 @@
 // Runs detectors in child processes on a patched copy of the source.
 import type { SourceCopy } from "./copy.ts";
-import type { Detector, Found } from "./detector.ts";
+import type { Detector, Found, Tests } from "./detector.ts";
 import { type Mutant, patchesOf } from "./mutant.ts";
 
 /** A mutant can make the code under test loop forever. */
@@ -17,25 +17,37 @@ export function runControl(
   limit: number,
   copy: SourceCopy,
 ): Promise<Found> {
-  return copy.whilePatched(preconditions, () => runDetector({ ...detector, limit }, copy));
+  return copy.whilePatched(
+    preconditions,
+    () => runDetector(detector.by === "tests" ? detector : { ...detector, limit }, copy),
+  );
 }
 
 async function runDetector(detector: Detector, copy: SourceCopy): Promise<Found> {
-  const { code, signal, success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: [
-      "run",
-      "-A",
-      "--no-check",
-      "--cached-only",
-      copy.at("tests/testing/mutants/run_detector.ts"),
-      JSON.stringify(detector, (_, value) => value === Infinity ? undefined : value), // no limit is the default
-    ],
-    cwd: copy.folder,
-    signal: AbortSignal.timeout(TIMEOUT_MS),
-    env: { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" },
-  }).output();
+  if (detector.by === "tests") return await runTests(detector, copy);
+  const { code, signal, success, stdout, stderr } = await deno(copy, "run", [
+    copy.at("tests/testing/mutants/run_detector.ts"),
+    JSON.stringify(detector, (_, value) => value === Infinity ? undefined : value), // no limit is the default
+  ]);
   const text = new TextDecoder();
   const last = text.decode(stdout).trimEnd().split("\n").at(-1) ?? "";
   if (success && last.startsWith("{")) return JSON.parse(last);
   throw new Error(`The detector crashed or timed out (${signal ?? code}):\n${text.decode(stderr)}`);
+}
+
+async function runTests({ file, filter }: Tests, copy: SourceCopy): Promise<Found> {
+  const { stderr, stdout } = await deno(copy, "test", ["--filter", filter, file]);
+  const output = new TextDecoder().decode(stdout);
+  const check = /^(.+?) \.\.\. FAILED/m.exec(output)?.[1].trim() ?? null;
+  if (check !== null || /^ok \| [1-9]\d* passed/m.test(output)) return { check, sentence: output, count: 1 };
+  throw new Error(`No test in ${file} ran for "${filter}":\n${output}${new TextDecoder().decode(stderr)}`);
+}
+
+function deno(copy: SourceCopy, command: "run" | "test", args: readonly string[]): Promise<Deno.CommandOutput> {
+  return new Deno.Command(Deno.execPath(), {
+    args: [command, "-A", "--no-check", "--cached-only", ...args],
+    cwd: copy.folder,
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+    env: { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" },
+  }).output();
 }

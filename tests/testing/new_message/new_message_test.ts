@@ -66,7 +66,6 @@ longTest("a message that is added in six files is encoded, recorded, replayed an
   assertEquals(new Set([...DECLARED, ...HANDLED].map(({ file }) => file)).size, 6);
   const copy = SourceCopy.make();
   try {
-    copy.add(PROGRAM);
     await copy.whilePatched([...DECLARED, ...HANDLED], async () => {
       assertEquals(await wrongFiles(copy, "mod.ts", "effects/cli.ts", PROGRAM), []);
       const { bytes, decoded, line, replayed, story }: Outcome = JSON.parse(
