@@ -1,7 +1,7 @@
 // Records a node's memory budget in the replicated state, from which every replica derives the same request limits.
 import * as E from "fp-ts/lib/Either.js";
 import type { Cancel, Clock } from "../runtime/clock/clock.ts";
-import { CHANGES_VERSION } from "../runtime/node/cluster_record.ts";
+import { ARRIVAL_VERSION, CHANGES_VERSION } from "../runtime/node/cluster_record.ts";
 import type { RaftNode } from "../runtime/node/raft_node.ts";
 import type { Call } from "./engine/call.ts";
 import { fromLatin1 } from "./engine/words.ts";
@@ -20,11 +20,14 @@ type KvNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "id" | "prop
  * without any budget stores limits only if they are `required`. After a failure, the next call tries again.
  */
 export async function shareBudget(node: KvNode, budget: number, required: boolean): Promise<ClusterLimits | undefined> {
-  if ((node.status().clusterVersion ?? 0) < LIMITS_VERSION) return undefined;
+  const { clusterVersion = 0 } = node.status();
+  if (clusterVersion < LIMITS_VERSION) return undefined;
+  const raisesDefaults = clusterVersion >= ARRIVAL_VERSION && budget < Infinity;
   const memberIds = (): readonly number[] => node.status().members.map(({ id }) => id);
   const bytes = budget === Infinity ? 0 : Math.floor(budget);
   const isCurrent = (limits: ClusterLimits | undefined): boolean => {
     if (limits === undefined) return !required && bytes === 0;
+    if (raisesDefaults && limits.version === undefined) return false;
     const members = memberIds();
     return !members.includes(node.id) ||
       (limits.budgets[node.id] ?? 0) === bytes && Object.keys(limits.budgets).every((id) => members.includes(+id));
@@ -35,7 +38,9 @@ export async function shareBudget(node: KvNode, budget: number, required: boolea
     if (E.isLeft(found) || found.right.type !== "Replies" || !found.right.keepsCollections) return undefined;
     if (isCurrent(found.right.limits)) return found.right.limits;
   }
-  await node.propose({ type: "Run", cf: "default", calls: [configCall("budget", node.id, bytes, ...memberIds())] });
+  const calls = [configCall("budget", node.id, bytes, ...memberIds())];
+  if (raisesDefaults) calls.push(configCall("version", ARRIVAL_VERSION));
+  await node.propose({ type: "Run", cf: "default", calls });
   return await storedLimits(node);
 }
 

@@ -91,8 +91,15 @@ function tokenOf(space: KeySpace, key: Bytes): number {
   return registration === undefined ? -1 : 2 * readUint48(registration) + (space.has("default", key) ? 1 : 0);
 }
 
-/** `CONFIG SET name value` changes a setting. `CONFIG BUDGET id bytes member...` records a budget, or none for 0. */
+/**
+ * `CONFIG SET name value` changes a setting. `CONFIG BUDGET id bytes member...` records a budget, or none for 0.
+ * `CONFIG VERSION number` selects the defaults of a cluster version.
+ */
 function configure({ space: { limits } }: Context, [action, name, value, ...members]: Args): RespReply {
+  if (name !== undefined && keyword(action) === "version") {
+    limits.update({ version: int(name) });
+    return OK;
+  }
   if (value === undefined) fail(SYNTAX_ERROR);
   if (either(action, "set", "budget")) {
     const setting = keyword(name);

@@ -120,7 +120,7 @@ export function* runCall(
   const { changes, space, writes } = environment;
   const changesBefore = changes.length;
   const context = new Context(environment, DATA_COMMANDS, call);
-  space.journal.beginCall(space.limits.current, used);
+  space.journal.beginCall(isReadOnly ? space.limits.forReads : space.limits.current, used);
   try {
     if (!call.multi && call.requests.length !== 1) {
       return error("ERR a call without multi must have exactly one request");

@@ -11,6 +11,8 @@ import type { ClusterLimits } from "./query.ts";
 /** The stored form. A missing or zero setting selects its default. */
 export interface LimitSettings {
   readonly budgets: ClusterLimits["budgets"];
+  /** The cluster version whose defaults apply. Absent before version 5. */
+  readonly version?: number;
   readonly "request-max-memory"?: number;
   readonly "script-max-instructions"?: number;
 }
@@ -19,8 +21,12 @@ const MIB = 2 ** 20;
 export const DEFAULT_INSTRUCTIONS = 10_000_000;
 /** V8 limits its heap to a few GiB, whatever the budget. */
 const MAX_DEFAULT_MEMORY = 1_024 * MIB;
-/** The memory of the runtime. A request may use a third of the rest, beside the log, the store and client buffers. */
 const RUNTIME_BYTES = 160 * MIB;
+/**
+ * The thirds of a budget, less the runtime's memory, that a request may use. A read may use all of it: it holds its memory
+ * only briefly and on one node, and is not repeated after a restart.
+ */
+const THIRDS = { writeBeforeVersion5: 1, write: 2, read: 3 };
 /** Enough for a write of the largest size. */
 const MIN_REQUEST_MEMORY = 32 * MIB;
 
@@ -33,20 +39,31 @@ const SETTINGS_PAGE = 9;
 export class StoredLimits {
   readonly #pages: Pages;
   #page: Page | undefined;
-  #limits: ClusterLimits | undefined;
+  #limits: { readonly write: ClusterLimits; readonly read: ClusterLimits } | undefined;
 
   constructor(pages: Pages) {
     this.#pages = pages;
   }
 
-  /** Undefined until settings have been stored. */
+  /** The limits of a log entry. Undefined until settings have been stored. */
   get current(): ClusterLimits | undefined {
+    this.#load();
+    return this.#limits?.write;
+  }
+
+  /** The limits of a query. */
+  get forReads(): ClusterLimits | undefined {
+    this.#load();
+    return this.#limits?.read;
+  }
+
+  #load(): void {
     const page = this.#pages.get(SETTINGS_PAGE);
-    if (page !== this.#page) {
-      this.#page = page;
-      this.#limits = page.items.length === 0 ? undefined : limitsOf(this.#settings);
-    }
-    return this.#limits;
+    if (page === this.#page) return;
+    this.#page = page;
+    this.#limits = page.items.length === 0
+      ? undefined
+      : { write: limitsOf(this.#settings, false), read: limitsOf(this.#settings, true) };
   }
 
   update(change: Partial<LimitSettings>): void {
@@ -61,14 +78,16 @@ export class StoredLimits {
 }
 
 /** The default memory limit of a request on a node with this budget. */
-export function requestMemoryOf(budget: number): number {
-  return Math.min(Math.max(Math.floor((budget - RUNTIME_BYTES) / 3), MIN_REQUEST_MEMORY), MAX_DEFAULT_MEMORY);
+export function requestMemoryOf(budget: number, thirds: number = THIRDS.write): number {
+  return Math.min(Math.max(Math.floor((budget - RUNTIME_BYTES) * thirds / 3), MIN_REQUEST_MEMORY), MAX_DEFAULT_MEMORY);
 }
 
-function limitsOf({ budgets, ...settings }: LimitSettings): ClusterLimits {
+function limitsOf({ budgets, version, ...settings }: LimitSettings, isRead: boolean): ClusterLimits {
   const [smallest, memory] = [Math.min(...Object.values(budgets)), settings["request-max-memory"]];
+  const thirds = isRead ? THIRDS.read : version === undefined ? THIRDS.writeBeforeVersion5 : THIRDS.write;
   return {
-    memoryBytes: memory || requestMemoryOf(smallest),
+    ...version === undefined ? {} : { version },
+    memoryBytes: memory || requestMemoryOf(smallest, thirds),
     isStrict: Boolean(memory) || smallest < Infinity,
     instructions: settings["script-max-instructions"] || DEFAULT_INSTRUCTIONS,
     budgets,

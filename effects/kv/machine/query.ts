@@ -191,4 +191,6 @@ export interface ClusterLimits {
   readonly instructions: number;
   /** The memory budget in bytes of each member that has one, by node id. */
   readonly budgets: Readonly<Record<string, number>>;
+  /** The cluster version whose defaults apply. Absent before version 5, and in a cluster without budgets. */
+  readonly version?: number;
 }

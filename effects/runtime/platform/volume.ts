@@ -3,7 +3,8 @@ import { statfsSync } from "node:fs";
 import type { DiskSpace } from "../disk/disk.ts";
 
 const FUSE_TYPE = 0x65735546;
-const [VIRTIOFS_TRANSFER_BYTES, VIRTIOFS_BLOCK_BYTES] = [1 << 20, 4_096];
+/** virtiofs (Docker Desktop, Colima, Lima) reports the transfer size of its macOS host, but counts in 4 KiB blocks. */
+const VIRTIOFS = { transferBytes: [1 << 20, 2 << 20], blockBytes: 4_096 };
 
 interface VolumeFigures {
   readonly type: number;
@@ -11,13 +12,14 @@ interface VolumeFigures {
   readonly bavail: number;
   /** The preferred size of a transfer, which is usually also the size of a block. */
   readonly bsize: number;
-  /** The size of a block. Older runtimes do not report it. */
+  /** The size of a block. Older runtimes do not report it, and Deno 2.9 repeats `bsize`. */
   readonly frsize?: number;
 }
 
 /** Converts the result of `statfs` to bytes. Returns null if the figures contradict each other. */
 export function spaceOf({ bavail, blocks, bsize, frsize, type }: VolumeFigures): DiskSpace | null {
-  const unit = frsize || (type === FUSE_TYPE && bsize === VIRTIOFS_TRANSFER_BYTES ? VIRTIOFS_BLOCK_BYTES : bsize);
+  const reported = frsize || bsize;
+  const unit = type === FUSE_TYPE && VIRTIOFS.transferBytes.includes(reported) ? VIRTIOFS.blockBytes : reported;
   // BSD counts below zero when root has used its reserved blocks, which reads as a huge unsigned number.
   const free = bavail < 0 || bavail >= 2 ** 63 ? 0 : bavail;
   return blocks * unit > 0 && free <= blocks ? { freeBytes: free * unit, totalBytes: blocks * unit } : null;

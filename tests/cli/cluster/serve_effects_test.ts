@@ -114,7 +114,7 @@ Deno.test(withNodes("--memory-mib limits requests, and the replies that clients 
   await leaderOf([server]);
   await ask(server, [`SET big ${"x".repeat(7 << 20)}`]);
   const [, limit] = await ask(server, ["LPUSH list a", "CONFIG GET request-max-memory"]);
-  assertStringIncludes(limit, `${32 << 20}`);
+  assertStringIncludes(limit, `${64 << 20}`);
 
   // Six replies of 14 MiB, which socket buffers cannot hold, exceed the share of 16 MiB but not the default.
   const port = Number(O.toUndefined(server.resp)?.split(":")[1]);

@@ -28,6 +28,24 @@ describe("the cluster's limits", () => {
     await setup.server.close();
   });
 
+  it("allow reads the whole budget, and writes two thirds once every member agrees", async () => {
+    const setup = new Setup({ memoryBytes: 256 * MIB });
+    setup.node.about = { clusterVersion: 4 };
+    const client = await setup.connect();
+    const limitIn = async (command: string): Promise<string | undefined> => {
+      let reply = await ask(client, `${command} "local t = {} for i = 1, 20 do t[i] = ('x'):rep(7e6) end" 0\n`);
+      while (reply === "") reply = await ask(client, "");
+      return /more than (\d+) MiB of memory/.exec(reply)?.[1];
+    };
+    assertEquals([await limitIn("EVAL"), await limitIn("EVAL_RO")], ["32", "96"]);
+    setup.node.about = { clusterVersion: 5 };
+    await shareBudget(setup.node, 256 * MIB, false);
+    assertEquals([await limitIn("EVAL"), await limitIn("EVAL_RO")], ["64", "96"]);
+    await ask(client, "CONFIG SET request-max-memory 2mb\n");
+    assertEquals([await limitIn("EVAL"), await limitIn("EVAL_RO")], ["2", "2"]);
+    await setup.server.close();
+  });
+
   it("are the only settings, and CONFIG SET rejects the others as 0.2.0 did", async () => {
     const setup = new Setup();
     const client = await setup.connect();

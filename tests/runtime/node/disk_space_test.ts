@@ -255,7 +255,7 @@ describe("a cluster on small disks", () => {
 });
 
 Deno.test("statfs figures are counted in blocks, and ignored if they are impossible", () => {
-  const virtiofs = { type: 0x65735546, blocks: 100, bavail: 10, bsize: 1 << 20 };
+  const virtiofs = { type: 0x65735546, blocks: 100, bavail: 10, bsize: 1 << 20, frsize: 1 << 20 };
   const real = { freeBytes: 40_960, totalBytes: 409_600 };
   assertEquals([spaceOf({ ...virtiofs, type: 1, frsize: 4_096 }), spaceOf(virtiofs)], [real, real]);
   assertEquals(spaceOf({ ...virtiofs, type: 0x6969 })?.freeBytes, 10 << 20);
