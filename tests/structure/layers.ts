@@ -9,6 +9,7 @@ const REPLAY_LAYERS = [
   "common/",
   "recording/",
   "checks/",
+  "message_log/formats.ts",
   "message_log/log_event.ts",
   "message_log/native/",
   "message_log/foreign/",

@@ -18,8 +18,9 @@ import {
 } from "../checks/safety/rules.ts";
 import { Survey } from "../checks/safety/survey.ts";
 import { addressed } from "../common/describe.ts";
+import { FORMATS, type LogFormat } from "./formats.ts";
 import { isStart, nodesOf } from "./groups.ts";
-import type { LogEvent, LogFormat, NodeNames, NodeStatus } from "./log_event.ts";
+import type { LogEvent, NodeNames, NodeStatus } from "./log_event.ts";
 import { LogFold, type LogStep } from "./log_fold.ts";
 import type { DiskMode } from "./native/log_line.ts";
 import { LatestSends, ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
@@ -143,8 +144,7 @@ class GroupCheck implements GroupResult {
       this.#skip(MAJORITY_RULES, `membership may change from ${describeLine(survey.membershipChangeLine)} on`);
     }
     const evidence = survey.evidence(this.gap === null, exactTerms, native === null ? undefined : voters);
-    // raft-rs logs no restarts, and its leaders send entries before they have persisted them.
-    this.#evidence = { ...evidence, trustsAppends: format !== "raft-rs" };
+    this.#evidence = { ...evidence, trustsAppends: !FORMATS[format].hidesLostAppends };
     this.#fold = new LogFold(native?.disk ?? "instant", options.step);
     this.#reducerCheck = native === null ? null : new ReducerCheck({
       ...native,
@@ -236,7 +236,11 @@ class GroupCheck implements GroupResult {
 
   #checkDelivery(message: Message, line: number): void {
     if (line === this.#survey.membershipChangeLine) this.#assume({ voters: [] });
-    if (this.#options.format === "tinykv") { for (const id of removedPeers(message)) this.#removed.add(id); }
+    if (FORMATS[this.#options.format].reusesRemovedIds) {
+      for (const id of removedPeers(message)) {
+        this.#removed.add(id);
+      }
+    }
     if (!isFromPeer(message) || this.violations.length >= MAX_VIOLATIONS) return;
     if (this.#options.played.has(message.from)) this.#playedLines.add(line);
     this.#checkMerge(message, line);

@@ -4,12 +4,12 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { findHints } from "./hints/find_hints.ts";
-import { isDefaultLog } from "./hints/hint.ts";
 import { RecordingError } from "../recording/record.ts";
 import type { Deviation, DeviationKind } from "../checks/safety/figure_2.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import { many } from "../common/describe.ts";
 import { checkGroup, type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks } from "./check_group.ts";
+import { FORMATS } from "./formats.ts";
 import type { GoTest, Section } from "./go_tests.ts";
 import { isUnitTest, nodesOf, playedNodes, splitDeployments, splitGroups, splitRows } from "./groups.ts";
 import { type Hint, type LogEvent, type LogGroup, type NodeNames, peerMessageOf } from "./log_event.ts";
@@ -149,7 +149,7 @@ function checkSection(
     if (!isUnit && groups.length > 1) {
       const where = test === null ? "The log" : test.name;
       // A default log rarely names a node's peers, so the parts may well be one cluster.
-      const parts = isDefaultLog(log)
+      const parts = FORMATS[format].isDefaultLog
         ? `${groups.length} sets of nodes that no line connects`
         : many(groups.length, "Raft group");
       notes.add(`${where} has ${parts}, each checked separately.`);

@@ -2,8 +2,9 @@
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { ForeignReader } from "./foreign/foreign_reader.ts";
 import { RecordingError } from "../recording/record.ts";
+import { SUPPORTED_FORMATS } from "./formats.ts";
 import { isTraceLine } from "./go_tests.ts";
-import { type NodeNames, SUPPORTED_FORMATS } from "./log_event.ts";
+import type { NodeNames } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
 
 /** One pass over the lines of a file, which avoids holding its text in memory. */

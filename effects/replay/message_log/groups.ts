@@ -6,16 +6,14 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { TINYKV_BOOTSTRAP } from "../checks/safety/survey.ts";
 import { pushTo } from "../common/push_to.ts";
-import { type LogEvent, type LogFormat, peerMessageOf } from "./log_event.ts";
-
-/** The libraries whose own tests build nodes by hand and make up messages. */
-const STEPPED_FORMATS: readonly LogFormat[] = ["tinykv", "etcd", "etcd-log"];
+import { FORMATS, type LogFormat } from "./formats.ts";
+import { type LogEvent, peerMessageOf } from "./log_event.ts";
 
 /** Whether the events of a Go test may come from a test that calls `Step` itself, rather than from running servers. */
 export function isUnitTest(format: LogFormat, events: readonly LogEvent[]): boolean {
   const first = events.map(peerMessageOf).find((message) => message?.type === "RequestVote");
   const isStore = first !== undefined && first.last.index === TINYKV_BOOTSTRAP && first.term > TINYKV_BOOTSTRAP;
-  return STEPPED_FORMATS.includes(format) && !isStore;
+  return FORMATS[format].hasUnitTests === true && !isStore;
 }
 
 /** Splits a unit test where it builds its nodes again. */

@@ -5,22 +5,7 @@ import type { Node } from "../../../core/node.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import type { TracedStep } from "../checks/safety/figure_2.ts";
 import type { ProofLine, SafetyViolation } from "../checks/safety/rules.ts";
-
-/**
- * The origin of a message log. `tinykv`, `etcd` and `raft-rs` are those libraries' messages, and `figure-2` is any RPC
- * with the paper's fields. The formats that end in `-log` are a library's default logging.
- */
-export type LogFormat =
-  | "raftfold"
-  | "tinykv"
-  | "etcd"
-  | "etcd-trace"
-  | "etcd-transcript"
-  | "etcd-log"
-  | "raft-rs"
-  | "raft-rs-log"
-  | "hashicorp-log"
-  | "figure-2";
+import type { LogFormat } from "./formats.ts";
 
 /** The limit for a line of a foreign log, and for a JSON object that spans several lines. */
 export const MAX_LINE_CHARS: number = 1 << 24;
@@ -29,16 +14,6 @@ export function withoutColors(line: string): string {
   // deno-lint-ignore no-control-regex
   return line.includes("\x1b") ? line.replace(/\x1b\[[\d;]{0,20}[mK]/g, "") : line;
 }
-
-/** The neutral line, which any implementation can log. */
-export const LINE_TO_ADD: string = "For any other Raft, log one line at the end of each RPC handler: " +
-  '{"from":"a","to":"b","request":{"term":2,"candidateId":"a","lastLogIndex":0,"lastLogTerm":0},"response":{"term":2,"voteGranted":true}}' +
-  ", with the fields of the paper's Figure 2 (see docs/reference/message-logs.md)";
-
-export const SUPPORTED_FORMATS: string =
-  'Supported formats: raftfold message logs (JSON Lines that start with {"nodes":[1,2,3]}) and recordings (serve --record); ' +
-  "the messages of TinyKV, etcd and raft-rs; etcd-io/raft traces and test transcripts; " +
-  `the default logs of etcd, raft-rs and hashicorp/raft. ${LINE_TO_ADD}`;
 
 export interface LogEvent {
   /** The node that received, sent or reported something. 0 for events that concern no particular node. */
@@ -116,12 +91,12 @@ export interface EventReader {
   /** The number of non-blank lines that were not used. */
   readonly skippedLines: number;
   /**
-   * Why this log cannot show every delivery in order, as a clause such as "default logging omits appends". It turns off
-   * the rules that argue from a missing message.
+   * Why this log cannot show every delivery in order, although its format could, as a clause. It turns off the rules
+   * that argue from a missing message.
    */
   readonly gap?: string | null;
-  /** Whether a positive response always carries the term of its request, as when the reader pairs them. */
-  readonly exactTerms?: boolean;
+  /** Whether a positive response may carry another term than its request, because the reader could not pair them. */
+  readonly hasInexactTerms?: boolean;
   /** Remarks for the report, such as lines that were only half understood. */
   readonly notes?: readonly string[];
   take(text: string): readonly LogEvent[];

@@ -25,7 +25,7 @@ export { Node } from "./native/node.ts";
 export { checkMessage } from "../checks/safety/check_message.ts";
 export { type Evidence, initialEvidence, type SafetyAssumptions } from "../checks/safety/evidence.ts";
 export type { ProofLine, SafetyRule, SafetyViolation } from "../checks/safety/rules.ts";
-export type { LogFormat } from "./log_event.ts";
+export type { LogFormat } from "./formats.ts";
 export type { LogReport, LogViolation } from "./report.ts";
 export { checkLog, foldLog } from "./read_log.ts";
 export { type RecordedLog, recordLog, type RecordLogOptions } from "./native/record_log.ts";

@@ -11,8 +11,9 @@ import { lastUpTo } from "../common/binary_search.ts";
 import type { ReplayHooks } from "./check_group.ts";
 import { checkEvents, type LogStory, type ParsedLog } from "./check_log.ts";
 import { chooseReader, noMessagesError, type Pass } from "./choose_reader.ts";
+import { FORMATS } from "./formats.ts";
 import { type GoTest, GoTestReader } from "./go_tests.ts";
-import { type EventReader, type LogEvent, type LogFormat, MAX_LINE_CHARS, NodeNames } from "./log_event.ts";
+import { type EventReader, type LogEvent, MAX_LINE_CHARS, NodeNames } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
 import { mergeStreams } from "./merge.ts";
 import type { Node } from "./native/node.ts";
@@ -35,9 +36,6 @@ export interface ReplayedLog {
   /** The reducer's states after the last line. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }
-
-/** The implementations whose positive responses always carry the term of the request. */
-const EXACT_FORMATS: readonly LogFormat[] = ["raftfold", "etcd", "etcd-trace"];
 
 /** A pass over the file with this index. */
 type FilePass = Pass & { readonly file: number };
@@ -199,12 +197,12 @@ function* replayFiles(
   const events = isMerged ? mergeStreams(streams) : streams[0];
   const { format } = reader;
   const { native, notes } = reader instanceof LogReader ? describeNative(reader, events) : { native: null, notes: [] };
-  const gaps = files.flatMap(({ reader }) => reader.gap ?? []);
+  const gaps = files.flatMap(({ reader }) => FORMATS[reader.format].gap ?? reader.gap ?? []);
   const log: ParsedLog = {
     name: files.map(({ name }) => name).join(", "),
     format,
-    gap: gaps.at(0) ?? (format === "etcd-trace" ? "a trace omits the terms and data of entries" : null),
-    exactTerms: EXACT_FORMATS.includes(format) || files.every(({ reader }) => reader.exactTerms),
+    gap: gaps.at(0) ?? null,
+    exactTerms: !files.some(({ reader }) => FORMATS[reader.format].hasInexactTerms ?? reader.hasInexactTerms),
     ...{ native, events, names, isMerged, describeLine },
     tests: selectTests(goTest.tests, hooks.test),
     sections: goTest.sections,

@@ -7,7 +7,8 @@ import { many } from "../common/describe.ts";
 import { type GroupViolation, MAX_VIOLATIONS } from "./check_group.ts";
 import { type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "./check_log.ts";
 import type { GoTest } from "./go_tests.ts";
-import { type LogFormat, withoutColors } from "./log_event.ts";
+import { FORMATS, type LogFormat } from "./formats.ts";
+import { withoutColors } from "./log_event.ts";
 
 /** A safety violation with excerpts from the log. Excerpts are truncated and contain no control characters. */
 export interface LogViolation extends SafetyViolation {
@@ -63,19 +64,6 @@ export interface LogReport {
   /** Remarks on how the log was interpreted. */
   readonly notes: readonly string[];
 }
-
-const FORMAT_NAMES: Readonly<Record<LogFormat, string>> = {
-  "raftfold": "raftfold",
-  "tinykv": "TinyKV eraftpb",
-  "etcd": "etcd raftpb",
-  "etcd-trace": "etcd-io/raft trace",
-  "etcd-transcript": "etcd-io/raft test transcript",
-  "etcd-log": "etcd's default log",
-  "raft-rs": "raft-rs",
-  "raft-rs-log": "raft-rs's default log",
-  "hashicorp-log": "hashicorp/raft's default log",
-  "figure-2": "Figure 2 RPCs",
-};
 
 const MAX_EXCERPT_CHARS = 320;
 
@@ -165,7 +153,7 @@ export function describeReport(report: LogReport): readonly Sentence[] {
   const narrator = new Narrator();
   narrator.say(
     0,
-    `Checked ${many(messages, "message")} (${FORMAT_NAMES[format]}); skipped ${many(skippedLines, "line")}.`,
+    `Checked ${many(messages, "message")} (${FORMATS[format].name}); skipped ${many(skippedLines, "line")}.`,
   );
   if (leaders.length > 0 && tests.length <= 1) {
     const shown = leaders.slice(-MAX_LEADERS_SHOWN).map(({ name, term }) => `node ${name} in term ${term}`);

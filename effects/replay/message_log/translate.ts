@@ -7,7 +7,7 @@ import { recordsOf } from "../recording/write_run.ts";
 import type { Node } from "./native/node.ts";
 import type { LogStory } from "./check_log.ts";
 import { noMessagesError } from "./choose_reader.ts";
-import { type LineBatches, type LogSource, type OpenLines, replayLogs } from "./read_log.ts";
+import { type LogSource, replayLogs } from "./read_log.ts";
 import type { LogReport } from "./report.ts";
 
 /** The recording of one node in a log. */
@@ -41,11 +41,6 @@ interface EventPosition {
 }
 
 const BATCH_SIZE = 256;
-
-/** Returns the recordings of the nodes in one log. Throws a `RecordingError`. */
-export async function translateLog(name: string, lines: LineBatches | OpenLines): Promise<readonly LoggedNode[]> {
-  return await translateLogs([{ name, open: typeof lines === "function" ? lines : await bufferLines(lines) }]);
-}
 
 /** Returns the recordings of the nodes in the logs of one cluster. Throws a `RecordingError`. */
 export async function translateLogs(sources: readonly LogSource[], test?: string): Promise<readonly LoggedNode[]> {
@@ -84,12 +79,6 @@ export async function translateLogs(sources: readonly LogSource[], test?: string
       records: () => batches(recordsWithPositions(file, parts, moments, firstTime ?? 0)),
     }));
   });
-}
-
-export async function bufferLines(lines: LineBatches): Promise<OpenLines> {
-  const all: (readonly string[])[] = [];
-  for await (const batch of lines) all.push(batch);
-  return () => all;
 }
 
 /** Creates the part that starts in `node`. A preceding part without inputs is removed, because this one replaces it. */

@@ -9,7 +9,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { checkFile } from "../../runtime/input/reader.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
-import { SUPPORTED_FORMATS } from "../message_log/log_event.ts";
+import { SUPPORTED_FORMATS } from "../message_log/formats.ts";
 import type { FileKind } from "./content_kind.ts";
 import { kindOfFile } from "./file_kind.ts";
 import type { FoundRecording } from "./read_recordings.ts";

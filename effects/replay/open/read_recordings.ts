@@ -4,9 +4,9 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { translateRun } from "../etcd/translate.ts";
 import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import type { LogStory } from "../message_log/check_log.ts";
-import type { LogSource, OpenLines } from "../message_log/read_log.ts";
+import type { LineBatches, LogSource, OpenLines } from "../message_log/read_log.ts";
 import type { LogReport } from "../message_log/report.ts";
-import { bufferLines, translateLogs } from "../message_log/translate.ts";
+import { translateLogs } from "../message_log/translate.ts";
 import { readJsonLines } from "../recording/read_jsonl.ts";
 import { readRecording, type RecordingFile } from "../recording/reader.ts";
 import type { Records } from "../recording/record.ts";
@@ -125,4 +125,10 @@ function* segmentsAt(files: readonly string[], reader: FileReader, count?: ReadC
     if (reader.isDone?.()) return;
     yield { name: reader.nameOf(file), chunks: () => reader.chunks(file, count) };
   }
+}
+
+async function bufferLines(lines: LineBatches): Promise<OpenLines> {
+  const all: (readonly string[])[] = [];
+  for await (const batch of lines) all.push(batch);
+  return () => all;
 }

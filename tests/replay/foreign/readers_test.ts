@@ -5,7 +5,7 @@ import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { ForeignReader } from "../../../effects/replay/message_log/foreign/foreign_reader.ts";
 import { checkLog, Message } from "../../../effects/replay/message_log/mod.ts";
-import { translateLog } from "../../../effects/replay/message_log/translate.ts";
+import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline } from "../../../effects/replay/mod.ts";
 import { stepAtLine } from "../../../effects/replay/timeline/logged_timeline.ts";
 import { right } from "../../either.ts";
@@ -140,7 +140,7 @@ describe("foreign log reader", () => {
   });
 
   it("infers timeouts for the timeline without inventing restarts", async () => {
-    const timeline = right(await buildTimeline(await translateLog("log", [ELECTION])));
+    const timeline = right(await buildTimeline(await translateLogs([{ name: "log", open: () => [ELECTION] }])));
     const { commit, role, term } = timeline.state(timeline.length).get(1)!;
     assertEquals([role, term, commit, timeline.runs.length], ["leader", 4, 1, 3]);
     const { cause, message } = timeline.step(stepAtLine(timeline, 5));
@@ -218,7 +218,7 @@ describe("malformed logs", () => {
     await fc.assert(
       fc.asyncProperty(fc.array(message), fc.nat(6), async (messages, at) => {
         const lines = ELECTION.toSpliced(at, 0, ...messages.map((one) => JSON.stringify(one)));
-        right(await buildTimeline(await translateLog("log", [lines])));
+        right(await buildTimeline(await translateLogs([{ name: "log", open: () => [lines] }])));
       }),
       { seed: 1, numRuns: times(500, 30) },
     );

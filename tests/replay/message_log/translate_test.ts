@@ -1,11 +1,11 @@
 /** Opening a message log as a timeline. */
 import { assertEquals } from "@std/assert";
 import { buildTimeline, type Timeline } from "../../../effects/replay/mod.ts";
-import { translateLog } from "../../../effects/replay/message_log/translate.ts";
+import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
 import { right } from "../../either.ts";
 
 async function timelineOf(...lines: readonly string[]): Promise<Timeline> {
-  return right(await buildTimeline(await translateLog("log", [lines])));
+  return right(await buildTimeline(await translateLogs([{ name: "log", open: () => [lines] }])));
 }
 
 function placesIn(timeline: Timeline): readonly string[] {

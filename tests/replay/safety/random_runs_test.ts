@@ -5,7 +5,7 @@ import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { LogWriter } from "../../../effects/replay/message_log/native/log_writer.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
-import { translateLog } from "../../../effects/replay/message_log/translate.ts";
+import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline, type Reducer } from "../../../effects/replay/mod.ts";
 import { groupBy } from "../../../effects/runtime/group_by.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
@@ -88,7 +88,10 @@ describe("random runs in etcd's format", () => {
     for (let seed = 1; seed < times(60, 4); seed += 2) {
       const { foreign } = logsOf(seed, setupOf(seed));
       for (const lines of foreign.length < 40 ? [] : [foreign, foreign.slice(foreign.length >> 1)]) {
-        assertGreater(right(await buildTimeline(await translateLog("log", [lines]))).length, lines.length / 2);
+        assertGreater(
+          right(await buildTimeline(await translateLogs([{ name: "log", open: () => [lines] }]))).length,
+          lines.length / 2,
+        );
       }
     }
   });

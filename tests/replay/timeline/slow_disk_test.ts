@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { translateLog } from "../../../effects/replay/message_log/translate.ts";
+import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
 
 describe("a slow fsync on a follower", () => {
@@ -16,7 +16,7 @@ describe("a slow fsync on a follower", () => {
       { at: 1_990, ...append, prev: last },
       { at: 2_000, node: 2, type: "Persisted", term: 1, last },
     ].map((line) => JSON.stringify(line));
-    const timeline = await buildTimeline(await translateLog("log", [lines]));
+    const timeline = await buildTimeline(await translateLogs([{ name: "log", open: () => [lines] }]));
     assertEquals(E.isRight(timeline) && timeline.right.step(4).cause, 1);
   });
 });

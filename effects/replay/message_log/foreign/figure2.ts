@@ -84,7 +84,7 @@ interface Progress {
 }
 
 export class Figure2Reader {
-  exactTerms = true;
+  hasInexactTerms = false;
   readonly #idOf: (name: string) => NodeId;
   #pending = [new Map<string, PeerMessage>(), new Map<string, PeerMessage>()];
   #progress = new Map<string, Progress>();
@@ -188,7 +188,7 @@ export class Figure2Reader {
 
   #unpairedAnswer(fields: Fields, from: NodeId, to: NodeId): PeerMessage {
     const header = { from, to, term: integer(fields, NAMES.term) };
-    this.exactTerms = false;
+    this.hasInexactTerms = true;
     if (pick(fields, NAMES.granted) !== undefined) {
       const type = isPreVote([fields], "") ? "RequestPreVoteResponse" : "RequestVoteResponse";
       return { type, ...header, granted: isPositive(fields) };

@@ -2,15 +2,8 @@
 // lines are skipped.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import {
-  type EventReader,
-  LINE_TO_ADD,
-  type LogEvent,
-  type LogFormat,
-  MAX_LINE_CHARS,
-  NodeNames,
-  withoutColors,
-} from "../log_event.ts";
+import { FORMATS, LINE_TO_ADD, type LogFormat } from "../formats.ts";
+import { type EventReader, type LogEvent, MAX_LINE_CHARS, NodeNames, withoutColors } from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { many } from "../../common/describe.ts";
 import { EtcdLogReader } from "./etcd_log.ts";
@@ -74,15 +67,12 @@ export class ForeignReader implements EventReader {
   }
 
   get gap(): string | null {
-    if (this.#messageFormat === null) return "default logging omits appends";
-    if (this.#messageFormat === "etcd-trace") return "a trace omits the terms and data of entries";
     if (!this.#hasDeliveries) return "it shows what is sent, but not what is delivered";
     return this.#messageFormat === "etcd-transcript" ? this.#transcript.gap : this.#figure2.gap;
   }
 
-  get exactTerms(): boolean {
-    // Student solutions and forks of the two protobuf formats may respond with an earlier term.
-    return this.format === "figure-2" ? this.#figure2.exactTerms : this.format !== "tinykv" && this.format !== "etcd";
+  get hasInexactTerms(): boolean {
+    return this.#figure2.hasInexactTerms;
   }
 
   /** The first line that looks like a message but cannot be read, or 0. */
@@ -96,7 +86,7 @@ export class ForeignReader implements EventReader {
     const lines = `${count === 1 ? "line" : "lines"} ${this.#unreadable.join(", ")}${
       count > MAX_LINES_LISTED ? ", …" : ""
     }`;
-    const advice = this.format === "figure-2" ? ` ${LINE_TO_ADD}.` : "";
+    const advice = FORMATS[this.format].hasWholeCalls ? ` ${LINE_TO_ADD}.` : "";
     return [`Skipped ${many(count, "message")} that could be read only in part (${lines}).${advice}`];
   }
 

@@ -1,6 +1,7 @@
 // Finds candidates that keep losing, and what each of their peers does instead of voting for them.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
+import { FORMATS } from "../formats.ts";
 import type { Hint, LogEvent, LogGroup, NodeStatus, RefusalReason, Remark } from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { isNewer } from "../../checks/safety/leader_logs.ts";
@@ -366,8 +367,7 @@ class Elections {
   #lostCampaigns(candidacy: Candidacy, { endLine, stepDown }: Outage): readonly Hint[] {
     const group = this.#group;
     const { firstLine, hasYielded, node, roundLines, rounds } = candidacy;
-    // hashicorp/raft does not log that a follower has found a leader.
-    if (hasYielded && group.format === "hashicorp-log" && rounds < 3) return [];
+    if (hasYielded && FORMATS[group.format].hidesFoundLeaders && rounds < 3) return [];
     const peers = (this.#voters ?? (isDefaultLog(group) ? [...candidacy.voters.keys()] : group.nodes))
       .filter((id) => id !== node).map((id) => ({ id, ...this.#voter(candidacy, id) }));
     const isQuiet = ({ answer, delivered, failed, sent }: Voter): boolean =>

@@ -2,6 +2,7 @@
 //
 // Lost messages, partitions and a log that stops in mid-flight are all normal. So a hint needs a pattern that repeats,
 // and most hints also need it to last until the end of the log. A failed test lowers the thresholds.
+import { FORMATS } from "../formats.ts";
 import type { Hint, LogGroup } from "../log_event.ts";
 import { findElectionHints } from "./elections.ts";
 import { findLeaderChangeHints } from "./leader_changes.ts";
@@ -22,7 +23,7 @@ export function findHints(group: LogGroup): readonly Hint[] {
   const events = group.events.map((event, i) => ({ ...event, line: i + 1 }));
   const unreadable = events.filter(({ happened }) => "marker" in happened && happened.marker === "unreadable");
   // Without times or complete causes, merging cannot restore the order of the nodes' messages.
-  const isUnordered = group.gap !== null && group.format === "figure-2" &&
+  const isUnordered = group.gap !== null && FORMATS[group.format].hasWholeCalls &&
     group.events.some(({ at, line }, i) => at === null && line < (group.events[i - 1]?.line ?? 0));
   if (isUnordered || unreadable.length > Math.max(1, MAX_UNREADABLE_SHARE * events.length)) return [];
   return [findLostDataHints, findLeaderChangeHints, findElectionHints, findReplicationHints]

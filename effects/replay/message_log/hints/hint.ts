@@ -2,6 +2,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Append, Heartbeat, InstallSnapshot, Message } from "../../../../core/message.ts";
 import { listInWords } from "../../../runtime/words.ts";
+import { FORMATS } from "../formats.ts";
 import type { Hint, LogGroup } from "../log_event.ts";
 
 /** A line to quote and what it shows. Line 0 stands for a line that the log does not have. */
@@ -37,9 +38,8 @@ export function hasFailed({ test }: LogGroup): boolean {
   return test?.outcome === "failed";
 }
 
-/** Whether the log has only what a library logs by default, which excludes appends and heartbeats. */
-export function isDefaultLog({ format }: Pick<LogGroup, "format">): boolean {
-  return format.endsWith("-log");
+export function isDefaultLog({ format }: LogGroup): boolean {
+  return FORMATS[format].isDefaultLog === true;
 }
 
 export function majorityOf(voters: number): number {

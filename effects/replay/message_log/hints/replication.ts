@@ -2,6 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../../../core/message.ts";
+import { FORMATS } from "../formats.ts";
 import type { Hint, LogEvent, LogGroup } from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import {
@@ -308,8 +309,7 @@ class Leader {
     const longest = (streaks: readonly Streak[]): Streak => streaks.reduce((a, b) => b.count > a.count ? b : a);
     const waiting = longest(followers.map(({ sinceProgress }) => sinceProgress));
     const hasResponses = followers.some(({ lastResponseLine }) => lastResponseLine > 0);
-    // Figure 2 has no empty entry after an election, but the tests of these libraries expect one.
-    const needsEmptyEntry = hasFailed(group) && hasResponses && ["tinykv", "etcd"].includes(group.format);
+    const needsEmptyEntry = hasFailed(group) && hasResponses && FORMATS[group.format].needsEmptyEntry;
     if (this.#ownIndex === Infinity && (needsEmptyEntry || waiting.count >= this.#min(3, 12))) {
       const stuck = this.#commit < this.#lastIndex ? `, so it cannot commit index ${this.#lastIndex}` : "";
       return [hint(

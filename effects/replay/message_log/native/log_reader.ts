@@ -7,7 +7,8 @@ import { isPeerType, MESSAGE_TYPES } from "../../../runtime/wire/message_table.t
 import { listInWords } from "../../../runtime/words.ts";
 import { RecordingError } from "../../recording/record.ts";
 import { type JsonObject, JsonObjectSplitter } from "./json_objects.ts";
-import { type EventReader, type LogEvent, SUPPORTED_FORMATS } from "../log_event.ts";
+import { SUPPORTED_FORMATS } from "../formats.ts";
+import type { EventReader, LogEvent } from "../log_event.ts";
 import {
   decodeLine,
   type DiskMode,
