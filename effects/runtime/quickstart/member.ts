@@ -87,6 +87,7 @@ export async function startMember<Command, Reply, Query, Answer>(
   const { closeOnSignal: _, dataDir, insecure, listen, tls, ...settings } = options;
   const { id } = options;
   const cluster = membersById(options.cluster);
+  if (options.transport === undefined) checkAddresses([...cluster.values()]);
   const address = options.address ?? (id === undefined ? undefined : cluster.get(id));
   const bound = listen ?? address;
   if (!(options.storage && options.transport) && typeof (id === undefined ? bound : address) !== "string") {
@@ -147,13 +148,17 @@ function membersById(cluster: MemberOptions["cluster"]): ReadonlyMap<NodeId, Add
   if (addresses.length === 0 || addresses.some((address) => typeof address !== "string")) {
     throw invalidSetting(`cluster must be a list of "host:port" addresses, got ${JSON.stringify(cluster)}.`);
   }
+  return members;
+}
+
+/** Catches typos in TCP addresses. Another transport may give its addresses any form. */
+function checkAddresses(addresses: readonly Address[]): void {
   const padded = addresses.find((address) => /\s/.test(address));
   if (padded !== undefined) {
     throw invalidSetting(`An address in cluster must not contain whitespace, got ${JSON.stringify(padded)}.`);
   }
   const duplicate = addresses.find((address, i) => addresses.indexOf(address) < i);
   if (duplicate !== undefined) throw invalidSetting(`cluster must list each address once, got ${duplicate} twice.`);
-  return members;
 }
 
 /**

@@ -150,7 +150,7 @@ describe("a member without a leader", () => {
   });
 });
 
-it("a member refuses duplicate and padded addresses", async () => {
+it("a member refuses duplicate and padded TCP addresses", async () => {
   const start = (...cluster: string[]) => replicate({ id: 1, cluster }, add, 0);
   await assertRejects(() => start("a:1", "b:1", "a:1"), StartFailure, "a:1 twice");
   await assertRejects(() => start("a:1", " b:1"), StartFailure, "whitespace");
