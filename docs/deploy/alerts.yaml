@@ -28,6 +28,22 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} reports {{ $labels.problem }}; run raftfold doctor" }
+      # Stale DNS answers can show another deployment for about a minute.
+      - alert: RaftfoldTwoClusters
+        expr: raftfold_other_cluster == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} sees a second cluster; stop the nodes of the wrong one" }
+      - alert: RaftfoldDeadVoter
+        expr: raftfold_dead_voter == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "one more failure loses the quorum; remove the dead voter that raftfold status names" }
+      - alert: RaftfoldCertificateExpiring
+        expr: raftfold_certificate_expiring == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "a TLS certificate of {{ $labels.instance }} expires soon; replace its files" }
       - alert: RaftfoldDiskLow
         expr: raftfold_disk_free_bytes - raftfold_disk_reserve_bytes < 0.15 * raftfold_disk_total_bytes
         for: 10m

@@ -1,11 +1,15 @@
 // Converts a node's status to metrics. docs/reference/metrics.md lists them.
 import * as O from "fp-ts/lib/Option.js";
 import type { RoleName } from "../../../core/outbox.ts";
+import type { AlertCode, Observation } from "../../runtime/diagnosis/observation.ts";
 import type { IntegrityStatus, MemberStatus, Status } from "../../runtime/node/raft_node.ts";
 import type { Metric, Sample } from "../../runtime/telemetry/metric.ts";
 
-export function nodeMetrics(status: Status, running: boolean): readonly Metric[] {
+export function nodeMetrics(status: Status, running: boolean, observed: readonly Observation[]): readonly Metric[] {
   const { cluster, id, incarnation, role, members } = status;
+  const alarm = (code: AlertCode): readonly Sample[] => [
+    { value: Number(observed.some((one) => one.type === "Alert" && one.code === code && one.to === null)) },
+  ];
   return [
     gauge("raftfold_info", "Always 1. The labels identify the node.", [
       { labels: { cluster, node: String(id), incarnation }, value: 1 },
@@ -60,9 +64,31 @@ export function nodeMetrics(status: Status, running: boolean): readonly Metric[]
         value: Number(status.integrity?.problem === problem),
       })),
     ),
+    gauge(
+      "raftfold_other_cluster",
+      "1 while a second cluster answers at this cluster's addresses.",
+      alarm("OtherCluster"),
+    ),
+    gauge("raftfold_dead_voter", "1 while an unreachable voter leaves no failure to spare.", alarm("DeadVoter")),
+    gauge(
+      "raftfold_certificate_expiring",
+      "1 if a certificate expires soon or has expired.",
+      alarm("CertificateExpiry"),
+    ),
+    expiryGauge("peer", status.certificateExpiresAt),
     gauge("raftfold_requests_waiting", "Proposals and reads in flight.", [{ value: status.waiting }]),
     ...Object.entries(status.counters).map(([name, value]) => counter(name, value)),
   ];
+}
+
+/** `at` is in Unix milliseconds, or undefined without TLS. */
+export function expiryGauge(use: "peer" | "client", at: number | undefined): Metric {
+  const samples = at === undefined ? [] : [{ value: at / 1_000 }];
+  return gauge(
+    `raftfold_${use}_cert_expiry_seconds`,
+    `The Unix time at which the ${use} certificate expires.`,
+    samples,
+  );
 }
 
 const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];

@@ -163,7 +163,7 @@ function serviceOf(options: HttpServerOptions, httpMetrics: HttpMetrics): Servic
     tracer: tracer === noTracer ? undefined : tracer,
     stopped: () => reason,
     metrics: () => [
-      ...nodeMetrics(node.status(), reason === undefined),
+      ...nodeMetrics(node.status(), reason === undefined, node.journal.observations()),
       ...httpMetrics.metrics({ admission, replies, streams }),
       ...(metrics?.() ?? []),
     ],

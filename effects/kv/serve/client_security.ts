@@ -12,6 +12,7 @@ import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import { CredentialSource, readCredentials } from "../../runtime/transport/tls/credentials.ts";
+import type { CertificateValidity } from "../../runtime/transport/transport.ts";
 import type { ServerCertificate } from "../server_certificate.ts";
 import type { RaftKvSettings } from "./settings.ts";
 
@@ -23,6 +24,8 @@ const MUST_DIFFER = "The token, the read-only token and the admin token must dif
 export interface ClientSecurity extends Tokens {
   /** Returns the current certificate. Undefined without TLS. */
   readonly tls: (() => ServerCertificate) | undefined;
+  /** Returns the validity of that certificate. */
+  validity(): CertificateValidity | undefined;
   /** Reloads the certificate until the result is closed, and calls `changed` with each new one. */
   watch(changed: () => void): { close(): void };
 }
@@ -47,6 +50,7 @@ export function clientSecurity(
     E.map(({ source, tokens }): ClientSecurity => ({
       ...tokens,
       tls: source && (() => ({ certificate: source.current.cert, key: source.current.key, ca: source.current.ca })),
+      validity: () => source?.current.validity,
       watch(changed) {
         const reload = (): void => {
           if (source?.refresh()) changed();

@@ -32,6 +32,8 @@ import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
 import { announcedAddresses, withConfiguredHost } from "./announced_addresses.ts";
 import { ClientLimit } from "./client_limit.ts";
+import { expiryAlarm } from "../../runtime/diagnosis/observation.ts";
+import { expiryGauge } from "../http/node_metrics.ts";
 import { clientSecurity } from "./client_security.ts";
 import { logLimitIn, segmentBytesOf } from "./log_limit.ts";
 import { NodeHistograms } from "./node_histograms.ts";
@@ -200,8 +202,9 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       );
     }),
     TE.tapIO(({ node }) => () => node.status().disk ?? logger.log("warn", UNKNOWN_SPACE, { data: settings.data })),
-    TE.bindW("http", ({ bound, meters, node, security: { adminToken, readToken, tls, token }, tracer }) => {
-      const metrics = (): readonly Metric[] => meters.metrics();
+    TE.bindW("http", ({ bound, meters, node, security: { adminToken, readToken, tls, token, validity }, tracer }) => {
+      node.journal.poll(() => expiryAlarm(node.id, "client", validity(), node.journal.now));
+      const metrics = (): readonly Metric[] => [...meters.metrics(), expiryGauge("client", validity()?.to)];
       const options = {
         clock,
         hosts: allowedHosts(settings),

@@ -1,6 +1,6 @@
 // A bounded history of a node's observations. A repeating observation is one entry, and so one line in the node's log.
 import { type Clock, dateOf } from "../clock/clock.ts";
-import { mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
+import { type Alarm, mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
 
 /** An entry ends when its observation has not repeated for this long. */
 const END_AFTER_MS = 10_000;
@@ -48,6 +48,7 @@ export class Journal {
   timing?: { readonly electionMs: number; readonly heartbeatMs: number };
   readonly #parts: JournalParts;
   readonly #open = new Map<string, OpenEntry>();
+  readonly #checks: (() => Alarm | null)[] = [];
   #closed: Observation[] = [];
   #since: number;
 
@@ -93,8 +94,25 @@ export class Journal {
     );
   }
 
+  /** Records an ongoing alarm, and reports it at once if it is new. */
+  raise(alarm: Alarm): void {
+    const [subject, now] = [subjectOf(alarm), this.now];
+    const open = this.#open.get(subject);
+    this.#open.set(subject, { noticed: alarm, from: open?.from ?? now, last: now, activeMs: 0, isLogged: true });
+    if (open === undefined) this.#parts.tell({ ...alarm, from: now, to: null });
+  }
+
+  /** Calls `check` on every tick, and raises the alarm that it returns. */
+  poll(check: () => Alarm | null): void {
+    this.#checks.push(check);
+  }
+
   /** Ends the entries that no longer repeat. Call on every tick. */
   tick(): void {
+    for (const check of this.#checks) {
+      const alarm = check();
+      if (alarm !== null) this.raise(alarm);
+    }
     if (this.#open.size === 0) return;
     const now = dateOf(this.#parts.clock);
     for (const [subject, open] of this.#open) {

@@ -1,13 +1,15 @@
 // Writes one log line per incident of a node.
 import type { NodeId } from "../../../core/entry.ts";
 import { describeFault } from "../findings/describe_finding.ts";
+import { nextSteps } from "../findings/next_steps.ts";
 import type { LogFields, Logger } from "../logging/logger.ts";
 import { localCause, type Observation } from "./observation.ts";
 
 /** Logs an observation about the node itself. The field `finding` holds its machine-readable kind. */
 export function logObservation(node: NodeId, observation: Observation, logger: Logger): void {
   const cause = localCause(node, observation);
-  if (cause === null) return;
+  // `DiskWatch` logs a full disk itself, with the sizes.
+  if (cause === null || (cause.type === "Alert" && (cause.code ?? "DiskFull") === "DiskFull")) return;
   const { from, to } = observation;
   const fields: Record<string, LogFields[string]> = { finding: cause.type, since: new Date(from).toISOString() };
   if (to !== null) fields.ms = to - from;
@@ -17,5 +19,7 @@ export function logObservation(node: NodeId, observation: Observation, logger: L
     fields.undecided = cause.undecided;
     if (cause.index !== null) fields.index = cause.index;
   }
-  logger.log("warn", describeFault({ cause, from, to }), fields);
+  if (cause.type === "Alert") fields.code = cause.code ?? null;
+  const steps = nextSteps([{ cause, from, to, effects: [] }], { voters: [], hasLeader: true });
+  logger.log(steps.length > 0 ? "error" : "warn", [describeFault({ cause, from, to }), ...steps].join(" "), fields);
 }

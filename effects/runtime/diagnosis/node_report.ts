@@ -106,7 +106,7 @@ const OBSERVATIONS: { readonly [T in Observation["type"]]: t.Type<Omit<Extract<O
   StoodStill: t.intersection([Times, t.type({ leader: t.boolean })]),
   Starved: t.intersection([Times, t.type({ times: t.number })]),
   SlowApply: Times,
-  Alert: t.intersection([Times, t.type({ peer: t.number, what: t.string })]),
+  Alert: t.intersection([Times, t.type({ peer: t.number, what: t.string }), t.partial({ code: t.string })]),
   SlowDisk: t.intersection([Times, t.type({ leader: t.boolean, slowestMs: t.number })]),
   Stalled: t.intersection([Times, t.type({ longestMs: t.number })]),
   FailedRequests: t.intersection([

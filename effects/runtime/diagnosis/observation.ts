@@ -1,6 +1,7 @@
 // A node's observations of its process, disk, clients and peers.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../findings/finding.ts";
+import type { CertificateValidity } from "../transport/transport.ts";
 
 /** The kinds of observation. */
 export type Noticed =
@@ -11,7 +12,7 @@ export type Noticed =
   /** The state machine did not apply entries that were committed and durable. */
   | { readonly type: "SlowApply" }
   /** A self-explanatory problem of the member `peer`, which may be this node. */
-  | { readonly type: "Alert"; readonly peer: NodeId; readonly what: string }
+  | { readonly type: "Alert"; readonly peer: NodeId; readonly what: string; readonly code?: string }
   /** An fsync was slow. */
   | { readonly type: "SlowDisk"; readonly leader: boolean; readonly slowestMs: number }
   /** Writes were slow. `longestMs` is the longest single wait. */
@@ -49,6 +50,12 @@ export type Noticed =
   /** A peer's clock is ahead of this node's (behind, if negative). */
   | { readonly type: "ClockDiffers"; readonly peer: NodeId; readonly aheadMs: number };
 
+/** The codes of alerts. Reports carry them as plain strings, so that later releases can add more. */
+export type AlertCode = "OtherCluster" | "CertificateExpiry" | "DeadVoter" | "DiskFull";
+
+/** An alert that is logged as soon as it begins, and has a metric and a next step. */
+export type Alarm = Extract<Noticed, { type: "Alert" }> & { readonly code: AlertCode };
+
 /** Requests that have failed. */
 export interface FailedRequests {
   /** The kind of observation. */
@@ -75,6 +82,23 @@ export function emptyNodeIn(refusal: string | undefined, peer: NodeId): NodeId |
   // A refusal travels as text, also from older releases.
   const [match, id = peer] = /^Node (\d+) has lost its data|still in discovery/.exec(refusal ?? "") ?? [];
   return match === undefined ? null : Number(id);
+}
+
+const MAX_EXPIRY_WARNING_MS = 30 * 86_400_000;
+
+/** Warns in the last tenth of a certificate's validity, so that short-lived certificates are renewed before that. */
+export function expiryAlarm(
+  node: NodeId,
+  use: "peer" | "client",
+  valid: CertificateValidity | undefined,
+  now: number,
+): Alarm | null {
+  if (valid === undefined || valid.to - now > Math.min(MAX_EXPIRY_WARNING_MS, (valid.to - valid.from) / 10)) {
+    return null;
+  }
+  const what = `its ${use} TLS certificate ${now > valid.to ? "expired" : "expires"} at ` +
+    `${new Date(valid.to).toISOString()} (${valid.path}); new connections fail from that time`;
+  return { type: "Alert", peer: node, code: "CertificateExpiry", what };
 }
 
 /** Observations with the same subject are merged when they repeat. */
@@ -117,6 +141,9 @@ export function localCause(node: NodeId, noticed: Noticed): Cause | null {
   if (noticed.type === "StoodStill") return { type: "StoodStill", node, leader: noticed.leader };
   if (noticed.type === "SlowDisk") {
     return { type: "SlowDisk", node, leader: noticed.leader, slowestMs: noticed.slowestMs };
+  }
+  if (noticed.type === "Alert") {
+    return { type: "Alert", node: noticed.peer, what: noticed.what, ...noticed.code && { code: noticed.code } };
   }
   if (noticed.type !== "FailedRequests") return null;
   const { index, undecided } = noticed;

@@ -145,8 +145,6 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
       return report({ type: "SlowApply", node: by });
     case "Stopped":
       return report({ type: "Refused", node: by, what: entry.why.replace(/\.$/, ""), stopped: true }, Infinity);
-    case "Alert":
-      return report({ type: "Alert", node: entry.peer, what: entry.what });
     case "Elected": {
       if (!entry.handedOver || entry.before === null) return [];
       // A leader that loses its quorum nominates a voter that it no longer hears, and that is no transfer.

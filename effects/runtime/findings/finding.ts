@@ -97,8 +97,8 @@ export type Cause =
   | { readonly type: "LockedOut"; readonly reason: string } & Ways
   /** A state machine did not keep up with the committed entries. */
   | { readonly type: "SlowApply"; readonly node: NodeId }
-  /** A self-explanatory problem, such as a misconfiguration or a differing replica. */
-  | { readonly type: "Alert"; readonly node: NodeId; readonly what: string }
+  /** A self-explanatory problem, such as a differing replica. `code` names the kinds that have a next step. */
+  | { readonly type: "Alert"; readonly node: NodeId; readonly what: string; readonly code?: string }
   /** A member does not catch up with the leader. */
   | { readonly type: "Behind"; readonly node: NodeId; readonly entries: number }
   /** A node's clock differs from the others. With `from`, it differs only from that node's, and either may be wrong. */

@@ -1,5 +1,6 @@
 // Advises the operator on the problems that are still ongoing.
 import type { NodeId } from "../../../core/entry.ts";
+import type { AlertCode } from "../diagnosis/observation.ts";
 import { nodesInWords } from "../words.ts";
 import { nodesOf } from "./affected_nodes.ts";
 import type { Cause, Finding } from "./finding.ts";
@@ -25,6 +26,7 @@ export function nextSteps(
   const having = (isMatch: (cause: Cause) => boolean, except: readonly NodeId[] = []): readonly NodeId[] =>
     [...new Set(ongoing.filter(isMatch).flatMap((cause) => "node" in cause ? cause.node : nodesOf(cause)))]
       .filter((id) => !except.includes(id)).sort((a, b) => a - b);
+  const alerted = (code: AlertCode): readonly NodeId[] => having((cause) => "code" in cause && cause.code === code);
   const empty = having(({ type }) => type === "Empty");
   const outdated = having(({ type }) => type === "LostData", empty);
   // These nodes have a quorum of their own, so neither a removal nor a recovery is the next step.
@@ -32,7 +34,8 @@ export function nextSteps(
   const lost = [...empty, ...outdated].filter((id) => !rivals.includes(id)).sort((a, b) => a - b);
   const failed = having((cause) => cause.type === "Refused" && cause.stopped, lost);
   const down = having(({ type }) => type === "Down", [...lost, ...rivals, ...failed]);
-  const silent = having(({ type }) => type === "Unheard", [...lost, ...rivals, ...failed, ...down]);
+  const dead = alerted("DeadVoter");
+  const silent = having(({ type }) => type === "Unheard", [...lost, ...rivals, ...failed, ...down, ...dead]);
   const full = having(isFullDisk, down);
   const absent = having((cause) => cause.type === "Down" && cause.recordingEnd !== undefined).filter((id) =>
     down.includes(id)
@@ -53,12 +56,17 @@ export function nextSteps(
   const running = survivors.filter((id) => !down.includes(id));
 
   return [
-    ...hasRival || rivals.length > 0
+    ...hasRival || rivals.length + alerted("OtherCluster").length > 0
       ? [
         "If both clusters were meant to be one, keep the one with the right data. Stop the nodes of the other, move " +
-        "their data directories aside, and add them as new nodes.",
+        "their data directories aside, and add them as new nodes. Otherwise give each cluster its own addresses.",
       ]
       : [],
+    ...step(
+      dead,
+      (nodes) =>
+        `Before you stop or replace another node, bring ${nodes} back or, if gone for good, run ${removals(dead)}.`,
+    ),
     ...isMinority(survivors)
       ? step(
         lost,
@@ -69,11 +77,13 @@ export function nextSteps(
       : step(
         lost,
         (nodes) =>
-          `If the current data of ${nodes} is gone for good, run ${
-            lost.map((id) => `\`RAFT MEMBER REMOVE ${id}\``).join(" and ")
-          }, and add an empty ` +
+          `If the current data of ${nodes} is gone for good, run ${removals(lost)}, and add an empty ` +
           "node under a new id; with discovery it joins by itself. Otherwise start the node with its own volume.",
       ),
+    ...step(
+      alerted("CertificateExpiry"),
+      (nodes) => `Replace the certificate files of ${nodes}. A node reloads them without a restart.`,
+    ),
     ...step(full, (nodes) => `Free some space on ${nodes}: delete data or enlarge the volume.`),
     ...step(failed, (nodes) => `Remove the cause named in the message of ${nodes}, then restart the process.`),
     ...step(
@@ -98,6 +108,10 @@ export function nextSteps(
         "directory.",
     ),
   ];
+}
+
+function removals(ids: readonly NodeId[]): string {
+  return ids.map((id) => `\`RAFT MEMBER REMOVE ${id}\``).join(" and ");
 }
 
 /** The alert about a node's disk ends soon after the node stops, although the disk is still full. */

@@ -218,8 +218,11 @@ interface Contact {
 export class ClusterGuard {
   readonly local: LocalState;
   readonly counters = { peersRefused: 0 };
-  /** The addresses of nodes that were refused for belonging to another cluster, for `DiscoveryServer` to follow up. */
-  readonly strangers = new Map<Address, { readonly at: number; readonly hasDialed: boolean }>();
+  /**
+   * The addresses of nodes that were refused for belonging to another cluster, for `DiscoveryServer` to follow up.
+   * `clusterId` is set if that cluster has the same initial members as this one.
+   */
+  readonly strangers = new Map<Address, { readonly at: number; readonly clusterId: string | null }>();
   readonly #parts: ClusterGuardParts;
   /** Until when each `appVersion` is in use by a node that is about to join. */
   readonly #joiners = new Map<number, number>();
@@ -318,7 +321,7 @@ export class ClusterGuard {
     this.#noteAcknowledged(id);
     const refusal = this.#learnAndDecide(peer);
     if (refusal !== null) {
-      this.#noteStranger(peer, true);
+      this.#noteStranger(peer);
       return E.left(refusal);
     }
     // The profile may have changed while the handshake was in flight, so the next tick sends it again.
@@ -335,7 +338,7 @@ export class ClusterGuard {
     const peer = decodePeer(identity);
     if (peer === undefined) return;
     this.#observe(peer);
-    this.#noteStranger(peer, false);
+    this.#noteStranger(peer);
   }
 
   /** Handles a profile that a connected peer sent after its handshake. */
@@ -452,10 +455,11 @@ export class ClusterGuard {
     this.local.removedAt = profile.recipientRemoved ? profile.applied : 0;
   }
 
-  #noteStranger(peer: Peer, hasDialed: boolean): void {
-    if (O.isNone(peer.address) || checkHistory(this.local.view, peer) === null) return;
-    hasDialed ||= this.strangers.get(peer.address.value)?.hasDialed ?? false;
-    this.strangers.set(peer.address.value, { at: this.#parts.clock.now(), hasDialed });
+  #noteStranger(peer: Peer): void {
+    const [{ address, profile }, { name, view }] = [peer, this.local];
+    if (O.isNone(address) || profile === undefined || checkHistory(view, peer) === null) return;
+    const clusterId = (profile.cluster ?? name) === name && !view.isEmpty ? profile.lineage.id : null;
+    this.strangers.set(address.value, { at: this.#parts.clock.now(), clusterId });
   }
 
   #decide(peer: Peer): string | null {

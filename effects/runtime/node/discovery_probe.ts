@@ -59,15 +59,11 @@ export interface ProbeAnswer {
 /** What decides between two clusters that have met. */
 export interface Standing {
   readonly clusterId: string;
-  readonly epoch: number;
   readonly foundedAt: number;
-  readonly hasLeader: boolean;
-  /** Whether any command has been applied. Absent while the node is too far behind to know. */
+  /** Whether the cluster may hold a command. Absent while the node is too far behind to know. */
   readonly hasCommands?: boolean;
-  /** The ids of the other clusters that the node has recently reached at its own addresses. */
+  /** The ids of the clusters that the node has recently reached at its own addresses, and that must give way to it. */
   readonly met: readonly string[];
-  /** The subset of `met` that answered, with another data directory, at the address of a member. */
-  readonly displacedBy: readonly string[];
 }
 
 const NULLABLE_STRING = t.union([t.string, t.null]);
@@ -98,14 +94,7 @@ const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.intersection([
     minAppVersion: NATURAL,
     objection: t.string,
     standing: t.intersection([
-      t.type({
-        clusterId: t.string,
-        epoch: NATURAL,
-        foundedAt: t.number,
-        hasLeader: t.boolean,
-        met: STRINGS,
-        displacedBy: STRINGS,
-      }),
+      t.type({ clusterId: t.string, foundedAt: t.number, met: STRINGS }),
       t.partial({ hasCommands: t.boolean }),
     ]),
   }),
@@ -114,12 +103,16 @@ const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.intersection([
 /** An answer must fit into a handshake frame, which has 4,096 bytes by default. */
 const MAX_ANSWER_LENGTH = 3_900;
 
+/** Older releases reject a `standing` without these fields. */
+const LEGACY_STANDING = { epoch: 0, hasLeader: true, displacedBy: [] };
+
 /** Encodes an answer, without the last `names` if it would be too long. */
 export function encodeAnswer(answer: ProbeAnswer): string {
   const founders = [...answer.founders.values()];
   const names = [...new Set(answer.names)].filter((name, i) => i === 0 || !founders.includes(name));
+  const standing = answer.standing && { ...LEGACY_STANDING, ...answer.standing };
   for (;; names.pop()) {
-    const json = JSON.stringify(PROBE_ANSWER.encode({ ...answer, names }));
+    const json = JSON.stringify(PROBE_ANSWER.encode({ ...answer, names, standing }));
     if (json.length <= MAX_ANSWER_LENGTH || names.length === 0) return json;
   }
 }

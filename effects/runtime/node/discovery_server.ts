@@ -4,11 +4,12 @@
 // Two of its actions cannot be undone, so each needs evidence that a name server cannot fake:
 //
 // - A member is removed only if an empty node is configured with that member's address (`planJoin`).
-// - A node stops for another cluster only if each cluster reaches the other at its own addresses (`whySuperseded`).
+// - A node without any write stops for another cluster only if each cluster reaches the other at its own addresses
+//   (`#sightedRival`). A node with a write never stops, so the majority that holds a committed write keeps running.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/entry.ts";
-import { dateOf } from "../clock/clock.ts";
+import { isConfChange, type NodeId } from "../../../core/entry.ts";
+import type { Log } from "../../../core/log.ts";
 import type { Address, Incarnation } from "../storage/storage.ts";
 import type { ClusterGuard } from "./admission.ts";
 import { type ClusterRecord, LOG_TIME_VERSION, parseJson } from "./cluster_record.ts";
@@ -39,19 +40,20 @@ interface DiscoveryServerParts extends NodeContext {
 const CALM_INTERVAL_MS = 10_000;
 const URGENT_INTERVAL_MS = 1_000;
 
-/** How long a meeting with another cluster is remembered. It exceeds the backoff after a refused handshake. */
-const MEETING_MS = 45_000;
+/** How long another cluster is remembered after a probe, and after a refused handshake, which is retried less often. */
+const PROBED_MS = 10_000;
+const REFUSED_MS = 45_000;
 
-/** An established cluster stops only after a meeting that outlasts the usual DNS caches. */
-const ESTABLISHED_AFTER_MS = 600_000;
+/** Longer than the usual DNS caches keep a stale answer. */
 const DNS_CACHE_MS = 60_000;
 
 /** Another cluster that answers at this node's addresses. */
-interface Meeting {
+interface Rival {
+  readonly address: Address;
   readonly since: number;
-  readonly at: number;
-  /** When it last answered, with another data directory, at the address of a member. */
-  readonly displacedAt: number;
+  until: number;
+  /** Absent if it cannot be probed, as with one certificate per node. */
+  standing?: Standing;
 }
 
 export class DiscoveryServer {
@@ -66,7 +68,8 @@ export class DiscoveryServer {
   #highestId = 0;
   /** The empty nodes that each name led to when it was last probed. */
   readonly #emptyNodes = new Map<Address, readonly Incarnation[]>();
-  readonly #meetings = new Map<string, Meeting>();
+  /** By cluster id. */
+  readonly #rivals = new Map<string, Rival>();
   readonly #probing = new Set<Address>();
   #surveyedAt = -Infinity;
   #isUrgent = false;
@@ -125,24 +128,13 @@ export class DiscoveryServer {
   }
 
   #standing(): Standing | undefined {
-    const { clock, cluster, engine: { node }, system } = this.#parts;
-    const { foundedAt = 0, lineage: { epoch, id: clusterId } } = cluster.local.metadata;
+    const { cluster, engine: { node } } = this.#parts;
+    const { foundedAt = 0, lineage: { id: clusterId } } = cluster.local.metadata;
     if (clusterId === null) return undefined;
-    const hasCommands = system.time.now > 0;
-    const isCurrent = node.applied > 0 && node.applied === node.log.last.index;
-    const recent = (time: keyof Meeting): readonly string[] =>
-      [...this.#meetings].filter(([, meeting]) => clock.now() - meeting[time] < MEETING_MS).map(([id]) => id);
-    return {
-      ...{
-        clusterId,
-        epoch,
-        foundedAt,
-        hasLeader: O.isSome(leaderOf(node)),
-        met: recent("at"),
-        displacedBy: recent("displacedAt"),
-      },
-      ...(hasCommands || isCurrent) && { hasCommands },
-    };
+    const hasCommands = mayHoldCommands(node.log);
+    const isCurrent = O.isSome(leaderOf(node)) && node.applied > 0 && node.applied === node.log.last.index;
+    const own = { clusterId, foundedAt, ...(hasCommands || isCurrent) && { hasCommands } };
+    return { ...own, met: [...this.#rivals].flatMap(([id, { standing }]) => givesWay(standing, own) ? id : []) };
   }
 
   // ---- Adding and replacing ----
@@ -204,20 +196,30 @@ export class DiscoveryServer {
 
   // ---- Watching the addresses ----
 
-  /** Call on every tick. A healthy cluster with one address per node sends no probes. */
+  /** Call on every tick. A healthy cluster with one IP address per node sends no probes. */
   tick(): void {
-    const { clock, cluster, identity, network, settings: { seeds }, system } = this.#parts;
+    const { clock, cluster: { strangers }, identity, journal, network, settings: { seeds }, system } = this.#parts;
     const now = clock.now();
-    if (now - this.#surveyedAt < URGENT_INTERVAL_MS || seeds.length + cluster.strangers.size === 0) return;
-    for (const [address, { at }] of cluster.strangers) if (now - at > MEETING_MS) cluster.strangers.delete(address);
-    for (const [id, { at }] of this.#meetings) if (now - at > MEETING_MS) this.#meetings.delete(id);
+    if (now - this.#surveyedAt < URGENT_INTERVAL_MS || seeds.length + strangers.size + this.#rivals.size === 0) return;
+    for (const [address, { at, clusterId }] of strangers) {
+      if (now - at > REFUSED_MS) strangers.delete(address);
+      else if (at >= this.#surveyedAt && clusterId !== null) this.#meet(clusterId, address, REFUSED_MS);
+    }
+    for (const [id, { address, until }] of this.#rivals) {
+      const what = `a different cluster (${id}) answers at ${address}, and the two clusters share no writes`;
+      if (now > until) this.#rivals.delete(id);
+      else journal.raise({ type: "Alert", peer: identity.id, code: "OtherCluster", what });
+    }
     const members = [...system.addresses];
     const missing = members.filter(([id]) => id !== identity.id && !network.isConnected(id)).map(([, at]) => at);
-    const isUrgent = this.#isUrgent || missing.length + cluster.strangers.size + this.#meetings.size > 0;
+    const isUrgent = this.#isUrgent || missing.length + strangers.size + this.#rivals.size > 0;
     if (!isUrgent && now - this.#surveyedAt < CALM_INTERVAL_MS) return;
     [this.#surveyedAt, this.#isUrgent] = [now, false];
-    const others = seeds.filter((seed) => seed === this.#sharedName || !members.some(([, at]) => at === seed));
-    for (const name of new Set([...others, ...seeds.length > 0 ? missing : [], ...cluster.strangers.keys()])) {
+    // A node's own name is probed too: it may have taken the name from a stale answer, and founded a second cluster.
+    const others = seeds.filter((seed) =>
+      seed === this.#sharedName || !members.some(([id, at]) => at === seed && (id !== identity.id || isStatic(at)))
+    );
+    for (const name of new Set([...others, ...seeds.length > 0 ? missing : [], ...strangers.keys()])) {
       if (!this.#probing.has(name)) void this.#survey(name);
     }
   }
@@ -250,7 +252,7 @@ export class DiscoveryServer {
   }
 
   #sighted(sighting: Sighting, answer: ProbeAnswer): void {
-    const { clock, cluster, identity, journal, network, settings: { seeds }, system } = this.#parts;
+    const { cluster, identity, journal, network, system } = this.#parts;
     const { peers } = cluster.local.metadata;
     const expected = [...system.addresses].find(([, address]) => address === sighting.name)?.[0];
     if (!answer.hasId) {
@@ -262,48 +264,43 @@ export class DiscoveryServer {
       return;
     }
     const [own, theirs] = [this.#standing(), answer.standing];
+    if (own && theirs && own.clusterId !== theirs.clusterId) return this.#sightedRival(sighting, answer, own, theirs);
     const member = [...peers].find(([, peer]) => peer.incarnation === answer.incarnation)?.[0];
-    if (own === undefined || theirs === undefined || own.clusterId === theirs.clusterId) {
-      const isMoved = member !== undefined && member !== identity.id && !network.isConnected(member);
-      if (isMoved && answer.address) network.announced(member, answer.address);
-      return;
-    }
-    if (clusterOf(answer.founders) !== identity.cluster && !isListedCluster([sighting], seeds)) return;
-
-    const now = clock.now();
-    const { displacedAt = -Infinity, since = now } = this.#meetings.get(theirs.clusterId) ?? {};
-    const isDisplaced = member === undefined && expected !== undefined && peers.has(expected);
-    this.#meetings.set(theirs.clusterId, { since, at: now, displacedAt: isDisplaced ? now : displacedAt });
-    const what = `a different cluster (${theirs.clusterId}) answers at ${sighting.address}. Unless DNS is stale, ` +
-      "there are two clusters: keep the one with the right data, and empty the data directories of the other";
-    journal.recordOngoing({ type: "Alert", peer: expected ?? identity.id, what });
-
-    const why = whySuperseded(isDisplaced ? { ...own, displacedBy: [theirs.clusterId] } : own, theirs);
-    const isEstablished = own.hasCommands && dateOf(clock) - own.foundedAt > ESTABLISHED_AFTER_MS;
-    const isCertain = cluster.strangers.get(sighting.name)?.hasDialed || now - since >= DNS_CACHE_MS;
-    if (why === null || (isEstablished && !isCertain)) return;
-    // Other namespaces use the same shared name, so a cluster counts only if the name leads to it for longer than a stale
-    // answer would. A sole founder that meets a cluster of named members does not wait: it has very likely started over.
-    const mayBeNamesake = this.#sharedName !== undefined &&
-      (identity.members.size > 1 || [...answer.founders.values()].every(isStatic));
-    if (mayBeNamesake && (sighting.name !== this.#sharedName || now - since < DNS_CACHE_MS)) return;
-    this.#stop(
-      own.clusterId,
-      `Node ${identity.id} belongs to a second cluster (${own.clusterId}), which must not serve ` +
-        `beside cluster ${theirs.clusterId} at ${sighting.address}: ${why}. Its data is untouched. To add the node to ` +
-        "that cluster, move its data directory aside and start it again. If this is the cluster to keep, stop the " +
-        "other one for good and run `raftfold recover --force-new-cluster` here.",
-    );
+    const isMoved = member !== undefined && member !== identity.id && !network.isConnected(member);
+    if (isMoved && answer.address) network.announced(member, answer.address);
   }
 
-  /** The decision is durable, or the node would serve again after a restart during a partition. */
-  #stop(clusterId: string, message: string): void {
-    const { cluster: { local }, engine } = this.#parts;
-    if (local.metadata.superseded?.clusterId === clusterId) return;
-    local.save(
-      { ...local.metadata, superseded: { clusterId, message } },
-      () => engine.stop({ type: "Failed", message }),
-    );
+  // ---- Two clusters ----
+
+  #meet(clusterId: string, address: Address, forMs: number): Rival {
+    const now = this.#parts.clock.now();
+    const rival = this.#rivals.get(clusterId) ?? { address, since: now, until: now };
+    rival.until = now + forMs;
+    this.#rivals.set(clusterId, rival);
+    return rival;
+  }
+
+  #sightedRival(sighting: Sighting, { founders }: ProbeAnswer, own: Standing, theirs: Standing): void {
+    const { clock, cluster: { local }, engine, identity, settings: { seeds } } = this.#parts;
+    const listed = seeds.length > 0 ? seeds : [...identity.members.values()];
+    if (clusterOf(founders) !== identity.cluster && !isListedCluster([sighting], listed)) return;
+    const rival = this.#meet(theirs.clusterId, sighting.address, PROBED_MS);
+    // One node with a write speaks for its cluster, and a node that does not know changes nothing.
+    if (theirs.hasCommands !== undefined && !rival.standing?.hasCommands) rival.standing = theirs;
+    const { hasCommands = false } = own;
+    if (!theirs.met.includes(own.clusterId) || !givesWay({ ...own, hasCommands }, rival.standing)) return;
+
+    // Stale answers can cross two deployments, so names count only after the caches have expired. A sole founder does not
+    // wait, because it has very likely started over, and its first write would make the split permanent.
+    const isCertain = listed.every(isStatic) || identity.members.size === 1 ||
+      (clock.now() - rival.since >= DNS_CACHE_MS && (this.#sharedName ?? sighting.name) === sighting.name);
+    if (!isCertain) return;
+    const message = `Node ${identity.id} belongs to a second cluster (${own.clusterId}), which holds no writes and ` +
+      `gives way to cluster ${theirs.clusterId} at ${sighting.address}. To add the node to that cluster, delete its ` +
+      "data directory and start it again.";
+    // The decision is durable, or a restarted node could accept a write before it meets the other cluster again.
+    local.save({ ...local.metadata, gaveWay: { clusterId: own.clusterId, message } });
+    engine.stop({ type: "Failed", message });
   }
 }
 
@@ -349,21 +346,16 @@ function planJoin(
   };
 }
 
-/** Why the cluster `own` must give way to `rival`, or null. Of two clusters, at most one gets a reason. */
-function whySuperseded(own: Standing, rival: Standing): string | null {
-  if (!rival.met.includes(own.clusterId) || own.hasCommands === undefined || rival.hasCommands === undefined) {
-    return null;
+/** Whether the cluster `a` must give way to `b`. Of two clusters without writes, only the younger one does. */
+function givesWay(a?: Omit<Standing, "met">, b?: Omit<Standing, "met">): boolean {
+  return a?.hasCommands === false && b?.hasCommands !== undefined && (b.hasCommands || a.foundedAt > b.foundedAt);
+}
+
+/** Uncommitted commands count, and so does any snapshot, such as a restored backup. */
+function mayHoldCommands(log: Log): boolean {
+  for (let index = log.first; log.snapshot.index === 0 && index <= log.last.index; index++) {
+    const entry = log.at(index);
+    if (!isConfChange(entry) && entry.data.length > 0) return true;
   }
-  // If each answers in place of the other's member, they are two deployments with crossed names.
-  if (own.displacedBy.includes(rival.clusterId)) return null;
-  // Without a leader, a node serves nothing, and a leftover node must not stop a cluster that is in use.
-  if (!own.hasLeader || !rival.hasLeader) {
-    const isAccident = !own.hasCommands && own.epoch === 0 && rival.hasCommands && own.foundedAt > rival.foundedAt;
-    return isAccident && own.hasLeader ? "this one is empty, and that one is older" : null;
-  }
-  if (rival.displacedBy.includes(own.clusterId)) return "this one was started in place of a member of that one";
-  if (own.epoch !== rival.epoch) return own.epoch < rival.epoch ? "that one was restored or recovered later" : null;
-  if (own.hasCommands !== rival.hasCommands) return rival.hasCommands ? "this one is empty" : null;
-  if (own.foundedAt !== rival.foundedAt) return own.foundedAt > rival.foundedAt ? "that one is older" : null;
-  return own.clusterId > rival.clusterId ? "neither is known to be older, and that one has the lower id" : null;
+  return log.snapshot.index > 0;
 }

@@ -81,8 +81,11 @@ export interface NodeMetadata {
   readonly peers: ReadonlyMap<NodeId, KnownPeer>;
   /** The earliest first start of any member, in Unix milliseconds. Absent in data of older releases, which is older. */
   readonly foundedAt?: number;
-  /** Set once the cluster `clusterId` has given way to another one. The node does not start in that cluster again. */
-  readonly superseded?: { readonly clusterId: string; readonly message: string };
+  /**
+   * Set once the cluster `clusterId` has given way to another one. The node does not start in that cluster again. The
+   * field `superseded` of older releases is ignored, because they also stopped clusters that held writes.
+   */
+  readonly gaveWay?: { readonly clusterId: string; readonly message: string };
 }
 
 const METADATA_KEY = Number.MAX_SAFE_INTEGER;
@@ -115,7 +118,7 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
       rolledBack: t.boolean,
     })),
   }),
-  t.partial({ copiedAt: NATURAL, foundedAt: t.number, superseded: t.type({ clusterId: t.string, message: t.string }) }),
+  t.partial({ copiedAt: NATURAL, foundedAt: t.number, gaveWay: t.type({ clusterId: t.string, message: t.string }) }),
 ]);
 
 /** A member of which only the incarnation is known. */

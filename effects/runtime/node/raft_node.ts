@@ -237,6 +237,8 @@ export interface Status {
   readonly diskFull?: readonly NodeId[];
   /** Set while the node's data is being repaired, or replicas differ. */
   readonly integrity?: IntegrityStatus;
+  /** When the node's peer certificate expires, in Unix milliseconds. Absent without TLS. */
+  readonly certificateExpiresAt?: number;
   /** The applied configuration. */
   readonly configuration: ConfigurationIds;
   /** The members of the applied configuration. */

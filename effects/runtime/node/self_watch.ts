@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Leader } from "../../../core/node.ts";
 import type { RoleChanged } from "../../../core/outbox.ts";
-import { emptyNodeIn } from "../diagnosis/observation.ts";
+import { emptyNodeIn, expiryAlarm } from "../diagnosis/observation.ts";
 import { THRESHOLDS } from "../diagnosis/thresholds.ts";
 import type { ClusterGuard } from "./admission.ts";
 import type { ApplyProgress } from "./apply.ts";
@@ -23,6 +23,9 @@ interface SelfWatchParts extends NodeContext {
 
 /** The grace period after startup or a join in which absent members are not reported, since nodes start one by one. */
 const START_MS = 10_000;
+
+/** Longer than a restart usually takes. */
+const DEAD_AFTER_MS = 10_000;
 
 const MAX_LAG_SECONDS = THRESHOLDS.lagMs / 1_000;
 
@@ -57,9 +60,10 @@ export class SelfWatch {
     this.#began = this.#listensSince = this.#tickAt = parts.clock.now();
     this.#progress = { applied: parts.applier.index, at: this.#began };
     this.#appliedAt = this.#began;
-    const { engine: { node: { options } }, journal, settings: { electionMs, tickMs } } = parts;
+    const { engine: { node }, journal, settings: { electionMs, tickMs } } = parts;
     this.#tickMs = tickMs;
-    journal.timing = { electionMs, heartbeatMs: this.#tickMs * options.heartbeatTick };
+    journal.poll(() => expiryAlarm(node.id, "peer", parts.network.transport?.certificate?.(), journal.now));
+    journal.timing = { electionMs, heartbeatMs: this.#tickMs * node.options.heartbeatTick };
   }
 
   roleChanged({ lead, reason, term, to }: RoleChanged): void {
@@ -117,6 +121,7 @@ export class SelfWatch {
   #checkPeers(now: number): void {
     const { engine: { node }, journal, network, probes, settings: { electionMs } } = this.#parts;
     const counters = network.transport?.counters();
+    const unreachable: NodeId[] = [];
     for (const peer of node.configuration.members) {
       if (peer === node.id) continue;
       const { connected = false, received = 0, refusal } = counters?.get(peer) ?? {};
@@ -146,6 +151,7 @@ export class SelfWatch {
           { type: "Unreachable", peer, connected, ...refusal !== undefined && { refusal } },
           ms,
         );
+        unreachable.push(peer);
       }
       const roundTripMs = probes.roundTripTo(peer) ?? 0;
       if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs) {
@@ -156,6 +162,22 @@ export class SelfWatch {
         journal.recordOngoing({ type: "ClockDiffers", peer, aheadMs });
       }
     }
+    this.#checkDeadVoters(unreachable, now);
+  }
+
+  /** A voter that was replaced but not removed still counts toward the quorum, so the next replacement can lose it. */
+  #checkDeadVoters(unreachable: readonly NodeId[], now: number): void {
+    const { engine: { node }, journal } = this.#parts;
+    const { voters } = node.configuration;
+    const dead = unreachable.filter((id) =>
+      voters.includes(id) && now - (this.#heard.get(id)?.at ?? this.#memberSince.get(id) ?? now) >= DEAD_AFTER_MS
+    );
+    const live = voters.length - dead.length;
+    const spareOf = (size: number): number => live - Math.floor(size / 2) - 1;
+    // The alarm is raised only if a removal would help.
+    if (spareOf(voters.length) !== 0 || spareOf(live) <= 0 || O.isNone(leaderOf(node))) return;
+    const what = "it is unreachable but still a voter, so the cluster loses its quorum if one more voter stops";
+    for (const peer of dead) journal.raise({ type: "Alert", peer, code: "DeadVoter", what });
   }
 
   #checkStall(now: number): void {

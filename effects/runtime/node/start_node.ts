@@ -125,7 +125,7 @@ function startOn<Command, Reply, Query, Answer>(
     identityOf(storage, settings),
     TE.map((identity) => ({ identity })),
     TE.tap(() => TE.fromEither(checkVersions(loadMetadata(storage.found), settings.appVersion))),
-    TE.tap(() => TE.fromEither(checkNotSuperseded(loadMetadata(storage.found)))),
+    TE.tap(() => TE.fromEither(checkNotGivenWay(loadMetadata(storage.found)))),
     TE.bindW("metadata", ({ identity }) => TE.tryCatch(() => writeStart(storage, identity, settings), asStartFailure)),
     TE.bindW("applied", ({ identity }) => {
       const voters = [...identity.members.keys()];
@@ -174,9 +174,9 @@ function checkVersions(stored: NodeMetadata, appVersion: number): Either<StartFa
 }
 
 /** A recovery gives the cluster a new id, which lifts the ban. */
-function checkNotSuperseded({ lineage, superseded }: NodeMetadata): Either<StartFailure, void> {
-  return superseded?.clusterId === lineage.id
-    ? E.left(new StartFailure({ type: "Identity", message: `Cannot start: ${superseded.message}` }))
+function checkNotGivenWay({ gaveWay, lineage }: NodeMetadata): Either<StartFailure, void> {
+  return gaveWay?.clusterId === lineage.id
+    ? E.left(new StartFailure({ type: "Identity", message: `Cannot start: ${gaveWay.message}` }))
     : E.right(undefined);
 }
 

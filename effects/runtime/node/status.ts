@@ -33,6 +33,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       stalled: health.stalled ?? (applier.corruption === null ? undefined : "stateMachine"),
       disk: running.disk.own,
       diskFull: running.disk.full.length > 0 ? running.disk.full : undefined,
+      certificateExpiresAt: transport?.certificate?.()?.to,
       integrity: running.integrity.status,
     }),
     configuration: { voters, votersOutgoing, learners, learnersNext, autoLeave },

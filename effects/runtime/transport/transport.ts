@@ -140,12 +140,24 @@ export interface OpenTransport {
    * discovery takes each listed address for one node.
    */
   resolve?(address: Address): Promise<Either<string, readonly Address[]>>;
+  /** Returns the validity of this node's TLS certificate, so that the node can warn before it expires. */
+  certificate?(): CertificateValidity | undefined;
   /** Returns per-peer statistics since the transport was opened. */
   counters(): ReadonlyMap<NodeId, PeerCounters>;
   /** Returns the number of connections refused or closed for a protocol violation. */
   violations(): number;
   /** Closes every connection and stops listening. */
   close(): Promise<void>;
+}
+
+/** The validity period of the certificate that expires first in a chain. */
+export interface CertificateValidity {
+  /** The file that holds the certificate. */
+  readonly path: string;
+  /** The start, in Unix milliseconds. */
+  readonly from: number;
+  /** The end, in Unix milliseconds. */
+  readonly to: number;
 }
 
 /** Transport statistics for one peer. */

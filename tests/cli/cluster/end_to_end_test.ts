@@ -1,5 +1,5 @@
 /** Backup, restore, recovery and restarts of real nodes. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { backupCommand, recoverCommand, restoreCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
@@ -7,6 +7,7 @@ import { freeAddresses } from "../../ports.ts";
 import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { right, some } from "../../either.ts";
+import { alarmsOf } from "../../runtime/node/cluster.ts";
 import { CALM, httpOf, inWorld, leaderOf, read, values, type World, write } from "./world.ts";
 import { longTest } from "../../long.ts";
 
@@ -69,12 +70,13 @@ longTest(
       assertEquals(await read(joined, 60), values(60));
       some(joined.node.status().lead);
 
-      // The lost nodes return. The recovered cluster must not be affected, and the old one must give way to it.
+      // The lost nodes return. The recovered cluster must not be affected, and both must raise the alarm.
       const lost = await Promise.all(
         IDS.filter((lost) => lost !== `${id}`).map((id) => world.start({ id, cluster })),
       );
-      const reason = await Promise.race(lost.map(({ node }) => node.stopped));
-      assertMatch(JSON.stringify(reason), /belongs to a second cluster .* that one was restored or recovered later/);
+      while ([survivor, ...lost].some(({ node }) => !alarmsOf(node).includes("OtherCluster"))) {
+        await new Promise((resolve) => setTimeout(resolve, 100));
+      }
       assertEquals(await read(survivor, 60), values(60));
       const names = [survivor, joined, ...lost].map(({ node }) => node.status().cluster);
       assertEquals([names[0] === names[1], names[2] === names[3], names[0] === names[2]], [true, true, false]);

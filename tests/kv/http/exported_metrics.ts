@@ -1,4 +1,5 @@
 /** Lists the metrics that `serve` exports, for comparison with the reference page. */
+import { expiryGauge } from "../../../effects/kv/http/node_metrics.ts";
 import { NodeHistograms } from "../../../effects/kv/serve/node_histograms.ts";
 import { replicate } from "../../../effects/runtime/quickstart/mod.ts";
 import { simulatedWorld } from "../../runtime/quickstart/world.ts";
@@ -11,11 +12,14 @@ export async function exportedMetrics(): Promise<readonly string[][]> {
   const { options, run } = simulatedWorld(1);
   const { counters } = (await run(replicate(options(1), (state) => state, 0))).node.status();
   let text = "";
-  await withServer({ metrics: () => new NodeHistograms().metrics() }, async ({ ask, node }) => {
-    node.current = { ...STATUS, counters };
-    await (await ask("GET", "/leader")).body?.cancel();
-    text = await (await ask("GET", "/metrics")).text();
-  });
+  await withServer(
+    { metrics: () => [...new NodeHistograms().metrics(), expiryGauge("client", 0)] },
+    async ({ ask, node }) => {
+      node.current = { ...STATUS, counters, certificateExpiresAt: 0 };
+      await (await ask("GET", "/leader")).body?.cancel();
+      text = await (await ask("GET", "/metrics")).text();
+    },
+  );
   return [...parseMetrics(text)].map(([name, { type, help, samples }]) => {
     const labels = new Set(samples.flatMap((sample) => Object.keys(sample.labels)));
     labels.delete("le");

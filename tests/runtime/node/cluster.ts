@@ -134,6 +134,11 @@ export class Cluster {
   }
 }
 
+/** The codes of a node's ongoing alarms. */
+export function alarmsOf({ journal }: Pick<CounterNode, "journal">): readonly string[] {
+  return journal.observations().flatMap((one) => one.type === "Alert" && one.to === null ? one.code ?? [] : []);
+}
+
 /** Runs `test` with a cluster, which is closed afterwards. */
 export async function withCluster(
   size: number,

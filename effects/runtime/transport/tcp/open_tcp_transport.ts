@@ -9,7 +9,7 @@ import { reasonOf } from "../../problem.ts";
 import type { Address, SnapshotFile } from "../../storage/storage.ts";
 import type { HostAndPort } from "../address.ts";
 import { PerPeerQueue } from "../per_peer_queue.ts";
-import type { OpenTransport, PeerCounters, WhyUnsent } from "../transport.ts";
+import type { CertificateValidity, OpenTransport, PeerCounters, WhyUnsent } from "../transport.ts";
 import { AcceptedConnections } from "./accepted_connections.ts";
 import { FormerAddress } from "./former_address.ts";
 import type { Introduction } from "./handshake.ts";
@@ -88,6 +88,10 @@ export class OpenTcpTransport implements OpenTransport {
 
   probe(address: Address, payload: string): Promise<Either<string, string>> {
     return probe(this.#context, this.#network, { address, payload, closing: this.#closing.signal });
+  }
+
+  certificate(): CertificateValidity | undefined {
+    return this.#network.certificate?.();
   }
 
   async resolve(address: Address): Promise<Either<string, readonly Address[]>> {

@@ -5,6 +5,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { Problem } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { HostAndPort } from "../address.ts";
+import type { CertificateValidity } from "../transport.ts";
 
 /** The writing half of a socket. */
 export interface Sink {
@@ -37,6 +38,8 @@ export interface Network {
   dial(address: Address, id: NodeId, signal: AbortSignal): Promise<Socket>;
   /** Returns every address that the host name in `address` stands for. Rejects if there is none, or on abort. */
   resolve?(address: Address, signal: AbortSignal): Promise<readonly Address[]>;
+  /** The validity of this node's certificate, with TLS. */
+  certificate?(): CertificateValidity | undefined;
   /** Binds a listener, or returns the error message on the left. */
   listen(at: HostAndPort): Promise<Either<string, Listener>>;
   /** Releases resources other than sockets. */

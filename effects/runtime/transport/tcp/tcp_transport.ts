@@ -114,6 +114,7 @@ function resolving(network: Network, clock: Clock): Network {
   return {
     dial: (address, id, signal) => network.dial(address, id, signal),
     resolve: resolver(clock),
+    certificate: () => network.certificate?.(),
     listen: (at) => network.listen(at),
     close: () => network.close(),
   };

@@ -7,6 +7,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { readPem } from "../../input/text_file.ts";
 import type { Logger } from "../../logging/logger.ts";
+import type { CertificateValidity } from "../transport.ts";
 import { certificateName, certifies, missingUsages } from "./certificate.ts";
 import { reasonOf } from "../../problem.ts";
 
@@ -29,6 +30,7 @@ export interface Credentials {
   readonly authorities: readonly X509Certificate[];
   /** The certificates in `cert`, leaf first. */
   readonly chain: readonly X509Certificate[];
+  readonly validity: CertificateValidity;
 }
 
 /** Reads and validates the files of node `id`, or of a client port for null. A `Left` is a message for the operator. */
@@ -49,6 +51,7 @@ export function readCredentials(files: TlsFiles, id: NodeId | null): Either<stri
     E.map(({ authorities, ca, cert, chain, key }) => ({
       chain,
       authorities,
+      validity: validityOf(chain, authorities, files),
       ca: pemBlocks(ca, "CERTIFICATE").join(""),
       cert: pemBlocks(cert, "CERTIFICATE").join(""),
       key: pemBlocks(key, "PRIVATE KEY")[0],
@@ -60,6 +63,19 @@ export function readCredentials(files: TlsFiles, id: NodeId | null): Either<stri
       )
     ),
   );
+}
+
+/** The CA file may also list unrelated or outdated CAs, so only the longest-lived issuer counts. */
+function validityOf(
+  chain: Credentials["chain"],
+  authorities: Credentials["chain"],
+  files: TlsFiles,
+): CertificateValidity {
+  const byEnd = (a: CertificateValidity, b: CertificateValidity): number => a.to - b.to;
+  const periods = (certificates: Credentials["chain"], path: string): readonly CertificateValidity[] =>
+    certificates.map(({ validFrom, validTo }) => ({ path, from: Date.parse(validFrom), to: Date.parse(validTo) }));
+  const issuers = periods(authorities.filter((ca) => chain.some((one) => one.issuer === ca.subject)), files.ca);
+  return [...periods(chain, files.cert), ...issuers.toSorted(byEnd).slice(-1)].sort(byEnd)[0];
 }
 
 /** Checks that node `id` can authenticate with `certificate`. */

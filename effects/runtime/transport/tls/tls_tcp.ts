@@ -22,6 +22,7 @@ import type { Address } from "../../storage/storage.ts";
 import { type HostAndPort, isWildcard, parseAddress } from "../address.ts";
 import { connected, listening, StreamSocket } from "../tcp/node_tcp.ts";
 import { HandshakeFailure, type Listener, type Network, type Socket } from "../tcp/socket.ts";
+import type { CertificateValidity } from "../transport.ts";
 import { certificateName, certifies, chainsTo, checkPeer } from "./certificate.ts";
 import { type CredentialLogs, CredentialSource, readCredentials, type TlsFiles } from "./credentials.ts";
 
@@ -62,6 +63,10 @@ class TlsNetwork implements Network {
     const { ca, cert, key } = this.#source.current;
     // Without `allowPartialTrustChain`, OpenSSL does not accept an intermediate CA as a trust anchor.
     return { ca, cert, key, minVersion: "TLSv1.3", allowPartialTrustChain: true };
+  }
+
+  certificate(): CertificateValidity {
+    return this.#source.current.validity;
   }
 
   async dial(address: Address, id: NodeId, signal: AbortSignal): Promise<Socket> {

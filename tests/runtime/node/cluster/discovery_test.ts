@@ -13,7 +13,7 @@ import { type MemoryNetwork, memoryNetwork } from "../../../../effects/runtime/t
 import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../either.ts";
 import { isThorough } from "../../../long.ts";
-import type { CounterNode } from "../cluster.ts";
+import { alarmsOf, type CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { among } from "../older_peers.ts";
 
@@ -223,15 +223,59 @@ describe("discoverCluster", () => {
     assertMatch(reasons.at(-1) ?? "", /does not go by the listed addresses/);
   });
 
-  it("stops a sole founder that started over for good, once it meets the original", async () => {
-    await using deployment = new Deployment();
+  /** The founder "a" has lost its volume and founded a second cluster while "b" and "c" were down. */
+  async function startedOver({ writes = true } = {}): Promise<Deployment> {
+    const deployment = new Deployment();
     for (const name of PEERS) deployment.launch(name, { expect: 1 });
     await deployment.reaches([1, 2, 3]);
-    await deployment.add("a", 1);
+    if (writes) await deployment.add("a", 1);
     for (const name of PEERS) await deployment.stop(name, { wipe: name === "a" });
     deployment.launch("a", { expect: 1 });
     await deployment.reaches([1]);
+    return deployment;
+  }
+
+  it("keeps two clusters with writes running, and both raise the alarm until one is gone", async () => {
+    await using deployment = await startedOver();
     await deployment.add("a", 100);
+    for (const name of ["b", "c"]) deployment.launch(name, { expect: 1 });
+    await deployment.clock.advance(5_000);
+    assertEquals([await deployment.add("a", 1), await deployment.add("b", 1)], [101, 2]);
+    for (const name of PEERS) assertEquals(alarmsOf(deployment.node(name)), ["OtherCluster"]);
+    await deployment.stop("a");
+    await deployment.clock.advance(14_000);
+    assertEquals(alarmsOf(deployment.node("b")), []);
+  });
+
+  it("stops only the younger of two clusters without writes", async () => {
+    await using deployment = await startedOver({ writes: false });
+    for (const name of ["b", "c"]) deployment.launch(name, { expect: 1 });
+    assertMatch(JSON.stringify(await deployment.clock.waitFor(deployment.node("a").stopped)), /holds no writes/);
+    assertEquals(await deployment.add("b", 1), 1);
+  });
+
+  it("notices a second cluster that it founded under another node's stale name", async () => {
+    await using deployment = new Deployment();
+    const options = { peers: ["pod-1:1", "pod-2:1"], expect: 1 };
+    deployment.launch("pod-1:1", options);
+    await deployment.reaches([1]);
+    await deployment.add("pod-1:1", 1);
+    let isStale = true;
+    const resolve = (name: string) => Promise.resolve(E.right([isStale && name === "pod-1:1" ? "new:1" : name]));
+    const transport: Transport = {
+      open: async (local, handler) =>
+        E.right(Object.assign(right(await deployment.network.transport("new:1").open(local, handler)), { resolve })),
+    };
+    deployment.launch("new:1", { ...options, transport });
+    await deployment.clock.advance(2_000);
+    assertEquals(await deployment.add("new:1", 100), 100);
+    isStale = false;
+    await deployment.clock.advance(12_000);
+    assertEquals(alarmsOf(deployment.node("new:1")), ["OtherCluster"]);
+  });
+
+  it("stops a sole founder that started over for good, if it meets the original before its first write", async () => {
+    await using deployment = await startedOver();
     for (const name of ["b", "c"]) deployment.launch(name, { expect: 1 });
     const reason = await deployment.clock.waitFor(deployment.node("a").stopped);
     assertMatch(JSON.stringify(reason), /belongs to a second cluster/);

@@ -1,13 +1,19 @@
 import { assertEquals, assertGreater, assertMatch, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Backup, openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { knownConfiguration } from "../../../../effects/kv/operations/known_configuration.ts";
 import { planRecovery, runRecovery } from "../../../../effects/kv/operations/recover.ts";
 import { restoreBackup } from "../../../../effects/runtime/backup/restore.ts";
+import { adviseCollected, diagnoseCollected } from "../../../../effects/runtime/diagnosis/fetch_reports.ts";
+import { reportOf } from "../../../../effects/runtime/diagnosis/node_report.ts";
 import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { loadMetadata, saveMetadata } from "../../../../effects/runtime/node/metadata.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
-import { left, right } from "../../../either.ts";
+import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
+import { right } from "../../../either.ts";
+import { alarmsOf } from "../cluster.ts";
 import { Fleet } from "./fleet.ts";
 
 async function backUp(fleet: Fleet): Promise<Backup> {
@@ -40,20 +46,80 @@ describe("the cluster id", () => {
     for (const node of fleet.nodes.values()) assertEquals(node.status().clusterId, clusterId);
   });
 
-  it("stops a second cluster that formed while the survivor was down", async () => {
-    await using fleet = await Fleet.running();
+  /** Nodes 2 and 3 have bootstrapped again while node 1, the only member of the first cluster, was down. */
+  async function forked(): Promise<Fleet> {
+    const fleet = await Fleet.running();
     right(await fleet.change(1, { remove: [2, 3] }));
     await fleet.stop(1);
     await fleet.wipe(2, 3);
-    for (const id of [2, 3]) await fleet.start(id, { compaction: { entries: 4, keep: 1 } });
-    for (let i = 0; i < 20; i++) await fleet.add(2, 100);
-    for (const id of [2, 3, 2, 3]) await fleet.lead(id);
+    for (const id of [2, 3]) await fleet.start(id);
+    await fleet.leader();
+    return fleet;
+  }
+
+  it("stops a second cluster without writes, after the minute in which DNS may be stale", async () => {
+    await using fleet = await forked();
     await fleet.start(1);
-    await fleet.clock.advance(5_000);
+    await fleet.clock.advance(55_000);
+    assertEquals(alarmsOf(fleet.node(2)), ["OtherCluster"]);
+    for (const id of [2, 3]) assertMatch(JSON.stringify(await fleet.waitFor(fleet.node(id).stopped)), /no writes/);
     assertEquals(await fleet.add(1, 0), 1);
-    for (const id of [2, 3]) left(await fleet.waitFor(fleet.node(id).propose(1)));
-    const reason = await fleet.waitFor(Promise.race([2, 3].map((id) => fleet.node(id).stopped)));
-    assertMatch(JSON.stringify(reason), /belongs to a second cluster .* that one is older/);
+  });
+
+  it("keeps a second cluster with writes running, and logs the next step once", async () => {
+    await using fleet = await forked();
+    await fleet.add(2, 100);
+    const errors: string[] = [];
+    await fleet.start(1, { logger: { log: (level, message) => level === "error" && errors.push(message) } });
+    await fleet.clock.advance(8_000);
+    assertEquals([await fleet.add(1, 0), await fleet.add(2, 0)], [1, 100]);
+    for (const node of fleet.nodes.values()) assertEquals(alarmsOf(node), ["OtherCluster"]);
+    assertEquals(errors.length, 1);
+    assertMatch(errors[0], /a different cluster .* keep the one with the right data/);
+  });
+
+  it("raises the alarm from refused handshakes if the nodes cannot be probed", async () => {
+    await using fleet = await forked();
+    await fleet.add(2, 100);
+    const transport: Transport = {
+      open: async (local, handler) => {
+        const opened = right(await fleet.network.transport("node-1").open(local, handler));
+        return E.right(Object.assign(opened, { probe: undefined }));
+      },
+    };
+    await fleet.start(1, { transport });
+    await fleet.clock.advance(5_000);
+    assertEquals(alarmsOf(fleet.node(1)), ["OtherCluster"]);
+  });
+
+  it("starts a node that an older release stopped for another cluster", async () => {
+    await using fleet = await Fleet.running(1);
+    const { clusterId } = fleet.node(1).status();
+    await fleet.stop(1);
+    const storage = right(await fleet.waitFor(fleet.storage(1).open()));
+    const stopped = { ...loadMetadata(storage.found), superseded: { clusterId, message: "that one is older" } };
+    saveMetadata(storage, stopped);
+    await fleet.waitFor(storage.close());
+    await fleet.start(1);
+    assertEquals(await fleet.add(1, 1), 2);
+  });
+});
+
+describe("a dead voter", () => {
+  it("raises an alarm only while its removal would let the cluster survive another failure", async () => {
+    await using fleet = await Fleet.running();
+    await fleet.stop(3);
+    await fleet.clock.advance(12_000);
+    assertEquals(alarmsOf(fleet.node(1)), []);
+    await fleet.start(4);
+    right(await fleet.change(1, { add: new Map([[4, "node-4"]]) }));
+    await fleet.clock.advance(1_000);
+    assertEquals(alarmsOf(fleet.node(1)), ["DeadVoter"]);
+    const reports = { reports: [reportOf(fleet.node(1))], unanswered: [] };
+    assertMatch(adviseCollected(diagnoseCollected(reports), reports)[0], /replace another node.*RAFT MEMBER REMOVE 3/);
+    right(await fleet.change(1, { remove: [3] }));
+    await fleet.clock.advance(3_000);
+    assertEquals(alarmsOf(fleet.node(1)), []);
   });
 });
 
