@@ -17,7 +17,7 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import type { BackupOptions } from "./backup_options.ts";
+import type { BackupOptions } from "./options.ts";
 import {
   authorizationHeaders,
   clientToken,

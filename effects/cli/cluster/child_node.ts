@@ -3,7 +3,7 @@ import { stripVTControlCharacters } from "node:util";
 import { TextLineStream } from "../../testing/processes/lines.ts";
 import { selfCommand } from "../../testing/processes/self_command.ts";
 import { SUPERVISOR_PID_VARIABLE } from "../terminal/watch_supervisor.ts";
-import { PORT_OFFSETS, type StartOptions } from "./start_options.ts";
+import { PORT_OFFSETS, type StartOptions } from "./options.ts";
 import { envVariableOf } from "../parameter.ts";
 import { serveOptions } from "./serve_options.ts";
 

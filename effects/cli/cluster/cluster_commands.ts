@@ -4,13 +4,16 @@
 // with `--node-modules-dir=manual`.
 import "io-ts";
 import { type AnyCommand, type CliCommand, command } from "../command.ts";
-import { backupOptions } from "./backup_options.ts";
-import { doctorOptions } from "./doctor_options.ts";
-import { recoverOptions } from "./recover_options.ts";
-import { restoreOptions } from "./restore_options.ts";
+import {
+  backupOptions,
+  doctorOptions,
+  recoverOptions,
+  restoreOptions,
+  startOptions,
+  statusOptions,
+} from "./options.ts";
 import { readVariable, serveOptions } from "./serve_options.ts";
-import { startOptions } from "./start_options.ts";
-import { statusCommand } from "./status_command.ts";
+
 export const startCommand: CliCommand<typeof startOptions> = command({
   name: "start",
   summary: "run a RaftKV cluster on this machine",
@@ -83,6 +86,21 @@ export const recoverCommand: CliCommand<typeof recoverOptions> = command({
   ],
   parameters: recoverOptions,
   load: async () => (await import("./recover.ts")).recover,
+});
+
+export const statusCommand: CliCommand<typeof statusOptions> = command({
+  name: "status",
+  summary: "show the health and members of a running cluster",
+  description:
+    "Shows ongoing problems, how many more failures the cluster tolerates, and each member's role, version, lag, " +
+    "last contact, clock offset and free disk. For the same in a browser, open any node's HTTP address.\n\n" +
+    "Exit codes: 0 healthy, 1 degraded or unavailable, 2 usage error or no node answered.",
+  examples: [
+    "deno run -A effects/cli.ts status",
+    "deno run -A effects/cli.ts status db1:8080 db2:8080 --token-file token --json",
+  ],
+  parameters: statusOptions,
+  load: async () => (await import("./status.ts")).status,
 });
 
 export const doctorCommand: CliCommand<typeof doctorOptions> = command({

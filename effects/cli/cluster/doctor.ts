@@ -9,7 +9,7 @@ import { type NodeReport, removedIn } from "../../runtime/diagnosis/node_report.
 import { describeFinding } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { escapeControls } from "../../runtime/logging/text_logger.ts";
+import { escapeControls } from "../../runtime/logging/writers.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExitCode } from "../exit_code.ts";
@@ -31,7 +31,7 @@ import {
   TOKEN_ADVICE,
   TOKEN_VARIABLE,
 } from "./client_token.ts";
-import type { DoctorOptions } from "./doctor_options.ts";
+import type { DoctorOptions } from "./options.ts";
 
 /** The command's I/O, replaceable in tests. */
 export interface DoctorParts extends Omit<ReportTransport, "ask"> {

@@ -19,7 +19,7 @@ import type { Identity, OpenStorage, Storage, StorageError } from "../../runtime
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { formatMembers } from "./members.ts";
-import type { RecoverOptions } from "./recover_options.ts";
+import type { RecoverOptions } from "./options.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
 /** Dependencies that tests can replace. */

@@ -18,7 +18,7 @@ import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 import { formatMembers } from "./members.ts";
-import type { RestoreOptions } from "./restore_options.ts";
+import type { RestoreOptions } from "./options.ts";
 
 /** Runs `restore`. Exits with 0 on success, 1 on a disk failure, and 2 on invalid usage or an invalid backup. */
 export function restore(options: RestoreOptions, output: Output): TaskEither<Problem, ExitCode> {

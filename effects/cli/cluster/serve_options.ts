@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { STORES } from "../../kv/serve/settings.ts";
-import { LOG_LEVELS } from "../../runtime/logging/level.ts";
+import { LOG_LEVELS } from "../../runtime/logging/logger.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseReachable } from "../../runtime/transport/address.ts";
 import { flag, optional, required, type ValuesOf, withDefault } from "../parameter.ts";

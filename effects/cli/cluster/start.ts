@@ -16,7 +16,7 @@ import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { addressesOf, describeExit, type NodeAddresses, recordingDirOf, startChild } from "./child_node.ts";
-import { PORT_OFFSETS, type StartOptions } from "./start_options.ts";
+import { PORT_OFFSETS, type StartOptions } from "./options.ts";
 import { Supervisor } from "./supervisor.ts";
 
 /** Starts the nodes, prints their addresses, and stops them on a signal. */

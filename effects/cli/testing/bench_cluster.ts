@@ -14,7 +14,7 @@ import { ProcessCluster } from "../../testing/processes/cluster.ts";
 import { selfCommand } from "../../testing/processes/self_command.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import type { BenchClusterOptions } from "./bench_cluster_options.ts";
+import type { BenchClusterOptions } from "./options.ts";
 
 /** One row of the result. */
 interface Row extends Load {

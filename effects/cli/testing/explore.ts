@@ -1,21 +1,23 @@
 // `explore`: model-checks every reachable state of a small cluster.
 import * as E from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import { failureOf } from "../../testing/explore/assert_explored.ts";
+import { type Bounds, BUDGETS } from "../../testing/explore/bounds.ts";
 import type { Exploration } from "../../testing/explore/exploration.ts";
 import { explore as exploreStates } from "../../testing/explore/explore.ts";
+import { NODE_RULES, PRESETS } from "../../testing/explore/presets.ts";
 import { recordTrace } from "../../testing/explore/record_trace.ts";
 import type { ExitCode } from "../exit_code.ts";
+import { kebabCase } from "../parameter.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { ExploreOptions } from "./explore_options.ts";
-import { type Task, taskOf, type TaskPreset } from "./explore_task.ts";
-import { formatCount, table } from "./table.ts";
+import { formatCount, table } from "./report.ts";
 
 /** Runs the exploration and prints a table or one JSON object. */
 export function explore(options: ExploreOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -142,4 +144,53 @@ function isPartial({ exhausted, counterexample }: Exploration): boolean {
 
 function scopeSuffix(exploration: Exploration): string {
   return isPartial(exploration) ? " in the visited states" : "";
+}
+
+interface TaskPreset {
+  readonly name: string;
+  /** The expected number of states. */
+  readonly states: number;
+  /** The options that override the preset. If there are any, the state count is not compared. */
+  readonly changedBy: readonly string[];
+}
+
+interface Task {
+  readonly bounds: Bounds;
+  /** The preset, if one was named. */
+  readonly preset: TaskPreset | null;
+}
+
+/** Options that do not affect the state space. */
+const NON_BOUND_OPTIONS: readonly string[] = ["preset", "recovery", "record", "json"];
+
+function taskOf(options: ExploreOptions): Task {
+  const { ordered, forwarding, delayedWrites, delayedApplies, preVote, checkQuorum, nodeRules } = options;
+  const counts = (["nodes", "spares", "terms", "inFlight", ...BUDGETS] as const).flatMap((name) => {
+    const count = options[name];
+    return count === undefined ? [] : [[name, count]];
+  });
+  const others: Bounds = {
+    ...Object.fromEntries(counts),
+    ...(ordered ? { ordered } : {}),
+    ...(forwarding ? { forwarding } : {}),
+    ...(delayedWrites ? { delayedWrites } : {}),
+    ...(delayedApplies ? { delayedApplies } : {}),
+    ...(preVote || checkQuorum ? { options: { preVote, checkQuorum } } : {}),
+    ...(nodeRules ? { options: NODE_RULES } : {}),
+  };
+  if (options.preset === undefined) return { bounds: others, preset: null };
+  const { bounds, states } = PRESETS[options.preset];
+  return {
+    bounds: { ...bounds, ...others },
+    preset: { name: options.preset, states, changedBy: overridesIn(options) },
+  };
+}
+
+// A flag at its default value does not count as an override.
+function overridesIn(options: ExploreOptions): readonly string[] {
+  return Object.entries(options)
+    .filter(([name, value]) =>
+      !NON_BOUND_OPTIONS.includes(name) && value !== undefined && value !== (name === "symmetry")
+    )
+    .map(([name]) => name === "symmetry" ? "--no-symmetry" : `--${kebabCase(name)}`);
 }

@@ -11,8 +11,8 @@ import { type FailoverResult, measureFailover } from "../../testing/trials/failo
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
-import type { FailoverCommandOptions } from "./failover_options.ts";
-import { table } from "./table.ts";
+import type { FailoverCommandOptions } from "./options.ts";
+import { table } from "./report.ts";
 import type { MakeCluster } from "./torture.ts";
 
 /** The highest acceptable median failover time, in election timeouts. */

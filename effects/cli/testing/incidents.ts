@@ -16,9 +16,8 @@ import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import type { IncidentsOptions } from "./incidents_options.ts";
-import { commandLine } from "./repro_command.ts";
-import { table } from "./table.ts";
+import type { IncidentsOptions } from "./options.ts";
+import { commandLine, table } from "./report.ts";
 
 /** The injected faults and the output of `explain`. */
 export interface ExplainedIncident {

@@ -22,8 +22,8 @@ import { countSeeds, describeSeeds, MAX_SEED, type SeedRange, seedsIn } from "..
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { Progress } from "../terminal/progress.ts";
-import { commandLine } from "./repro_command.ts";
-import type { SimulateCommandOptions } from "./simulate_options.ts";
+import { commandLine } from "./report.ts";
+import type { SimulateCommandOptions } from "./options.ts";
 import {
   describeFailed,
   describeReport,

@@ -3,7 +3,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES, ROLES, whyUnreachable } from "../../testing/sim/observe/coverage.ts";
 import type { Pair, Tally } from "../../testing/sim/observe/outcome.ts";
 import { type FailedRun, tellFailure } from "../../testing/sim/observe/describe.ts";
-import { faultRows, formatCount, table } from "./table.ts";
+import { faultRows, formatCount, table } from "./report.ts";
 
 /** The results of many runs. */
 export interface SimulationReport {

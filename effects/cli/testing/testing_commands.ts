@@ -2,13 +2,9 @@
 import type { Command } from "commander";
 import { type AnyCommand, command } from "../command.ts";
 import type { Output } from "../terminal/output.ts";
-import { benchClusterOptions } from "./bench_cluster_options.ts";
+import { benchClusterOptions, failoverOptions, incidentsOptions, simulateOptions, tortureOptions } from "./options.ts";
 import { benchOptions } from "./bench_options.ts";
 import { exploreOptions } from "./explore_options.ts";
-import { failoverOptions } from "./failover_options.ts";
-import { incidentsOptions } from "./incidents_options.ts";
-import { simulateOptions } from "./simulate_options.ts";
-import { tortureOptions } from "./torture_options.ts";
 
 export const tortureCommand = command({
   name: "torture",

@@ -17,9 +17,8 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { listenForSignals } from "../terminal/signals.ts";
-import { commandLine, unlessDefault } from "./repro_command.ts";
-import { faultRows, formatCount, table } from "./table.ts";
-import { LEGACY_FAULT_NAMES, type TortureOptions } from "./torture_options.ts";
+import { commandLine, faultRows, formatCount, table, unlessDefault } from "./report.ts";
+import { LEGACY_FAULT_NAMES, type TortureOptions } from "./options.ts";
 
 /** A cluster that is closed when the trial is over. */
 export interface OwnedCluster extends Cluster {

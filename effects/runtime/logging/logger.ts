@@ -25,3 +25,54 @@ export interface Logger {
  * @category Logging and tracing
  */
 export const silentLogger: Logger = { log: () => {} };
+
+/**
+ * All levels, in ascending severity.
+ *
+ * @category Logging and tracing
+ */
+export const LOG_LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
+
+/**
+ * Whether `level` is at least as severe as `min`.
+ *
+ * @internal
+ */
+export function isLogged(level: LogLevel, min: LogLevel): boolean {
+  return LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(min);
+}
+
+/**
+ * Wraps a logger so that it drops events below the level `min`.
+ *
+ * @category Logging and tracing
+ */
+export function atLeast(logger: Logger, min: LogLevel): Logger {
+  return {
+    log(level: LogLevel, message: string, fields?: LogFields): void {
+      if (isLogged(level, min)) logger.log(level, message, fields);
+    },
+  };
+}
+
+/**
+ * Adds `fields` to every event. An event's own fields take precedence.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import { jsonLogger, withFields } from "@raftfold/raftfold";
+ *
+ * const lines: string[] = [];
+ * withFields(jsonLogger((line) => lines.push(line)), { node: 1 }).log("info", "Elected.", { term: 7 });
+ * assertEquals(lines, ['{"level":"info","message":"Elected.","node":1,"term":7}']);
+ * ```
+ *
+ * @category Logging and tracing
+ */
+export function withFields(logger: Logger, fields: LogFields): Logger {
+  return {
+    log(level: LogLevel, message: string, own?: LogFields): void {
+      logger.log(level, message, own === undefined ? fields : { ...fields, ...own });
+    },
+  };
+}

@@ -1,6 +1,6 @@
 // The wording of the cluster overview, shared by the terminal and the page.
 import { durationInWords } from "../findings/describe_finding.ts";
-import { escapeControls } from "../logging/text_logger.ts";
+import { escapeControls } from "../logging/writers.ts";
 import { capital } from "../words.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
 

@@ -1,6 +1,6 @@
 /** Simulated nodes that record, and what `explain` says about them. */
 import { assertEquals } from "@std/assert";
-import { textLogger } from "../../../effects/runtime/logging/text_logger.ts";
+import { textLogger } from "../../../effects/runtime/logging/writers.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";

@@ -1,6 +1,6 @@
 // The parts of `torture`: request generation, reply parsing, durability checks and options.
 import { assert, assertEquals, assertGreater, assertStringIncludes, assertThrows } from "@std/assert";
-import type { TortureOptions } from "../../../effects/cli/testing/torture_options.ts";
+import type { TortureOptions } from "../../../effects/cli/testing/options.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import type { Operation, OperationName, OperationRequest } from "../../../effects/testing/history/mod.ts";
 import {

@@ -1,7 +1,25 @@
-// A logger that writes one human-readable line per event.
-import { isLogged } from "./level.ts";
-import type { LogFields, Logger, LogLevel } from "./logger.ts";
-import { type WriteLine, type WriterOptions, writeSafely } from "./writer.ts";
+// The loggers that write lines: text for people, and JSON Lines for programs.
+import { isLogged, type LogFields, type Logger, type LogLevel } from "./logger.ts";
+
+/** Writes one line. The line has no trailing newline. */
+export type WriteLine = (line: string) => void;
+
+/** Options of the text and JSON loggers. */
+export interface WriterOptions {
+  /** The minimum level to write. Default: `info`. */
+  readonly level?: LogLevel;
+  /** Returns the formatted timestamp for a line. Default: no timestamps. */
+  readonly wall?: () => string;
+}
+
+/** Writes a line, or drops it on error: a closed or full output stream must not stop the node. */
+function writeSafely(write: WriteLine, line: string): void {
+  try {
+    write(line);
+  } catch {
+    // A logging failure cannot be logged.
+  }
+}
 
 /** Options of {@linkcode textLogger}. */
 export interface TextOptions extends WriterOptions {
@@ -15,7 +33,7 @@ export interface TextOptions extends WriterOptions {
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
- * import { textLogger } from "./text_logger.ts";
+ * import { textLogger } from "@raftfold/raftfold";
  *
  * const lines: string[] = [];
  * textLogger((line) => lines.push(line)).log("warn", "The disk is slow.", { ms: 120, path: "data/1 a" });
@@ -66,4 +84,46 @@ const CONTROL_CHARACTERS = /[\u0000-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e
 /** Escapes control characters, so that the text is safe to print to a terminal. */
 export function escapeControls(text: string): string {
   return text.replace(CONTROL_CHARACTERS, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+type JsonValue = string | number | boolean | null;
+
+/**
+ * Writes each event as one JSON object: `time`, `level`, `message`, then its fields. A field with one of those three
+ * names gets the prefix `fields.`. Non-finite numbers are written as strings.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import { jsonLogger } from "@raftfold/raftfold";
+ *
+ * const lines: string[] = [];
+ * jsonLogger((line) => lines.push(line)).log("warn", "The disk is slow.", { ms: 120 });
+ * assertEquals(lines, ['{"level":"warn","message":"The disk is slow.","ms":120}']);
+ * ```
+ *
+ * @category Logging and tracing
+ */
+export function jsonLogger(write: WriteLine, options: WriterOptions = {}): Logger {
+  const { level: min = "info", wall } = options;
+  return {
+    log(level: LogLevel, message: string, fields?: LogFields): void {
+      if (!isLogged(level, min)) return;
+      const event: Record<string, JsonValue> = wall === undefined ? {} : { time: wall() };
+      event.level = level;
+      event.message = message;
+      if (fields !== undefined) addFields(event, fields);
+      writeSafely(write, JSON.stringify(event));
+    },
+  };
+}
+
+function addFields(event: Record<string, JsonValue>, fields: LogFields): void {
+  for (const [name, value] of Object.entries(fields)) {
+    const key = name === "time" || name === "level" || name === "message" ? `fields.${name}` : name;
+    event[key] = jsonValue(value);
+  }
+}
+
+function jsonValue(value: JsonValue): JsonValue {
+  return typeof value === "number" && !Number.isFinite(value) ? String(value) : value;
 }

@@ -1,5 +1,6 @@
-// Table formatting for the testing commands.
+// Formats the reports of the testing commands: tables, and the command that reproduces a run.
 import { FAULT_NAMES, type FaultName } from "../../testing/trials/faults.ts";
+import { kebabCase } from "../parameter.ts";
 
 /** Formats each row as a padded name followed by its text. */
 export function table(rows: readonly (readonly [name: string, text: string])[], width: number): readonly string[] {
@@ -17,4 +18,21 @@ export function faultRows(faults: Readonly<Record<FaultName, number>>): readonly
 /** Rounds to an integer and adds thousands separators: 12,345. */
 export function formatCount(number: number): string {
   return Math.round(number).toLocaleString("en");
+}
+
+/** Formats a `deno task` command from camelCase options, omitting those that are undefined or false. */
+export function commandLine(
+  task: string,
+  given: Readonly<Record<string, string | number | boolean | undefined>>,
+): string {
+  const words = Object.entries(given).flatMap(([name, value]) => {
+    if (value === undefined || value === false) return [];
+    return value === true ? [`--${kebabCase(name)}`] : [`--${kebabCase(name)}`, String(value)];
+  });
+  return ["deno task", task, ...words].join(" ");
+}
+
+/** Returns `value`, or undefined if it equals the default. */
+export function unlessDefault<A>(usual: A, value: A): A | undefined {
+  return value === usual ? undefined : value;
 }
