@@ -77,7 +77,7 @@ const REJECTIONS: Readonly<Record<WhyRejected, Rejection>> = {
   SessionExpired: {
     status: 409,
     message:
-      "The session has expired, so the request cannot be retried safely. An earlier attempt may have been applied.",
+      "The session or idempotency key has expired, so the request cannot be retried safely. An earlier attempt may have been applied.",
     executed: "perhaps",
   },
   TooLarge: { status: 413, message: "The command exceeds the maximum command size." },

@@ -8,7 +8,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { type NodeId, proposal } from "../../../core/entry.ts";
-import { dateOf, wait } from "../clock/clock.ts";
+import { wait } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../problem.ts";
 import { encodeEnvelope } from "../session/envelope.ts";
@@ -121,8 +121,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   now(): number {
-    const { settings, time } = this.#node;
-    return time.isKnown ? time.now() : Math.max(time.now(), dateOf(settings.clock));
+    return this.#node.time.best();
   }
 
   resetTime(options: RequestOptions = {}): Promise<Either<ProposeError, number>> {

@@ -31,6 +31,7 @@ import type { ApplyBatch, EntryOutcome } from "./apply_batch.ts";
 import { ChangeHistory } from "./change_history.ts";
 import { ClientDirectory } from "./client_directory.ts";
 import { DiscoveryServer } from "./discovery_server.ts";
+import { Arrivals } from "../session/log_time.ts";
 import { DiskWatch } from "./disk_space.ts";
 import type { AppendResult, CloseConnection, Engine, NodeContext } from "./engine.ts";
 import { Events } from "./events.ts";
@@ -105,6 +106,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly expiry: ExpiryBarrier;
   readonly clients: ClientDirectory;
   readonly requests: Requests;
+  readonly #arrivals: Arrivals;
   readonly writeQueue: WriteQueue<Command, Reply>;
   readonly writes: Writes<Command, Reply>;
   readonly lease: LeaseClock;
@@ -186,7 +188,11 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     // Client requests.
     const clients = this.clients = new ClientDirectory({ ...context, cluster, network, rpc });
     const requests = this.requests = new Requests({ ...context, clients });
-    const queue = this.writeQueue = new WriteQueue({ ...context, disk, machine, requests });
+    const arrivals = this.#arrivals = new Arrivals(
+      () => ({ time: Math.floor(time.best()), index: applier.index }),
+      tickMs,
+    );
+    const queue = this.writeQueue = new WriteQueue({ ...context, arrivals, disk, machine, requests });
     const writes = this.writes = new Writes({
       ...context,
       ...{ cluster, machine, persistence, queue, requests, rpc, stamping },
@@ -458,6 +464,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.disk.tick();
       this.probes.tick();
       this.time.tick();
+      this.#arrivals.tick();
 
       const now = this.settings.clock.now();
       this.requests.noteLeader();

@@ -73,6 +73,11 @@ export class ClusterClock {
     return Math.floor(nextLogTime(this.date() ?? 0, this.#highest.time, now - this.#highest.at));
   }
 
+  /** Like `now`, but this node's own clock stands in while the majority's date is unknown. */
+  best(): number {
+    return this.isKnown ? this.now() : Math.max(this.now(), dateOf(this.#parts.clock));
+  }
+
   /** How far log time is ahead of the majority's date, if that is enough to report. */
   get aheadMs(): number | undefined {
     const aheadMs = this.now() - (this.date() ?? Infinity);

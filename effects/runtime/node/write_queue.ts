@@ -5,8 +5,10 @@ import { type Bytes, EMPTY_PROPOSAL, type Proposal, proposal } from "../../../co
 import { type Clock, turnTime } from "../clock/clock.ts";
 import { reasonOf } from "../problem.ts";
 import { decodeEnvelope, encodeEnvelope, type InSession } from "../session/envelope.ts";
+import type { Arrivals } from "../session/log_time.ts";
 import type { ProposalTrace } from "../telemetry/trace.ts";
 import type { EntryOutcome } from "./apply_batch.ts";
+import { ARRIVAL_VERSION } from "./cluster_record.ts";
 import { deadlineOf, type NodeContext } from "./engine.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "./raft_node.ts";
 import { type Requests, Waiter, type Waiting } from "./requests.ts";
@@ -25,6 +27,7 @@ export interface SessionRequestOptions extends RequestOptions {
 
 interface WriteQueueParts<Command, Reply> extends NodeContext {
   readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "mayGrow" | "merging">;
+  readonly arrivals: Arrivals;
   readonly disk: Pick<DiskWatch, "whyFull">;
   readonly requests: Requests;
 }
@@ -185,11 +188,10 @@ export class WriteQueue<Command, Reply> {
     const encoded = this.encode(command);
     if (E.isLeft(encoded)) return encoded;
     if (place !== undefined) return E.right(encodeEnvelope({ type: "InSession", ...place, command: encoded.right }));
-    return E.right(encodeEnvelope(
-      key === undefined
-        ? { type: "Plain", command: encoded.right }
-        : { type: "Keyed", key: checkedKey(key), command: encoded.right },
-    ));
+    if (key === undefined) return E.right(encodeEnvelope({ type: "Plain", command: encoded.right }));
+    const { arrivals, system } = this.#parts;
+    const arrival = system.cluster.version >= ARRIVAL_VERSION ? arrivals.earliest() : undefined;
+    return E.right(encodeEnvelope({ type: "Keyed", key: checkedKey(key), command: encoded.right, arrival }));
   }
 
   #push(entry: Proposal, waiter: OutcomeWaiter<Reply>, trace?: ProposalTrace): PendingProposal<Reply> {

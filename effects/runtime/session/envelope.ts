@@ -6,6 +6,7 @@
 // 2 session, sequence, acknowledged, command         applied once for each session and sequence
 // 3 session                                          closes a session
 // 4 key, command                                     applied once for each key, as long as it is remembered
+// 8 time, index, key, command                        the same, with its arrival (since cluster version 5)
 // ```
 //
 // A follower may prefix it with a tag, of kind 7, and the leader then with a timestamp, of kind 5 or 6 (`stamp.ts`).
@@ -46,6 +47,13 @@ export interface Close extends Tagged<"Close"> {
 export interface Keyed extends Tagged<"Keyed"> {
   readonly key: string;
   readonly command: Bytes;
+  readonly arrival?: Arrival;
+}
+
+/** The earliest moment at which a command may have reached its node: the cluster's time and the node's applied index. */
+export interface Arrival {
+  readonly time: number;
+  readonly index: number;
 }
 
 /** The decoded data of an entry. */
@@ -71,7 +79,11 @@ export function encodeEnvelope(envelope: Envelope): Bytes {
       writer.varint(envelope.session);
       break;
     case "Keyed":
-      writer.u8(4);
+      writer.u8(envelope.arrival === undefined ? 4 : KEYED_WITH_ARRIVAL);
+      if (envelope.arrival !== undefined) {
+        writer.varint(envelope.arrival.time);
+        writer.varint(envelope.arrival.index);
+      }
       writer.string(envelope.key);
       break;
   }
@@ -86,9 +98,10 @@ export function encodeEnvelope(envelope: Envelope): Bytes {
 const HEADER = new Writer();
 
 const TAG = 7;
+const KEYED_WITH_ARRIVAL = 8;
 
 /** The highest first byte of an entry that a node writes. */
-export const MAX_ENTRY_KIND = TAG;
+export const MAX_ENTRY_KIND = KEYED_WITH_ARRIVAL;
 
 /** The sender's node id, the name of its process and a counter: four bytes each. */
 const TAG_BYTES = 12;
@@ -134,6 +147,10 @@ function readOther(reader: Reader): Envelope {
     case 4: {
       const key = reader.string();
       return { type: "Keyed", key, command: reader.remaining() };
+    }
+    case KEYED_WITH_ARRIVAL: {
+      const [arrival, key] = [{ time: reader.varint(), index: reader.varint() }, reader.string()];
+      return { type: "Keyed", key, command: reader.remaining(), arrival };
     }
     default:
       throw reader.failure(`unknown entry kind ${kind}, possibly written by a newer release`);

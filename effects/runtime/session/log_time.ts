@@ -5,10 +5,14 @@
 // that a clock jump cannot expire sessions early.
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
+import type { Arrival } from "./envelope.ts";
 import type { Stamp } from "./stamp.ts";
 import type { SystemRecord } from "./system_record.ts";
 
 const RECORD_KEY = "time";
+
+/** Clients may retry for this share of the retention period. The rest covers the way from a node to the log. */
+const RETRY_SHARE = 0.8;
 
 export class LogTime {
   #now = 0;
@@ -52,6 +56,15 @@ export class LogTime {
   /** Whether the retention period has passed for something last used at age `used`. */
   isOld(used: number): boolean {
     return this.#age > used + this.#rememberMs;
+  }
+
+  /**
+   * For a retry that arrived at the time `arrivedAt`: the earliest age at which its first attempt may have been applied.
+   * Returns null if everything used since then is still retained.
+   */
+  unretainedAge(arrivedAt: number): number | null {
+    const earliest = this.#age - (this.#now - arrivedAt) - this.#rememberMs * RETRY_SHARE;
+    return this.isOld(earliest) ? earliest : null;
   }
 
   /** The log time of the next timestamp needed to age something last used at age `used`. */
@@ -99,4 +112,39 @@ export class LogTime {
 /** The maximum amount by which one timestamp advances the age. */
 function maxAgeStep(rememberMs: number): number {
   return Math.max(1, Math.floor(rememberMs / 10));
+}
+
+// ---- Arrivals ----
+// A request can wait in a socket while its process is frozen, so what a node reads after a pause counts as having arrived
+// before it.
+
+const MIN_PAUSE_MS = 2_000;
+const TICKS_AFTER_PAUSE = 20;
+
+export class Arrivals {
+  #tickedAt: number;
+  #beforePause: Arrival;
+  #ticksLeft = 0;
+
+  constructor(readonly now: () => Arrival, readonly tickMs: number) {
+    this.#beforePause = now();
+    this.#tickedAt = this.#beforePause.time;
+  }
+
+  /** The earliest arrival of a request that is read now. */
+  earliest(): Arrival {
+    const now = this.now();
+    return this.#ticksLeft > 0 || this.#followsPause(now) ? this.#beforePause : now;
+  }
+
+  tick(): void {
+    const now = this.now();
+    this.#ticksLeft = this.#followsPause(now) ? TICKS_AFTER_PAUSE : Math.max(0, this.#ticksLeft - 1);
+    if (this.#ticksLeft === 0) this.#beforePause = now;
+    this.#tickedAt = now.time;
+  }
+
+  #followsPause({ time }: Arrival): boolean {
+    return time - this.#tickedAt > this.tickMs + MIN_PAUSE_MS;
+  }
 }

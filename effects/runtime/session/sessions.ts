@@ -5,7 +5,7 @@
 // time (`log_time.ts`), only the entry and session counts apply.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import type { Close, Envelope, InSession, Keyed } from "./envelope.ts";
+import type { Arrival, Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
 import type { Retention } from "./stamp.ts";
 import { type CachedReply, decodeSession, encodeSession, type StoredSession } from "./stored_session.ts";
@@ -219,9 +219,10 @@ export class Sessions {
     return this.#once(name, session, sequence, command);
   }
 
-  #keyed({ key, command }: Keyed, index: number): Verdict {
+  #keyed({ arrival, command, key }: Keyed, index: number): Verdict {
     const name = `${KEY_PREFIX}${key}`;
     const known = this.#sessions.get(name);
+    if (known === undefined && arrival && this.#mayHaveForgotten(arrival, index)) return { type: "SessionExpired" };
     if (known === undefined && this.#isFull()) return { type: "TooManyKeys" };
     const digest = digestOf(command);
     const session = known === undefined
@@ -231,6 +232,16 @@ export class Sessions {
     this.#evict(index);
     if (session.digest !== digest && session.digest !== 0) return { type: "KeyReused" };
     return this.#once(name, session, 1, command);
+  }
+
+  /** Whether a command was delayed for so long that the key of an earlier attempt may have been evicted meanwhile. */
+  #mayHaveForgotten(arrival: Arrival, index: number): boolean {
+    const since = this.#time.unretainedAge(arrival.time);
+    if (since === null) return false;
+    const maxSizeSince = this.#sessions.size + index - arrival.index;
+    if (maxSizeSince <= Math.min(this.#limits.sessions, this.#limits.entries)) return false;
+    const [oldest] = this.#sessions.values(); // Nothing that was used after it has been evicted.
+    return oldest === undefined || oldest.time >= since;
   }
 
   #once(name: string, session: StoredSession, sequence: number, command: Bytes): Verdict {

@@ -110,7 +110,7 @@ Deno.test("timestamps start once every member supports them, and older nodes are
   await cluster.clock.advance(5_000);
   assertStringIncludes(
     refusals[0],
-    "Node 3 supports cluster version 1, but the cluster requires 4.",
+    "Node 3 supports cluster version 1, but the cluster requires 5.",
   );
   await cluster.close();
 });

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { decodeEnvelope, encodeEnvelope, type Envelope } from "../../../effects/runtime/session/envelope.ts";
-import { LogTime } from "../../../effects/runtime/session/log_time.ts";
+import { Arrivals, LogTime } from "../../../effects/runtime/session/log_time.ts";
 import { SESSION_LIMITS, Sessions, type Verdict } from "../../../effects/runtime/session/sessions.ts";
 import { bytes } from "../../bytes.ts";
 
@@ -31,6 +31,7 @@ Deno.test("envelopes round-trip", () => {
     inSession(7, 3, "set", 2),
     { type: "Close", session: 7 },
     keyed("a key", "set"),
+    { type: "Keyed", key: "a key", command: bytes("set"), arrival: { time: 1_800_000_000_000, index: 7 } },
   ];
   for (const envelope of envelopes) assertEquals(decodeEnvelope(encodeEnvelope(envelope)), E.right(envelope));
 });
@@ -282,4 +283,40 @@ Deno.test("using a session restarts its retention period", () => {
     pass(900);
     assertEquals(sessions.judge(inSession(1, sequence, "a"), 1 + sequence).type, "Apply");
   }
+});
+
+/** A table that has seen one key per second for 100 s, and its verdict on a command that arrived `delay` seconds ago. */
+function afterDelay(key: string, delay: number, sessions: number): string {
+  const time = new LogTime();
+  const table = new Sessions({ sessions }, time);
+  for (let second = 1; second <= 100; second++) {
+    time.advance({ time: 1_000 * second, rememberMs: 50_000 });
+    table.judge(keyed(`key ${second}`, "add"), second);
+  }
+  const arrival = { time: 1_000 * (100 - delay), index: 100 - delay };
+  return table.judge({ type: "Keyed", key, command: bytes("add"), arrival }, 101).type;
+}
+
+Deno.test("a delayed command is rejected if its key may have been forgotten", () => {
+  assertEquals(afterDelay("key 45", 56, 10), "SessionExpired");
+  assertEquals(afterDelay("key 49", 11, 10), "SessionExpired"); // A retry after 40 s.
+  assertEquals(afterDelay("key 60", 56, 10), "Repeat");
+});
+
+Deno.test("a delayed command is applied if its key cannot have been forgotten", () => {
+  assertEquals(afterDelay("new", 10, 10), "Apply");
+  assertEquals(afterDelay("new", 90, 1_000), "Apply");
+  assertEquals(afterDelay("new", 20, 80), "Apply"); // Keys that are older than any first attempt remain.
+});
+
+Deno.test("requests that are read just after a pause count as having arrived before it", () => {
+  let time = 1_000;
+  const arrivals = new Arrivals(() => ({ time, index: time }), 100);
+  const earliestAfter = (ticks: number): number => {
+    for (let i = 0; i < ticks; i++) time += 100, arrivals.tick();
+    return arrivals.earliest().time;
+  };
+  assertEquals(earliestAfter(5), 1_500);
+  time += 60_000;
+  assertEquals([earliestAfter(0), earliestAfter(10), earliestAfter(20)], [1_500, 1_500, 64_500]);
 });
