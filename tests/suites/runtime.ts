@@ -113,6 +113,7 @@ import "../runtime/transport/memory_conditions_test.ts";
 import "../runtime/transport/memory_network_test.ts";
 import "../runtime/transport/messages_test.ts";
 import "../runtime/transport/packet_test.ts";
+import "../runtime/transport/refusal_test.ts";
 import "../runtime/transport/snapshot_test.ts";
 import "../runtime/transport/tcp_test.ts";
 import "../runtime/transport/tls_test.ts";

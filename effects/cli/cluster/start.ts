@@ -12,6 +12,7 @@ import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { createDataDir } from "../../runtime/input/data_dir.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
@@ -90,20 +91,18 @@ async function run(
   }
   const unexpected = [first.value, ...failed.filter((end) => end !== first.value)];
   const lines = [...unexpected.map(describeExit), "The other nodes were stopped too."];
-  return E.left(new Failure([...lines, ...adviceFor(lines, options)].join("\n")));
+  return E.left(new Failure([...lines, ...adviceFor(all, options)].join("\n")));
 }
 
 /** A node's errors refer to `serve` options, so this adds advice in terms of the options of `start`. */
-function adviceFor(lines: readonly string[], { nodes, port }: StartOptions): readonly string[] {
-  const text = lines.join("\n");
-  const began = /the cluster that began with (1=127\.0\.0\.1:(\d+)\S*)\. /.exec(text);
-  if (began !== null) {
-    const [count, first] = [began[1].split(",").length, Number(began[2]) - PORT_OFFSETS.peer];
-    return [
-      `Use its original options, --nodes ${count} --port ${first}, or start a new cluster with a different --data.`,
-    ];
+function adviceFor(all: readonly NodeAddresses[], { data, nodes, port }: StartOptions): readonly string[] {
+  const { members } = O.toUndefined(fileStorage(`${data}/1/raft`).peekIdentity?.() ?? O.none) ?? {};
+  const first = Number(members?.get(1)?.split("127.0.0.1:")[1]) - PORT_OFFSETS.peer;
+  if (members !== undefined && first > 0 && (members.size !== nodes || first !== port)) {
+    const original = `--nodes ${members.size} --port ${first}`;
+    return [`Use its original options, ${original}, or start a new cluster with a different --data.`];
   }
-  if (!text.includes("Cannot listen on")) return [];
+  if (all.flatMap(({ http, peer, resp }) => [http, peer, resp]).every(canListenOn)) return [];
   const [resp, http, peer] = [PORT_OFFSETS.resp, PORT_OFFSETS.http, PORT_OFFSETS.peer].map((above) =>
     `${port + above}`
   );
@@ -111,6 +110,11 @@ function adviceFor(lines: readonly string[], { nodes, port }: StartOptions): rea
     `The ports of ${nodes} nodes begin at ${resp}, ${http} and ${peer}. Free them, or choose others: ` +
     `--port ${port + SECOND_CLUSTER_OFFSET}`,
   ];
+}
+
+function canListenOn(address: string): boolean {
+  const [hostname, port] = address.split(":");
+  return E.isRight(E.tryCatch(() => Deno.listen({ hostname, port: Number(port) }).close(), reasonOf));
 }
 
 /** Prints the nodes' addresses and serves the live viewer until `isOver` resolves. */

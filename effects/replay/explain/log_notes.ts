@@ -77,7 +77,7 @@ export class LogNotes {
     }
     const what = "its disk is nearly full, so writes that add data are rejected";
     return periods.filter(({ from, to }) => overlap({ from, to: to ?? Infinity }, this.#whole))
-      .map(({ from, node, to }) => ({ cause: { type: "Alert", node, what }, from, to, effects: [] }));
+      .map(({ from, node, to }) => ({ cause: { type: "Alert", node, what, code: "DiskFull" }, from, to, effects: [] }));
   }
 
   /** Reads the lines of one file, in order. */
@@ -111,10 +111,10 @@ export class LogNotes {
     if (dying !== null && last !== null) this.#died(dying, node, { from: last, to: last });
   }
 
-  #trackDisks({ at, message }: LogEvent): void {
-    const full = /^A disk is nearly full.* Node (\d+) has only/.exec(message)?.[1];
-    if (full !== undefined) this.#diskEvents.push({ node: Number(full), at });
-    else if (message.startsWith("No disk blocks writes")) this.#diskEvents.push({ node: null, at });
+  #trackDisks({ at, fields, message }: LogEvent): void {
+    const { code, member } = fields.code === undefined ? legacyDiskFields(message) : fields;
+    if (code === "DiskFull") this.#diskEvents.push({ node: Number(member), at });
+    else if (code === "DiskFreed") this.#diskEvents.push({ node: null, at });
   }
 
   #take(event: LogEvent): void {
@@ -186,4 +186,11 @@ function formatFields(fields: LogEvent["fields"]): string {
 
 function displayText(text: string): string {
   return text.length > MAX_SHOWN_CHARS ? `${text.slice(0, MAX_SHOWN_CHARS)}…` : text;
+}
+
+/** Older releases log only the sentences. */
+function legacyDiskFields(message: string): LogEvent["fields"] {
+  const member = /^A disk is nearly full.* Node (\d+) has only/.exec(message)?.[1];
+  if (member !== undefined) return { code: "DiskFull", member };
+  return message.startsWith("No disk blocks writes") ? { code: "DiskFreed" } : {};
 }

@@ -6,7 +6,7 @@ import type { Cause, Consequence, Finding } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
 import type { Election, Evidence, Fact } from "./evidence.ts";
 import { type Incident, longestDelayMs, mergeFacts } from "./merge_facts.ts";
-import { coveredMs, lengthOf, maxOf, overlaps, type Span } from "./span.ts";
+import { coveredMs, lengthOf, maxOf, overlaps, type Span, spanFrom } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 type CauseTypes = readonly Cause["type"][];
@@ -81,8 +81,9 @@ export function diagnose(evidence: Evidence): readonly Finding[] {
   return findings.sort((a, b) => Number(b.to === null) - Number(a.to === null) || impact(b) - impact(a));
 }
 
-function toFinding({ cause, from, to }: Fact, effects: readonly Consequence[]): Finding {
-  return { cause, from, to: to === Infinity ? null : to, effects };
+function toFinding(fact: Fact, effects: readonly Consequence[]): Finding {
+  const { cause, to } = fact;
+  return { cause, ...spanFrom(fact, to), to: to === Infinity ? null : to, effects };
 }
 
 /** A member is silent for a while before an empty node appears in its place. */

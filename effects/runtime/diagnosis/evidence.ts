@@ -1,7 +1,7 @@
 // The input of the diagnosis. `report_evidence.ts` collects it from running nodes, `replay/findings` from recordings.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../findings/finding.ts";
-import type { Span } from "./span.ts";
+import { type Span, spanFrom } from "./span.ts";
 
 /** One measurement, such as a slow fsync or a silent link, before it is related to any other. */
 export interface Fact extends Span {
@@ -34,6 +34,6 @@ export interface Evidence {
   readonly end: number;
 }
 
-export function fact(cause: Cause, { from, to, activeMs }: Omit<Fact, "cause">): Fact {
-  return { cause, from, to, activeMs };
+export function fact(cause: Cause, span: Omit<Fact, "cause">): Fact {
+  return { cause, ...spanFrom(span, span.to), activeMs: span.activeMs };
 }

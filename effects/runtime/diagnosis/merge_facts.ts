@@ -8,7 +8,8 @@ import { coveredMs, enclosingSpan, groupNearby, lengthOf, maxOf } from "./span.t
 import { THRESHOLDS } from "./thresholds.ts";
 
 /** Merged facts. The fault was present during `parts`, but not necessarily between them. */
-export interface Incident extends Required<Fact> {
+export interface Incident extends Fact {
+  readonly activeMs: number;
   readonly parts: readonly Fact[];
 }
 

@@ -100,7 +100,10 @@ const Report = t.type({
   observations: t.array(t.unknown),
 });
 
-const Times = t.intersection([t.type({ from: t.number, to: NumberOrNull }), t.partial({ activeMs: t.number })]);
+const Times = t.intersection([
+  t.type({ from: t.number, to: NumberOrNull }),
+  t.partial({ activeMs: t.number, isStartUnknown: t.boolean }),
+]);
 
 const OBSERVATIONS: { readonly [T in Observation["type"]]: t.Type<Omit<Extract<Observation, { type: T }>, "type">> } = {
   StoodStill: t.intersection([Times, t.type({ leader: t.boolean })]),
@@ -123,7 +126,7 @@ const OBSERVATIONS: { readonly [T in Observation["type"]]: t.Type<Omit<Extract<O
       handedOver: t.union([t.boolean, t.null]),
     }),
   ]),
-  Stopped: t.intersection([Times, t.type({ why: t.string })]),
+  Stopped: t.intersection([Times, t.type({ why: t.string }), t.partial({ code: t.string })]),
   Started: t.intersection([
     Times,
     t.type({ start: t.number, crashes: t.readonlyArray(t.number) }),

@@ -20,7 +20,7 @@ export type Noticed =
   /** Valid requests were rejected or had an unknown outcome. */
   | FailedRequests
   /** The node knew no leader. `before` is the previous one. */
-  | { readonly type: "NoLeader"; readonly before: NodeId | null }
+  | { readonly type: "NoLeader"; readonly before: NodeId | null } & Unwitnessed
   /** A new leader replaced `before`. Only the new leader knows whether that was a transfer. */
   | {
     readonly type: "Elected";
@@ -30,11 +30,12 @@ export type Noticed =
     readonly handedOver: boolean | null;
   }
   /** The node stopped because of an error. */
-  | { readonly type: "Stopped"; readonly why: string }
+  | { readonly type: "Stopped"; readonly why: string; readonly code?: string }
   /** The node restarted. `start` counts its starts, and `crashes` lists the recent ones that followed a crash. */
   | { readonly type: "Started"; readonly start: number; readonly crashes: readonly number[] }
   /** A peer is disconnected or sends no heartbeat traffic. `refusal` is the reason if TLS or the handshake failed. */
   | { readonly type: "Unreachable"; readonly peer: NodeId; readonly connected: boolean; readonly refusal?: string }
+    & Unwitnessed
   /** A peer restarted. `start` counts its starts. */
   | { readonly type: "PeerStarted"; readonly peer: NodeId; readonly start: number }
   /** A peer was refused because its data directory was rolled back. */
@@ -49,6 +50,12 @@ export type Noticed =
   | { readonly type: "Behind"; readonly peer: NodeId; readonly entries: number }
   /** A peer's clock is ahead of this node's (behind, if negative). */
   | { readonly type: "ClockDiffers"; readonly peer: NodeId; readonly aheadMs: number };
+
+/** A condition that may be older than the node's process. */
+export interface Unwitnessed {
+  /** Set if the condition has held ever since the node restarted. */
+  readonly isStartUnknown?: boolean;
+}
 
 /** The codes of alerts. Reports carry them as plain strings, so that later releases can add more. */
 export type AlertCode = "OtherCluster" | "CertificateExpiry" | "DeadVoter" | "DiskFull";
@@ -76,13 +83,6 @@ export type Observation = Noticed & {
   /** For repeated delays, their total duration in milliseconds. */
   readonly activeMs?: number;
 };
-
-/** The member whose place an empty node has taken, if that is why the handshake with `peer` was refused. */
-export function emptyNodeIn(refusal: string | undefined, peer: NodeId): NodeId | null {
-  // A refusal travels as text, also from older releases.
-  const [match, id = peer] = /^Node (\d+) has lost its data|still in discovery/.exec(refusal ?? "") ?? [];
-  return match === undefined ? null : Number(id);
-}
 
 const MAX_EXPIRY_WARNING_MS = 30 * 86_400_000;
 

@@ -2,11 +2,12 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause, Finding } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
+import { decodeRefusal } from "../transport/refusal.ts";
 import { diagnose } from "./diagnose.ts";
 import { type Evidence, type Fact, fact } from "./evidence.ts";
 import { type NodeReport, removedIn } from "./node_report.ts";
-import { emptyNodeIn, localCause, type Noticed, type Observation } from "./observation.ts";
-import { enclosingSpan, intersect, maxOf, overlaps } from "./span.ts";
+import { localCause, type Noticed, type Observation } from "./observation.ts";
+import { enclosingSpan, intersect, maxOf, overlaps, spanFrom } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 /** Why a member sent no report: its port refused the connection, it accepted but did not reply, connecting timed out, or
@@ -103,10 +104,11 @@ function missingSinceStart(
   reports: readonly NodeReport[],
 ): readonly Observation[] {
   if (reports.some(({ lead }) => lead !== null) || observations.some(({ type }) => type === "NoLeader")) return [];
+  const isStartUnknown = observations.some(({ type }) => type === "Started");
   return members
     .filter(({ connected, id }) => id !== self && !connected && !reports.some((report) => report.id === id))
     .filter(({ id }) => !observations.some((one) => one.type === "Unreachable" && one.peer === id))
-    .map(({ id: peer }) => ({ type: "Unreachable", peer, connected: false, from: since, to: null }));
+    .map(({ id: peer }) => ({ type: "Unreachable", peer, connected: false, from: since, to: null, isStartUnknown }));
 }
 
 function select<T extends Noticed["type"]>(
@@ -143,8 +145,13 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
       return report({ type: "WritesWaited", node: by, slowestMs: entry.longestMs });
     case "SlowApply":
       return report({ type: "SlowApply", node: by });
-    case "Stopped":
-      return report({ type: "Refused", node: by, what: entry.why.replace(/\.$/, ""), stopped: true }, Infinity);
+    case "Stopped": {
+      const what = entry.why.replace(/\.$/, "");
+      return report(
+        { type: "Refused", node: by, what, stopped: true, ...entry.code && { code: entry.code } },
+        Infinity,
+      );
+    }
     case "Elected": {
       if (!entry.handedOver || entry.before === null) return [];
       // A leader that loses its quorum nominates a voter that it no longer hears, and that is no transfer.
@@ -179,9 +186,10 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
       // Followers only reply, so a leader cannot know which direction failed.
       const link = { senders: [peer], receivers: [by], bothWays: !connected || leaderAt(entry.from) === by };
       // An empty node is no fault of the network, and has an observation of its own.
-      const empty = emptyNodeIn(refusal, peer);
+      const { code, message = refusal, node = peer } = decodeRefusal(refusal) ?? {};
+      const empty = code === "LostData" ? node : code === "Discovering" ? peer : null;
       if (empty === by) return [];
-      if (refusal !== undefined && empty === null) return report({ type: "LockedOut", ...link, reason: refusal });
+      if (message !== undefined && empty === null) return report({ type: "LockedOut", ...link, reason: message });
       // Unless the peer's own report covers this time, a network fault cannot be distinguished from a dead process.
       if (other === undefined || empty !== null || entry.to < other.since + RECONNECT_MS) {
         const isLast = !select(entries, "Unreachable").some((later) => later.peer === peer && later.from > entry.to);
@@ -207,7 +215,7 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
   }
 }
 
-/** A node knows whether it crashed, and its peers know since when it was gone. */
+/** A node knows whether it crashed. Only a peer that kept running knows since when it was gone. */
 function restartFacts({ entries, leaderAt, removed }: Context): readonly Fact[] {
   const own = select(entries, "Started");
   const starts = [...own.map((one) => ({ ...one, peer: one.by })), ...select(entries, "PeerStarted")].filter((
@@ -218,14 +226,14 @@ function restartFacts({ entries, leaderAt, removed }: Context): readonly Fact[] 
     const missed = select(entries, "Unreachable").filter((one) =>
       one.peer === node && one.from < to && one.to > to - DEFAULT_TIMEOUT_MS
     );
-    const { from } = started.from < to ? started : enclosingSpan([started, ...missed]);
-    const leader = leaderAt(from) === node;
-    const crashed = own.find(({ by }) => by === node)?.crashes.includes(start);
-    if (crashed === undefined) return fact({ type: "Down", node, leader }, { from, to });
-    return fact(crashed ? { type: "Crashed", node, leader, times: 1 } : { type: "Restarted", nodes: [node] }, {
-      from,
+    const span = spanFrom(
+      started.from < to ? started : enclosingSpan([{ ...started, isStartUnknown: true }, ...missed]),
       to,
-    });
+    );
+    const leader = leaderAt(span.from) === node;
+    const crashed = own.find(({ by }) => by === node)?.crashes.includes(start);
+    if (crashed === undefined) return fact({ type: "Down", node, leader }, span);
+    return fact(crashed ? { type: "Crashed", node, leader, times: 1 } : { type: "Restarted", nodes: [node] }, span);
   });
 }
 

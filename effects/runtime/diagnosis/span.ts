@@ -4,6 +4,13 @@
 export interface Span {
   readonly from: number;
   readonly to: number;
+  /** Set if the interval began before `from`, while no observer was running. */
+  readonly isStartUnknown?: boolean;
+}
+
+/** The interval from the start of `first` to `to`. */
+export function spanFrom(first: Span, to: number): Span {
+  return { from: first.from, to, ...first.isStartUnknown && { isStartUnknown: true } };
 }
 
 export function lengthOf({ from, to }: Span): number {
@@ -17,7 +24,8 @@ export function overlaps(a: Span, b: Span, gap = 0): boolean {
 
 /** The shortest span that contains all of `spans`. */
 export function enclosingSpan(spans: readonly Span[]): Span {
-  return { from: -maxOf(spans, ({ from }) => -from), to: maxOf(spans, ({ to }) => to) };
+  const first = spans.reduce((a, b) => b.from < a.from ? b : a, { from: Infinity, to: Infinity });
+  return spanFrom(first, maxOf(spans, ({ to }) => to));
 }
 
 /** `Math.max` for lists that are too long to spread. */
@@ -48,7 +56,7 @@ export function intersect(left: readonly Span[], right: readonly Span[]): readon
   const found: Span[] = [];
   for (let i = 0, j = 0; i < left.length && j < right.length;) {
     const [a, b] = [left[i], right[j]];
-    const span = { from: Math.max(a.from, b.from), to: Math.min(a.to, b.to) };
+    const span = spanFrom(a.from > b.from ? a : b, Math.min(a.to, b.to));
     if (span.from < span.to) found.push(span);
     if (a.to < b.to) i++;
     else j++;

@@ -7,6 +7,8 @@ export interface Finding {
   readonly cause: Cause;
   /** The start, in Unix milliseconds, or in milliseconds since the first step if the recording has no dates. */
   readonly from: number;
+  /** Set if the incident began before `from`, at a time that no reporting node saw. Its length is then unknown. */
+  readonly isStartUnknown?: boolean;
   /** The end: equal to `from` for an instant, null while ongoing. */
   readonly to: number | null;
   /** The consequences of the fault. */
@@ -104,7 +106,13 @@ export type Cause =
   /** A node's clock differs from the others. With `from`, it differs only from that node's, and either may be wrong. */
   | { readonly type: "ClockDiffers"; readonly node: NodeId; readonly byMs: number; readonly from?: NodeId }
   /** A node rejected an invalid input, or stopped because of an error. */
-  | { readonly type: "Refused"; readonly node: NodeId; readonly what: string; readonly stopped: boolean };
+  | {
+    readonly type: "Refused";
+    readonly node: NodeId;
+    readonly what: string;
+    readonly stopped: boolean;
+    readonly code?: string;
+  };
 
 /** The kinds of consequence. */
 export type Consequence =

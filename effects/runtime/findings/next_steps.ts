@@ -121,7 +121,10 @@ function wasFullWhenStopped(node: NodeId, findings: readonly Finding[]): boolean
   return own.some(({ cause, to }) => isFullDisk(cause) && (to ?? Infinity) >= stoppedAt);
 }
 
-/** Alerts and stop reasons travel as text, also from older releases. */
+/** Older releases and recordings have only the sentence. */
 function isFullDisk(cause: Cause): boolean {
-  return "what" in cause && /disk is (nearly )?full|no space left/i.test(cause.what);
+  if (!("what" in cause)) return false;
+  return cause.code === undefined
+    ? /disk is (nearly )?full|no space left/i.test(cause.what)
+    : cause.code === "DiskFull";
 }

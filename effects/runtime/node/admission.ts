@@ -8,6 +8,7 @@ import { isJoint, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { randomName } from "../random/random.ts";
 import type { Address } from "../storage/storage.ts";
+import { encodeRefusal, type Refusal } from "../transport/refusal.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
 import type { ApplyProgress } from "./apply.ts";
 import {
@@ -56,12 +57,6 @@ export interface LocalView {
   readonly minAppVersion: number;
 }
 
-/** Why a peer is refused. The message is logged on both nodes. */
-export interface Refusal {
-  readonly type: "OtherHistory" | "Outdated" | "LostData" | "RolledBack" | "SelfRolledBack";
-  readonly message: string;
-}
-
 /** The outcome of {@linkcode admit}. */
 export interface Admission {
   readonly refusal: Refusal | null;
@@ -71,41 +66,31 @@ export interface Admission {
 
 const REPLACE_PEER_ADVICE = "Remove it from the cluster, then add it under a new id with an empty data directory.";
 
-/** The refusal message for a node whose data directory was rolled back. */
-export function rollbackMessage(id: NodeId): string {
-  return `The data of node ${id} is older than it was: an old copy of its data directory was restored, or its disk ` +
-    `lost synced writes. ${REPLACE_PEER_ADVICE}`;
-}
-
-function lostDataMessage(id: NodeId): string {
-  return `Node ${id} has lost its data, or a second node uses its id. ${REPLACE_PEER_ADVICE}`;
-}
-
-/** What node `id` must replace before a peer that refused it with `message` admits it. A refusal travels only as text. */
-export function refusedPart(id: NodeId, message: string): "data" | "program" | null {
-  if (message.includes(lostDataMessage(id)) || message.includes(rollbackMessage(id))) return "data";
-  return new RegExp(`Node ${id} supports (cluster|application) version`).test(message) ? "program" : null;
+function rolledBack(node: NodeId): Refusal {
+  const message = `The data of node ${node} is older than it was: an old copy of its data directory was restored, or ` +
+    `its disk lost synced writes. ${REPLACE_PEER_ADVICE}`;
+  return { code: "RolledBack", node, message };
 }
 
 /** Decides whether this node may exchange messages with `peer`. */
 export function admit(local: LocalView, peer: Peer): Admission {
   const { metadata } = local;
   const { id, incarnation, profile, session = "" } = peer;
-  const refusal = checkSelf(local) ?? checkHistory(local, peer) ?? checkVersions(local, peer);
+  const refusal = (metadata.rolledBack ? rolledBack(local.id) : null) ?? checkHistory(local, peer) ??
+    checkVersions(local, peer);
   if (refusal !== null) return { refusal, metadata };
 
   const stored = metadata.peers.get(id);
   const recordedAt = profile?.isRecorded ? profile.applied : 0;
   // A member that was removed and added again while this node lagged proves it with a newer cluster record.
   if (stored && stored.incarnation !== incarnation && recordedAt <= Math.max(stored.asOf, local.applied)) {
-    return { refusal: { type: "LostData", message: lostDataMessage(id) }, metadata };
+    const message = `Node ${id} has lost its data, or a second node uses its id. ${REPLACE_PEER_ADVICE}`;
+    return { refusal: { code: "LostData", node: id, message }, metadata };
   }
   const known = stored?.incarnation === incarnation ? stored : knownPeer(incarnation, local.applied);
   const remember = (changes: Partial<KnownPeer>): NodeMetadata =>
     stored || local.members.includes(id) ? withPeer(metadata, id, { ...known, ...changes }) : metadata;
-  if (isRolledBack(known, peer)) {
-    return { refusal: { type: "RolledBack", message: rollbackMessage(id) }, metadata: remember({ rolledBack: true }) };
-  }
+  if (isRolledBack(known, peer)) return { refusal: rolledBack(id), metadata: remember({ rolledBack: true }) };
   const process = {
     session,
     starts: startsOf(peer),
@@ -137,10 +122,6 @@ export function adoptLineage(local: LocalView, peer: Peer): NodeMetadata {
   return { ...metadata, lineage: profile.lineage, identifiedAt: profile.identifiedAt };
 }
 
-function checkSelf({ id, metadata }: LocalView): Refusal | null {
-  return metadata.rolledBack ? { type: "SelfRolledBack", message: rollbackMessage(id) } : null;
-}
-
 type History = Pick<Profile, "lineage" | "identifiedAt" | "applied">;
 
 function checkHistory({ applied, id, metadata }: LocalView, { id: peer, profile }: Peer): Refusal | null {
@@ -149,7 +130,8 @@ function checkHistory({ applied, id, metadata }: LocalView, { id: peer, profile 
   if (isCompatibleHistory(own, profile) && isCompatibleHistory(profile, own)) return null;
   const [ours, theirs] = [own, profile].map(({ lineage }) => lineage.id ?? "not assigned yet");
   return {
-    type: "OtherHistory",
+    code: "OtherHistory",
+    node: peer,
     message: `Node ${peer} (cluster id ${theirs}) and node ${id} (cluster id ${ours}) have different histories: they ` +
       "were bootstrapped, restored or recovered separately. Keep the cluster with the right data, and add the other " +
       "nodes to it under new ids with empty data directories.",
@@ -166,7 +148,8 @@ function isCompatibleHistory(a: History, b: History): boolean {
 function checkVersions({ minAppVersion, minVersion }: LocalView, peer: Peer): Refusal | null {
   const outdated = (what: string, actual: number, required: number): Refusal | null =>
     actual >= required ? null : {
-      type: "Outdated",
+      code: "Outdated",
+      node: peer.id,
       message: `Node ${peer.id} supports ${what} ${actual}, but the cluster requires ${required}. Upgrade the node.`,
     };
   // A custom transport may report neither version.
@@ -469,13 +452,13 @@ export class ClusterGuard {
     if (isNew) this.#unsynced.add(id);
     this.local.save(metadata, () => isNew && this.#unsynced.delete(id));
     if (refusal === null) return null;
-    if (refusal.type === "RolledBack") {
+    if (refusal.code === "RolledBack" && refusal.node === id) {
       this.#parts.journal.recordOngoing({ type: "OldData", peer: id });
       if (profile !== undefined) this.#refusedTokens.set(id, profile.startTokens[0]);
     }
     this.counters.peersRefused++;
     this.#parts.events.emit({ type: "PeerRefused", peer: id, message: refusal.message });
-    return refusal.message;
+    return encodeRefusal(refusal);
   }
 
   /** A disconnected peer may have been replaced since its handshake, so its review waits for a sign of life. */
@@ -646,7 +629,7 @@ export class LocalState {
     const before = this.#metadata;
     if (encodeMetadata(metadata) === encodeMetadata(before)) return;
     this.#metadata = metadata;
-    if (metadata.rolledBack && !before.rolledBack) logger.log("error", rollbackMessage(identity.id));
+    if (metadata.rolledBack && !before.rolledBack) logger.log("error", rolledBack(identity.id).message);
     if (metadata.sawCluster && !before.sawCluster) {
       logger.log("info", "Found an existing cluster. This empty node waits to join it and will not bootstrap another.");
     }

@@ -13,6 +13,7 @@ import { errorLogger } from "../logging/error_logger.ts";
 import { type Logger, silentLogger } from "../logging/logger.ts";
 import { type Random, randomName, systemRandom } from "../random/random.ts";
 import type { Address, Identity, Incarnation, OpenStorage, Storage } from "../storage/storage.ts";
+import { DISCOVERING } from "../transport/refusal.ts";
 import { UNASSIGNED_ID } from "../transport/tcp/handshake.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../transport/transport.ts";
 import { parseJson, RECORD_VERSION } from "./cluster_record.ts";
@@ -312,12 +313,10 @@ function describeSightings(sightings: readonly Sighting[]): string {
   ).join("; ");
 }
 
-const NO_ID = "This node is still in discovery and has no id yet.";
-
 const REFUSE_ALL: TransportHandler = {
-  admit: () => E.left(NO_ID),
-  offerSnapshot: () => E.left(NO_ID),
-  request: () => Promise.reject(new Error(NO_ID)),
+  admit: () => E.left(DISCOVERING),
+  offerSnapshot: () => E.left(DISCOVERING),
+  request: () => Promise.reject(new Error(DISCOVERING)),
   receive: () => {},
   snapshotReceived: () => {},
   unreachable: () => {},

@@ -130,7 +130,12 @@ export class DiskWatch {
         (probes.reportOf(id)?.applied ?? 0) < sample.earlierCommit;
       const blocksWrites = !isLearner(node.configuration, id) && !isStuck;
       if (sample.isFull) {
-        journal.recordOngoing({ type: "Alert", peer: id, what: blocksWrites ? BLOCKS_WRITES : IS_FULL });
+        journal.recordOngoing({
+          type: "Alert",
+          peer: id,
+          code: "DiskFull",
+          what: blocksWrites ? BLOCKS_WRITES : IS_FULL,
+        });
       }
       if (!blocksWrites) continue;
       if (sample.isFull) full.push(id);
@@ -143,10 +148,11 @@ export class DiskWatch {
     const wasFull = this.full.length > 0;
     this.full = full;
     if (full.length > 0 && !wasFull) {
-      logger.log("error", `A disk is nearly full, so writes that add data are rejected. ${this.whyFull(0)}`);
+      const fields = { code: "DiskFull", member: full[0] };
+      logger.log("error", `A disk is nearly full, so writes that add data are rejected. ${this.whyFull(0)}`, fields);
     }
     if (full.length === 0 && wasFull) {
-      logger.log("info", "No disk blocks writes any more");
+      logger.log("info", "No disk blocks writes any more", { code: "DiskFreed" });
     }
     if (this.isLow) persistence.wantSync(() => {}); // Compacted segments are deleted after a sync.
   }

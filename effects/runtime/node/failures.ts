@@ -8,7 +8,8 @@ import type { StopReason } from "./raft_node.ts";
 /** Returns `StorageFailed` for a storage error, wherever it surfaced, and `fallback` for any other error. */
 export function stopReason(error: unknown, fallback: "StateMachineFailed" | "Failed"): StopReason {
   const message = reasonOf(error);
-  return { type: error instanceof StorageFailure ? "StorageFailed" : fallback, message };
+  if (!(error instanceof StorageFailure)) return { type: fallback, message };
+  return { type: "StorageFailed", message, code: error.reason.type };
 }
 
 /** The cause of a {@linkcode StartFailure}. */

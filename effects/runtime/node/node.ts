@@ -150,9 +150,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const { crashes, starts, stoppedAt } = start.metadata;
     const downMs = stoppedAt === null ? 0 : Math.max(0, journal.now - stoppedAt);
     if (starts > 1) journal.add({ type: "Started", start: starts, crashes }, downMs);
-    for (const notice of [...machine.durability?.notices ?? [], ...storage.found.notices]) {
+    for (const notice of [...machine.durability?.notices ?? [], ...storage.found.corruption ?? []]) {
       const what = `it found corrupt data at startup. ${notice.replace(/\.$/, "")}`;
-      if (/corrupt/.test(notice)) journal.add({ type: "Alert", peer: identity.id, what });
+      journal.add({ type: "Alert", peer: identity.id, what });
     }
     const [events, signal] = [new Events(), this.#stopping.signal];
     const context = { engine: this, settings, identity, storage, system, clock, logger, journal, events, signal };
@@ -510,7 +510,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const why = reason.type === "Closed" ? undefined : reason.type === "Fault" ? describeStop(reason) : reason.message;
     if (why !== undefined) {
       logger.log("error", "The node stopped", { reason: reason.type, why });
-      journal.add({ type: "Stopped", why });
+      journal.add({ type: "Stopped", why, ..."code" in reason && { code: reason.code } });
     }
     const message = `The node has stopped: ${describeStop(reason)}`;
     this.requests.stopped(message);

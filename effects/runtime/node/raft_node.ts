@@ -7,7 +7,7 @@ import type { Tagged } from "../../../core/message.ts";
 import type { FaultReason, RejectReason, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
 import type { DiskSpace } from "../disk/disk.ts";
 import type { Journal } from "../diagnosis/journal.ts";
-import type { Address, Incarnation, SnapshotFile } from "../storage/storage.ts";
+import type { Address, Incarnation, SnapshotFile, StorageError } from "../storage/storage.ts";
 
 /** Why a request was rejected without taking effect. */
 export type WhyRejected =
@@ -271,7 +271,7 @@ export type NodeEvent =
 export type StopReason =
   | { readonly type: "Closed" }
   | { readonly type: "Fault"; readonly reason: FaultReason }
-  | { readonly type: "StorageFailed"; readonly message: string }
+  | { readonly type: "StorageFailed"; readonly message: string; readonly code?: StorageError["type"] }
   | { readonly type: "StateMachineFailed"; readonly message: string }
   | { readonly type: "Failed"; readonly message: string };
 

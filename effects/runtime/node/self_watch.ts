@@ -4,8 +4,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Leader } from "../../../core/node.ts";
 import type { RoleChanged } from "../../../core/outbox.ts";
-import { emptyNodeIn, expiryAlarm } from "../diagnosis/observation.ts";
+import { expiryAlarm, type Unwitnessed } from "../diagnosis/observation.ts";
 import { THRESHOLDS } from "../diagnosis/thresholds.ts";
+import { decodeRefusal } from "../transport/refusal.ts";
 import type { ClusterGuard } from "./admission.ts";
 import type { ApplyProgress } from "./apply.ts";
 import { leaderOf, type NodeContext } from "./engine.ts";
@@ -108,7 +109,7 @@ export class SelfWatch {
     if (this.#parts.cluster.local.isRemoved) return journal.recordOngoing({ type: "Removed" });
     const isStarting = now - this.#began < START_MS;
     if (O.isNone(leaderOf(node)) && (this.#leader !== null || !isStarting)) {
-      journal.recordOngoing({ type: "NoLeader", before: this.#leader });
+      journal.recordOngoing({ type: "NoLeader", before: this.#leader, ...this.#leader === null && this.#unwitnessed });
     }
     this.#checkStall(now);
     this.#checkPeers(now);
@@ -116,6 +117,10 @@ export class SelfWatch {
     this.#secondAt = now;
     this.#commits = node.role === "leader" ? [...this.#commits, node.commit].slice(-MAX_LAG_SECONDS) : [];
     if (node.role === "leader" && this.#commits.length === MAX_LAG_SECONDS) this.#checkLaggards(node);
+  }
+
+  get #unwitnessed(): Unwitnessed {
+    return this.#parts.cluster.local.metadata.starts > 1 ? { isStartUnknown: true } : {};
   }
 
   #checkPeers(now: number): void {
@@ -129,8 +134,8 @@ export class SelfWatch {
       this.#memberSince.set(peer, memberSince);
       const isStarting = now - memberSince < START_MS;
       // `DiscoveryServer` reports the nodes without an id, because it can tell a new member from a stranger.
-      const empty = connected || /in discovery/.test(refusal ?? "") ? null : emptyNodeIn(refusal, peer);
-      if (empty !== null) journal.recordOngoing({ type: "Empty", peer: empty });
+      const refused = connected ? undefined : decodeRefusal(refusal);
+      if (refused?.code === "LostData") journal.recordOngoing({ type: "Empty", peer: refused.node });
       const before = this.#heard.get(peer);
       if (connected && received !== before?.received) {
         this.#heard.set(peer, { received, at: now, wasLeader: peer === this.#leader });
@@ -148,7 +153,13 @@ export class SelfWatch {
           ? silentMs
           : 0;
         journal.recordOngoing(
-          { type: "Unreachable", peer, connected, ...refusal !== undefined && { refusal } },
+          {
+            type: "Unreachable",
+            peer,
+            connected,
+            ...refusal !== undefined && { refusal },
+            ...!before && this.#unwitnessed,
+          },
           ms,
         );
         unreachable.push(peer);

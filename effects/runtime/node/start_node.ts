@@ -186,10 +186,10 @@ async function writeStart(
   identity: Identity,
   { clock, electionMs, random }: { readonly clock: Clock; readonly electionMs: number; readonly random: Random },
 ): Promise<NodeMetadata> {
-  const { notices, wasClosed = true } = storage.found;
+  const { corruption = [], wasClosed = true } = storage.found;
   const stored = loadMetadata(storage.found);
   // A log that was rebuilt after corruption no longer shows how it was closed.
-  const isRebuiltAfterShutdown = stored.stoppedAt !== null && notices.some((notice) => /corrupt/.test(notice));
+  const isRebuiltAfterShutdown = stored.stoppedAt !== null && corruption.length > 0;
   const started = withStart(stored, randomName(random), wasClosed || isRebuiltAfterShutdown);
   const founded = O.isNone(storage.found.identity) && { foundedAt: dateOf(clock) };
   const metadata = { ...started, ...founded, electionMs: Math.max(started.electionMs, electionMs) };

@@ -7,7 +7,6 @@ import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/error_logger.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
-import { refusedPart } from "../node/admission.ts";
 import { claimId, discoverCluster, type DiscoveredSettings } from "../node/discovery.ts";
 import { CHANGES_VERSION, RECORD_VERSION } from "../node/cluster_record.ts";
 import { describeStop, StartFailure } from "../node/failures.ts";
@@ -18,6 +17,7 @@ import type { StateMachine } from "../node/state_machine.ts";
 import { Problem } from "../problem.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import type { Address } from "../storage/storage.ts";
+import { decodeRefusal } from "../transport/refusal.ts";
 import { tcpTransport, type TcpTransportOptions } from "../transport/tcp/tcp_transport.ts";
 
 /**
@@ -298,9 +298,9 @@ function explainOutage(
     return { cause: "It was removed from the cluster.", remedy: REJOIN_REMEDY, isFinal: true };
   }
   for (const refusal of refusals) {
-    const part = refusedPart(id, refusal);
-    if (part === "program") return { cause: "Its peers refuse its version.", remedy: refusal, isFinal: true };
-    if (part === null) continue;
+    const { code, message = refusal, node } = decodeRefusal(refusal) ?? {};
+    if (node !== id || code === "OtherHistory") continue;
+    if (code === "Outdated") return { cause: "Its peers refuse its version.", remedy: message, isFinal: true };
     const cause = "Its peers refuse it: its data directory was lost or is an old copy, or another process has its id.";
     return { cause, remedy: REJOIN_REMEDY, isFinal: true };
   }

@@ -85,9 +85,9 @@ async function openOrRebuild(
   settings: StorageSettings,
   unlock: () => void,
 ): Promise<Either<StorageError, OpenStorage>> {
-  const notices = settings.repair?.isStateLost ? ["The state machine's data was corrupt and will be rebuilt."] : [];
+  const corruption = settings.repair?.isStateLost ? ["The state machine's data was corrupt and will be rebuilt."] : [];
   finishRebuild(folder);
-  const opened = await openLocked(folder, settings, unlock, notices)();
+  const opened = await openLocked(folder, settings, unlock, corruption)();
   if (E.isRight(opened) || opened.left.type !== "Damaged" || settings.repair === undefined) return opened;
   const { message } = opened.left;
   const rebuilt = await rebuildFolder(folder, settings.repair, settings.pause);
@@ -102,13 +102,13 @@ function openLocked(
   folder: Folder,
   settings: StorageSettings,
   unlock: () => void,
-  notices: readonly string[],
+  corruption: readonly string[],
 ): TaskEither<StorageError, OpenStorage> {
   return pipe(
     TE.fromEither(recoverLog(folder)),
     TE.flatMap(O.match(
       () => openNew(folder, settings, unlock),
-      (log) => openExisting(folder, settings, { log: { ...log, notices: [...notices, ...log.notices] }, unlock }),
+      (log) => openExisting(folder, settings, log, { corruption, unlock }),
     )),
   );
 }
@@ -130,7 +130,8 @@ function openNew(
 function openExisting(
   folder: Folder,
   settings: StorageSettings,
-  { log: recovered, unlock }: { readonly log: RecoveredLog; readonly unlock: () => void },
+  recovered: RecoveredLog,
+  opening: Required<Pick<Opened, "corruption" | "unlock">>,
 ): TaskEither<StorageError, OpenStorage> {
   const { log, replay: state, segments } = recovered;
   return pipe(
@@ -140,11 +141,11 @@ function openExisting(
       const former = loadFormerLog(folder, state);
       const file = await repairFolder(folder, recovered, snapshots.obsolete);
       const current = { ...recovered.current, file };
-      const notices = [...recovered.notices, ...snapshots.notices];
+      const notices = [...opening.corruption, ...recovered.notices, ...snapshots.notices];
       const closed = segments.filter(({ sequence }) => sequence !== current.sequence);
       const wasClosed = recovered.current.sealed;
       return E.right(
-        assemble(folder, settings, { state, log, closed, current, snapshots, notices, former, unlock, wasClosed }),
+        assemble(folder, settings, { ...opening, state, log, closed, current, snapshots, notices, former, wasClosed }),
       );
     }),
   );
@@ -173,6 +174,7 @@ interface Opened {
   readonly current: CurrentSegment;
   readonly snapshots: LoadedSnapshots;
   readonly notices: readonly string[];
+  readonly corruption?: readonly string[];
   readonly unlock: () => void;
   readonly wasClosed?: boolean;
   readonly former?: FormerLog;
@@ -187,7 +189,7 @@ function assemble(folder: Folder, { segmentBytes, recordBytes, pause }: StorageS
   return new OpenFileStorage(foundIn(opened), { folder, health, log, snapshots, unlock });
 }
 
-function foundIn({ state, log, snapshots, notices, former, wasClosed }: Opened): Found {
+function foundIn({ state, log, snapshots, notices, corruption, former, wasClosed }: Opened): Found {
   return {
     identity: state.owner,
     hardState: state.hard,
@@ -197,6 +199,7 @@ function foundIn({ state, log, snapshots, notices, former, wasClosed }: Opened):
     lost: state.lost ?? undefined,
     former,
     notices,
+    ...corruption?.length ? { corruption } : {},
     wasClosed,
   };
 }

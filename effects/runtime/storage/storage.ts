@@ -49,6 +49,8 @@ export interface Found {
   readonly former?: FormerLog;
   /** Warnings for the operator about recovery, such as a truncated torn write or a removed leftover file. */
   readonly notices: readonly string[];
+  /** The notices that report corrupt data which was repaired. `doctor` shows them too. */
+  readonly corruption?: readonly string[];
 }
 
 /** The log as it was before entries were lost to corruption. */

@@ -23,6 +23,26 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
     },
     `Writes waited .*\\. Leader L stalled from @ to @ \\(4.\\d s\\)\\. Node \\d was elected at @\\.`,
   ],
+  "a power cut, whose start no node saw": [
+    async (world) => {
+      for (const id of [1, 2, 3]) await world.kill(id);
+      await world.pass(25_000);
+      for (const id of [1, 2, 3]) await world.start(id).then(() => world.pass(200));
+      await world.pass(4_000);
+    },
+    ".*Nodes 1, 2 and 3 crashed and were down for an unknown time, until @\\..*",
+  ],
+  "a node that was already down when its peers restarted": [
+    async (world) => {
+      for (const id of [1, 2, 3]) await world.kill(id);
+      await world.pass(25_000);
+      for (const id of [1, 2]) await world.start(id);
+      await world.pass(12_000);
+      return { 3: "refused" };
+    },
+    ".*Nodes 1 and 2 crashed and were down for an unknown time, until @\\..*",
+    ".*Node 3 has been down since an unknown time before @\\..*",
+  ],
   "a lost majority": [
     async (world, { follower, leader }) => {
       await world.kill(follower);

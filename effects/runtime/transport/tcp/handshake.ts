@@ -25,6 +25,7 @@ import {
   type Writer,
 } from "../../wire/mod.ts";
 import { parseAddress } from "../address.ts";
+import { DISCOVERING } from "../refusal.ts";
 import type { LocalNode, PeerIdentity } from "../transport.ts";
 
 /** A connection carries either messages and requests, or one snapshot. */
@@ -98,7 +99,7 @@ export function match(mine: Introduction, theirs: Introduction | UnknownVersion)
   if ("unknownVersion" in theirs) {
     return E.left(`Node ${mine.from} reports: ${theirs.unknownVersion}`);
   }
-  if (mine.from === UNASSIGNED_ID) return E.left("The node at this address is still in discovery and has no id.");
+  if (mine.from === UNASSIGNED_ID) return E.left(DISCOVERING);
   if (theirs.cluster !== mine.cluster) {
     return E.left(
       `Node ${theirs.from} belongs to cluster ${theirs.cluster}, node ${mine.from} to ${mine.cluster}: they were first ` +

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import { rollbackMessage } from "../../../runtime/node/admission.ts";
+import { decodeRefusal } from "../../../runtime/transport/refusal.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../../../runtime/transport/transport.ts";
 import type { Gate } from "./gate.ts";
 
@@ -36,7 +36,8 @@ function gatedHandler(handler: TransportHandler, gate: Gate, wire: TransportHook
       if (wire.dead()) return E.left("The node is down.");
       const admitted = handler.admit(peer);
       // Simulated disks never roll back synced data, so this refusal is a false alarm.
-      if (E.isLeft(admitted) && admitted.left === rollbackMessage(peer.id)) wire.accused(peer.id, admitted.left);
+      const refusal = E.isLeft(admitted) ? decodeRefusal(admitted.left) : undefined;
+      if (refusal?.code === "RolledBack" && refusal.node === peer.id) wire.accused(peer.id, refusal.message);
       return admitted;
     },
     receive: (from, messages, violation) =>

@@ -45,7 +45,7 @@ export const RUNTIME: readonly Mutant[] = [
     name: "rollback-forgotten-on-restart",
     area: "shell",
     file: "effects/runtime/node/admission.ts",
-    find: "checkSelf(local) ?? ",
+    find: "(metadata.rolledBack ? rolledBack(local.id) : null) ?? ",
     replace: "",
     also: [{
       file: "effects/runtime/node/admission.ts",
