@@ -55,10 +55,10 @@ test("the verification page lists every check of the simulator", async () => {
   for await (const text of sourcesIn("effects/testing/sim")) {
     own.push(...[...text.matchAll(/\bfail\(\s*"([A-Z][^"]+)"/g)].map(([, name]) => name));
   }
-  const section = await checksSection();
-  const listed = [...section.matchAll(/^- (.*)$/gm)].map(([, name]) => name);
+  const [, ofClients, ofNodes] = (await checksSection()).split(/^\| check /m).map(rowsOf);
+  const listed = ofNodes.map(([name]) => name);
   assertEquals(listed.sort(), [...new Set(own)].filter((name) => !(name in JUDGEMENTS)).sort());
-  assertEquals(rowsOf(section).filter((row) => row.length === 2), Object.entries(JUDGEMENTS));
+  assertEquals(ofClients, Object.entries(JUDGEMENTS));
   assertEquals(await namesBy("S"), invariants.allChecks().map(({ name }) => name).sort());
 });
 
