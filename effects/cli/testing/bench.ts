@@ -1,4 +1,4 @@
-// `bench`: measures the reducer on one workload.
+// `bench`: measures the reducer on one workload, or the memory that a write allocates in running nodes.
 import process from "node:process";
 import * as E from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
@@ -12,12 +12,22 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import type { BenchOptions } from "./bench_options.ts";
 
+const NODE_WORKLOAD = "W9";
+
 /** Runs a workload and writes one JSON object. */
 export function bench({ bundled, operations, workload }: BenchOptions, output: Output): TaskEither<Problem, ExitCode> {
-  const names = Object.keys(WORKLOADS);
+  const names = [...Object.keys(WORKLOADS), NODE_WORKLOAD];
   if (!names.includes(workload)) {
     const why = `Cannot run ${workload}: there is no such workload. Choose one of ${names.join(", ")}.`;
     return TE.fromEither(E.left(new BadInput(why)));
+  }
+  if (workload === NODE_WORKLOAD) {
+    return attempt(async (): Promise<ExitCode> => {
+      if (bundled) throw new BadInput(`--bundled applies only to the reducer's workloads, not to ${workload}.`);
+      const { measureAllocation } = await import("../../testing/bench/node_workload.ts");
+      output.out(JSON.stringify({ workload, ...await measureAllocation(operations) }));
+      return 0;
+    });
   }
   if (bundled) return attempt(() => spawnTuned(workload, operations, output));
   return TE.fromIO(() => {

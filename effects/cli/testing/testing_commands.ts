@@ -65,8 +65,9 @@ const benchCommand = command({
   summary: "measure the reducer on one workload",
   description:
     "Runs a workload with N operations on a cluster in memory, after an untimed warm-up, and writes one JSON object: " +
-    "operations, CPU seconds, steps and a checksum of what was replicated.",
-  examples: ["deno task bench W1 200000", "deno task bench W8 1000000"],
+    "operations, CPU seconds, steps and a checksum of what was replicated. W9 runs whole nodes instead of reducers, " +
+    "and reports the bytes that they allocate per write.",
+  examples: ["deno task bench W1 200000", "deno task bench W8 1000000", "deno task bench W9 100000"],
   parameters: benchOptions,
   load: async () => (await import("./bench.ts")).bench,
 });

@@ -111,7 +111,7 @@ export function libraryTarget(cluster: ProcessCluster): Target {
   };
 }
 
-function mapMachine(): StateMachine<[string, string], number, string, string | null> {
+export function mapMachine(): StateMachine<[string, string], number, string, string | null> {
   let values = new Map<string, string>();
   return {
     codec,

@@ -1,6 +1,7 @@
 // The workloads produce the same checksums as etcd-io/raft and raft-rs.
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { bundledWorkloads } from "../../../effects/testing/bench/bundled.ts";
+import { measureAllocation } from "../../../effects/testing/bench/node_workload.ts";
 import { measure, type Stopwatch } from "../../../effects/testing/bench/workloads.ts";
 import { right } from "../../either.ts";
 import { longTest } from "../../long.ts";
@@ -27,4 +28,10 @@ for (const [name, checksum] of Object.entries(CHECKSUMS)) {
 longTest("bundled workloads give the same results", async () => {
   const { measure } = right(await bundledWorkloads());
   assertEquals(measure("W5", 128, stopped, 128).checksum, CHECKSUMS.W5, "the checksum of W5");
+});
+
+longTest("W9 counts the bytes that a write allocates", async () => {
+  const { bytesPerWrite } = await measureAllocation(20_000);
+  assertGreater(bytesPerWrite, 1_000, "three nodes decode the command");
+  assertLess(bytesPerWrite, 10_000, "the margin is for code that is not optimized yet");
 });
