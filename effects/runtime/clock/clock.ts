@@ -13,7 +13,7 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** Calls `callback` after `ms` milliseconds. Negative delays count as 0, and very long ones use several timers. */
 export function after(ms: number, callback: () => void): () => void {
-  let left = ms > 0 ? ms : 0;
+  let left = ms > 0 ? Math.ceil(ms) : 0; // `setTimeout` would round down and fire early
   let timer: ReturnType<typeof setTimeout>;
   const schedule = (): void => {
     const part = Math.min(left, MAX_TIMEOUT_MS);

@@ -28,6 +28,10 @@ Deno.test("negative and NaN delays count as 0", () => {
   assertEquals(calls, 5);
 });
 
+Deno.test("a fractional delay is rounded up, so that the timer is not early", () => {
+  assertEquals(timesOf(() => [0.2, 99.5].forEach((ms) => systemClock.after(ms, () => {}))), [1, 100]);
+});
+
 Deno.test("a delay beyond setTimeout's limit uses several timers", () => {
   let calls = 0;
   const month = 30 * 24 * 60 * 60 * 1_000;
