@@ -14,10 +14,12 @@ import type { SystemState } from "./system_state.ts";
 
 /** How to determine an entry's outcome once the batch has been applied. */
 type Plan =
-  | { readonly type: "Reply"; readonly position: number }
+  /** The entry is the next of the batch's commands, and gets the next reply. */
+  | { readonly type: "Reply" }
   | { readonly type: "Repeat"; readonly kept: CachedReply }
   | { readonly type: "Settled"; readonly outcome: EntryOutcome<never> };
 
+const REPLY: Plan = { type: "Reply" };
 const NOTHING: Plan = { type: "Settled", outcome: { type: "Nothing" } };
 
 export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
@@ -142,16 +144,21 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
 
   /** Visits the outcome of each entry. */
   outcomes(visit: (id: EntryId, outcome: EntryOutcome<Reply>) => void): void {
-    for (let i = 0; i < this.#entries.length; i++) visit(this.#entries[i], this.#outcome(this.#plans[i]));
+    const replies = this.#replies ?? [];
+    for (let i = 0, position = 0; i < this.#entries.length; i++) {
+      const plan = this.#plans[i];
+      if (plan.type === "Reply") visit(this.#entries[i], { type: "Replied", reply: replies[position++] });
+      else visit(this.#entries[i], plan.type === "Repeat" ? this.#repeated(plan.kept) : plan.outcome);
+    }
   }
 
   /** Visits each applied command with its reply. */
   replies(visit: (index: number, command: Command, reply: Reply) => void): void {
     const replies = this.#replies ?? [];
-    for (let i = 0; i < this.#entries.length; i++) {
-      const plan = this.#plans[i];
-      if (plan.type !== "Reply") continue;
-      visit(this.#entries[i].index, this.#commands[plan.position], replies[plan.position]);
+    for (let i = 0, position = 0; i < this.#entries.length; i++) {
+      if (this.#plans[i].type !== "Reply") continue;
+      visit(this.#entries[i].index, this.#commands[position], replies[position]);
+      position++;
     }
   }
 
@@ -178,7 +185,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
         if (E.isLeft(decoded)) throw unreadableEntryError(entry, decoded.left);
         const position = this.#commands.push(decoded.right) - 1;
         if (verdict.kept !== null) this.#kept.push({ kept: verdict.kept, position });
-        return { type: "Reply", position };
+        return REPLY;
       }
       case "Repeat":
         return verdict;
@@ -217,19 +224,9 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     }
   }
 
-  #outcome(plan: Plan): EntryOutcome<Reply> {
-    switch (plan.type) {
-      case "Settled":
-        return plan.outcome;
-      case "Reply":
-        return { type: "Replied", reply: (this.#replies ?? [])[plan.position] };
-      case "Repeat": {
-        const reply = this.#decoded(plan.kept.reply);
-        return E.isLeft(reply)
-          ? { type: "ReplyUnreadable", message: reply.left }
-          : { type: "Replied", reply: reply.right };
-      }
-    }
+  #repeated(kept: CachedReply): EntryOutcome<Reply> {
+    const reply = this.#decoded(kept.reply);
+    return E.isLeft(reply) ? { type: "ReplyUnreadable", message: reply.left } : { type: "Replied", reply: reply.right };
   }
 }
 

@@ -29,9 +29,13 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
       return encoder.encode(text);
     },
     decode(bytes) {
-      const parsed = E.tryCatch(() => bytes.length === 0 ? undefined : JSON.parse(decoder.decode(bytes)), String);
-      if (E.isLeft(parsed)) return parsed;
-      const decoded = type.decode(parsed.right);
+      let parsed: unknown;
+      try { // `E.tryCatch` would allocate a closure for every command on every node
+        if (bytes.length > 0) parsed = JSON.parse(decoder.decode(bytes));
+      } catch (error) {
+        return E.left(String(error));
+      }
+      const decoded = type.decode(parsed);
       return E.isRight(decoded) ? decoded : E.left(PathReporter.report(decoded).join("; "));
     },
   };
