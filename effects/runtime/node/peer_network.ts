@@ -198,21 +198,21 @@ const MAX_HEARTBEAT_DELAY_MS = 5;
 const RECENT_MS = 100;
 
 export class FlushTiming {
-  readonly #clock: Pick<Clock, "after" | "now">;
+  readonly #clock: Clock;
   readonly #rounds: Pick<RoundPeers, "isUrgent">;
   readonly #flush: (peers: ReadonlySet<NodeId>) => void;
   /** Peers to flush at the end of this turn. */
   readonly #urgent = new Set<NodeId>();
   /** Peers to flush when a timer fires. */
   readonly #late = new Set<NodeId>();
-  /** The running timers, by duration. */
-  readonly #timers = new Map<number, Cancel>();
+  /** The timers by duration. Null marks one that is about to be set. */
+  readonly #timers = new Map<number, Cancel | null>();
   #acknowledged = 0;
   #askedAt = -Infinity;
 
   /** `flush` writes the buffered messages of the given peers. */
   constructor(
-    clock: Pick<Clock, "after" | "now">,
+    clock: Clock,
     rounds: Pick<RoundPeers, "isUrgent">,
     flush: (peers: ReadonlySet<NodeId>) => void,
   ) {
@@ -243,12 +243,21 @@ export class FlushTiming {
   }
 
   stop(): void {
-    for (const cancel of this.#timers.values()) cancel();
+    this.#late.clear();
+    for (const cancel of this.#timers.values()) cancel?.();
   }
 
   #flushWithin(ms: number, to: NodeId): void {
     this.#late.add(to);
     if (this.#timers.has(ms)) return;
+    this.#timers.set(ms, null);
+    // A timer costs system calls, and usually this turn or the next one flushes the peer anyway. A client that gets its
+    // reply in this turn schedules the next one only afterwards, hence the second `soon`.
+    this.#clock.soon(() => this.#clock.soon(() => this.#setTimer(ms)));
+  }
+
+  #setTimer(ms: number): void {
+    if (this.#late.size === 0) return void this.#timers.delete(ms);
     this.#timers.set(
       ms,
       this.#clock.after(ms, () => {
