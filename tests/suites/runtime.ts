@@ -72,6 +72,7 @@ import "../runtime/node/time_test.ts";
 import "../runtime/node/trace_test.ts";
 import "../runtime/node/watch_random_test.ts";
 import "../runtime/node/watch_test.ts";
+import "../runtime/node/work_budget_test.ts";
 import "../runtime/node/wrong_clocks_test.ts";
 import "../runtime/platform/cgroup_test.ts";
 import "../runtime/platform/platform_test.ts";

@@ -76,10 +76,13 @@ export class Inbound implements TransportHandler {
 
   /** Passes messages to the reducer. A message that no correct peer sends closes the connection. */
   receive(from: NodeId, messages: readonly PeerMessage[], violation: CloseConnection): void {
-    const { cluster, engine, network: { rounds } } = this.#parts;
+    const { cluster, engine, network: { rounds }, probes } = this.#parts;
     const refusal = cluster.received(from);
     const wrong = messages.findIndex(isProtocolViolation);
-    for (const message of messages) if (message.type === "HeartbeatResponse") rounds.answered(message);
+    for (const message of messages) {
+      if (message.type === "HeartbeatResponse") rounds.answered(message);
+      else if (message.type === "Heartbeat") probes.heartbeatReceived(from);
+    }
     engine.receive(wrong < 0 ? messages : messages.slice(0, wrong + 1), violation);
     if (refusal !== null) return violation(refusal);
     if (wrong < 0) return;

@@ -76,7 +76,7 @@ export class LeaderWork {
   /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
   update(): void {
     if (this.#tasks.size === 0) return this.#trackStarvation(false);
-    const { clock, engine: { node }, lease, readRounds, settings: { tickMs } } = this.#parts;
+    const { clock, engine: { node }, lease, settings: { tickMs } } = this.#parts;
     const remainingMs = isFit(node) ? lease.remainingMs(WORK_SHARE) : 0;
     this.#trackStarvation(node.role === "leader" && remainingMs === 0 && isFit(node) && !isLeaseRevoked(node));
     for (const task of [...this.#tasks]) {
@@ -90,11 +90,20 @@ export class LeaderWork {
       }
     }
     if (node.role !== "leader" || this.#tasks.size === 0) return;
-    this.#cancelTimer ??= clock.after(Math.min(tickMs, renewalMs(node), Math.ceil(remainingMs) || Infinity), () => {
-      this.#cancelTimer = null;
-      readRounds.renewLease();
+    // The timer fires only if the lease is too short to be renewed by ticks.
+    const dueMs = Math.min(2 * tickMs, renewalMs(node), Math.ceil(remainingMs) || Infinity);
+    this.#cancelTimer ??= clock.after(dueMs, () => {
+      this.renew();
       this.update();
     });
+  }
+
+  /** Renews the lease if tasks need it. Call on every tick, so that the round shares the heartbeats' socket writes. */
+  renew(): void {
+    if (this.#cancelTimer === null) return;
+    this.#cancelTimer();
+    this.#cancelTimer = null;
+    this.#parts.readRounds.renewLease();
   }
 
   #trackStarvation(isStarved: boolean): void {

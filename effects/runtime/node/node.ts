@@ -259,10 +259,11 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.#isWoken = true;
     if (this.#isScheduled || this.#isInTurn || this.#stopReason !== null) return;
     this.#isScheduled = true;
-    this.settings.clock.soon(() => {
-      if (this.#isScheduled) this.runNow(); // a synchronous turn may have run in the meantime
-    });
+    this.settings.clock.soon(this.#runIfScheduled);
   }
+
+  /** A synchronous turn may have run since `wake`. */
+  readonly #runIfScheduled = (): void => void (this.#isScheduled && this.runNow());
 
   // ---- 2. Step ----
 
@@ -473,6 +474,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.transfers.expire(now);
       this.rpc.expire(now);
 
+      this.leaderWork.renew();
       this.stamping.tick();
       this.expiry.poll();
       this.snapshots.tick();

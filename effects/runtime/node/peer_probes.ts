@@ -17,6 +17,8 @@ interface PeerProbesParts extends NodeContext {
 /** The first minor version of the handshake that supports `Probe`. */
 const PROBES_SINCE_MINOR = 3;
 const INTERVAL_MS = 1_000;
+/** A tick or heartbeat may come this much early. Waiting for the next one would cost a keepalive. */
+const JITTER_MS = 20;
 
 interface ProbedPeer {
   probeAt: number;
@@ -58,6 +60,13 @@ export class PeerProbes {
   /** Probes a peer on the next tick. */
   refresh(id: NodeId): void {
     this.#peer(id).probeAt = -Infinity;
+  }
+
+  /** Call before stepping a heartbeat. A probe that is due then shares the socket write of the response. */
+  heartbeatReceived(from: NodeId): void {
+    const [peer, now] = [this.#peers.get(from), this.#parts.clock.now()];
+    // Only a peer that has answered before is known to support probes.
+    if (peer?.sample !== undefined && now >= peer.probeAt) void this.#probe(from, peer, now);
   }
 
   lastContactMs(id: NodeId): number | undefined {
@@ -119,7 +128,8 @@ export class PeerProbes {
   }
 
   tick(): void {
-    const { clock, cluster, engine: { node: { configuration: { members }, id: self, role, term } } } = this.#parts;
+    const { clock, cluster, engine, settings: { tickMs } } = this.#parts;
+    const { configuration: { members }, id: self, lead, role, term } = engine.node;
     const now = clock.now();
     // If the date jumped because the machine was suspended, every sample is now wrong.
     const dateOffset = dateOf(clock) - now;
@@ -138,14 +148,17 @@ export class PeerProbes {
       // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
       const isUrgent = (peer.sample === undefined || this.#promiseMs(id) === 0) &&
         now - this.#parts.cluster.heardAt(id) < INTERVAL_MS;
-      if (now >= peer.probeAt || isUrgent || hasJumped || isNewLeader) void this.#probe(id, peer, now);
+      const heartbeatWaitMs = O.toNullable(lead) === id ? 2 * tickMs : 0;
+      if (now >= peer.probeAt + heartbeatWaitMs || isUrgent || hasJumped || isNewLeader) {
+        void this.#probe(id, peer, now);
+      }
     }
   }
 
   async #probe(id: NodeId, peer: ProbedPeer, sentAt: number): Promise<void> {
     const { clock, cluster, engine, rpc } = this.#parts;
     const number = ++this.#probeCount;
-    peer.probeAt = sentAt + INTERVAL_MS;
+    peer.probeAt = sentAt + INTERVAL_MS - JITTER_MS;
     const type = cluster.speaks(id, PROBES_SINCE_MINOR) ? "Probe" : "Date";
     const response = await rpc.ask(id, { type }, { timeoutMs: 2 * this.#timeoutMs });
     if (O.isNone(response) || E.isLeft(response.value) || number <= peer.outdated) return;

@@ -44,6 +44,11 @@ export class Pipe implements Socket {
     return this.#isClosed;
   }
 
+  /** The number of writes in both directions. */
+  get totalWrites(): number {
+    return this.writes + (this.#other?.writes ?? 0);
+  }
+
   async read(): Promise<Option<Bytes>> {
     while (this.#chunks.length === 0 && !this.#isClosed) await new Promise<void>((resolve) => this.#reading = resolve);
     return O.fromNullable(this.#chunks.shift());

@@ -257,7 +257,10 @@ export class MessageReceiver implements ConnectionService {
     this.#context.handler.receive(this.#peer, batch, this.#violation);
   }
 
-  writing(): void {}
+  /** A response also acknowledges the data received so far. */
+  writing(): void {
+    this.#keepalive.stop();
+  }
 
   sent(): void {}
 

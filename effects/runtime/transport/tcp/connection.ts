@@ -254,8 +254,8 @@ function feed(connection: Connection, chunk: Uint8Array, log: Logger): void {
 }
 
 // ---- Keepalive ----
-// Detects half-open connections. The receiver of data periodically sends `Alive`, and the sender closes the connection
-// if nothing comes back.
+// Detects half-open connections. The receiver of data periodically sends `Alive` unless it has a response to send, and
+// the sender closes the connection if nothing comes back.
 
 /** Acknowledges received data with one delayed `Alive` packet. */
 export class Keepalive {

@@ -1,0 +1,171 @@
+// Budgets for the work of three nodes with default settings. They run the TCP protocol and the file storage in simulated
+// time, so the counts do not depend on the machine. docs/reference/speed.md says what each count is needed for.
+import { assertEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { startNode } from "../../../effects/runtime/node/start_node.ts";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
+import type { Storage } from "../../../effects/runtime/storage/storage.ts";
+import type { Transport } from "../../../effects/runtime/transport/transport.ts";
+import { right } from "../../either.ts";
+import { pipeWorld } from "../transport/pipes.ts";
+import type { CounterNode } from "./cluster.ts";
+import { Counter } from "./counter.ts";
+
+const IDS = [1, 2, 3];
+
+const NO_WORK = {
+  /** Raft messages. */
+  messages: 0,
+  /** Requests outside the Raft protocol, such as probes. Each also has a response. */
+  requests: 0,
+  socketWrites: 0,
+  fileWrites: 0,
+  fsyncs: 0,
+  statfs: 0,
+  /** Timers that were set, whether or not they fired. */
+  timers: 0,
+  turns: 0,
+};
+
+type Work = typeof NO_WORK;
+
+const IDLE = { messages: 40, requests: 7.2, socketWrites: 50, statfs: 0.6, timers: 40, turns: 70 };
+const WRITE = { messages: 8, socketWrites: 4, fileWrites: 6, fsyncs: 3, turns: 8 };
+const FOLLOWER_READ = { requests: 1, socketWrites: 2, timers: 1, turns: 1 };
+
+/** A cluster that counts its work. */
+class CountingCluster {
+  readonly #world = pipeWorld();
+  readonly #work = { ...NO_WORK };
+  readonly clock = this.#world.clock;
+  /** The leader comes first. */
+  nodes: readonly CounterNode[] = [];
+
+  async start(): Promise<void> {
+    const cluster = new Map(IDS.map((id) => [id, `node-${id}:1`]));
+    const nodes = await this.clock.waitFor(Promise.all(IDS.map((id) => {
+      const components = { clock: this.#clock(), storage: this.#storage(id), transport: this.#transport(id) };
+      return startNode({ id, cluster, random: seededRandom(id), stateMachine: new Counter(), ...components });
+    })));
+    right(await this.clock.waitFor(nodes[0].propose(1)));
+    await this.clock.advance(3_000);
+    this.nodes = nodes.toSorted((a, b) => Number(b.status().role === "leader") - Number(a.status().role === "leader"));
+  }
+
+  /** The mean work of `times` calls of `action`, rounded to a tenth. */
+  async workOf(times: number, action: () => Promise<unknown>): Promise<Work> {
+    const before = this.#total();
+    await this.clock.waitFor((async () => {
+      for (let i = 0; i < times; i++) await action();
+    })());
+    const work = this.#total();
+    for (const name of Object.keys(work) as (keyof Work)[]) {
+      work[name] = Math.round(10 * (work[name] - before[name]) / times) / 10;
+    }
+    return work;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.clock.waitFor(Promise.all(this.nodes.map((node) => node.close({ transferLeadership: false }))));
+  }
+
+  #total(): Work {
+    return {
+      ...this.#work,
+      socketWrites: this.#world.network.pipes.reduce((sum, pipe) => sum + pipe.totalWrites, 0),
+      turns: this.nodes.reduce((sum, node) => sum + node.status().counters.turns, 0),
+    };
+  }
+
+  #clock(): Clock {
+    const { clock } = this;
+    const after: Clock["after"] = (ms, callback) => {
+      this.#work.timers++;
+      return clock.after(ms, callback);
+    };
+    return { now: () => clock.now(), date: () => clock.date(), soon: (callback) => clock.soon(callback), after };
+  }
+
+  #storage(id: number): Storage {
+    const disk = memoryDisk({
+      onOperation: ({ type }) => void (type === "write" && this.#work.fileWrites++),
+      onSync: () => {
+        this.#work.fsyncs++;
+        return wait(0.3 + id / 1_000, this.clock);
+      },
+    });
+    const space = () => {
+      this.#work.statfs++;
+      return { freeBytes: 50e9, totalBytes: 100e9 };
+    };
+    return fileStorage("data", { disk: { ...disk, space }, clock: this.clock });
+  }
+
+  #transport(id: number): Transport {
+    return {
+      open: async (local, handler) => {
+        return await this.#world.transport(id).open(local, {
+          admit: (peer) => handler.admit(peer),
+          receive: (from, messages, violation) => {
+            this.#work.messages += messages.length;
+            handler.receive(from, messages, violation);
+          },
+          request: (from, payload) => {
+            this.#work.requests++;
+            return handler.request(from, payload);
+          },
+          offerSnapshot: (from, message, size) => handler.offerSnapshot(from, message, size),
+          snapshotReceived: (from, message) => handler.snapshotReceived(from, message),
+          unreachable: (peer) => handler.unreachable(peer),
+        });
+      },
+    };
+  }
+}
+
+async function started(): Promise<CountingCluster> {
+  const cluster = new CountingCluster();
+  await cluster.start();
+  return cluster;
+}
+
+/** Work that is not in `budget` must not occur. */
+function assertWithin(work: Work, budget: Partial<Work>): void {
+  const limits = { ...NO_WORK, ...budget };
+  const exceeded = (Object.keys(work) as (keyof Work)[]).filter((name) => work[name] > limits[name]);
+  assertEquals(exceeded, [], `${JSON.stringify(work)} exceeds the budget ${JSON.stringify(budget)}`);
+}
+
+describe("three nodes stay within their budget", () => {
+  it("for an idle second", async () => {
+    await using cluster = await started();
+    assertWithin(await cluster.workOf(5, () => wait(1_000, cluster.clock)), IDLE);
+  });
+
+  it("for an idle second with a leader's job", async () => {
+    await using cluster = await started();
+    const job = (signal: AbortSignal) => wait(60_000, cluster.clock, signal);
+    for (const node of cluster.nodes) void node.whileLeader(job);
+    await cluster.clock.advance(1_050);
+    assertWithin(await cluster.workOf(5, () => wait(1_000, cluster.clock)), { ...IDLE, messages: 80, timers: 50 });
+  });
+
+  it("for each write of a single caller", async () => {
+    await using cluster = await started();
+    assertWithin(await cluster.workOf(50, async () => right(await cluster.nodes[0].propose(1))), WRITE);
+  });
+
+  it("for a read on a follower", async () => {
+    await using cluster = await started();
+    assertWithin(await cluster.workOf(50, async () => right(await cluster.nodes[1].read(null))), FOLLOWER_READ);
+  });
+
+  it("for a batch of 64 writes", async () => {
+    await using cluster = await started();
+    const write = async () => right(await cluster.nodes[0].propose(1));
+    assertWithin(await cluster.workOf(50, () => Promise.all(Array.from({ length: 64 }, write))), WRITE);
+  });
+});
