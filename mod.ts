@@ -70,7 +70,7 @@
  * assertEquals(outbox.filter((effect) => effect.type === "Persist").length, 1);
  * ```
  *
- * Exports that are marked as internal keep working, but are not meant for new programs.
+ * Exports that this reference does not list keep working, but are not meant for new programs.
  *
  * @module
  */

@@ -61,7 +61,7 @@ export function campaign(node: Node, kind: CampaignKind): Either<WhyNot, PreCand
 /**
  * Whether `node` is a voter with no snapshot waiting to be written.
  *
- * @internal
+ * @ignore
  */
 export function isPromotable(node: Node): boolean {
   return O.isNone(node.pendingSnapshot) && isVoter(node.configuration, node.id);

@@ -75,7 +75,7 @@ export interface Changed {
 /**
  * Whether the change leaves a joint configuration.
  *
- * @internal
+ * @ignore
  */
 export function leavesJoint(change: ConfChange): boolean {
   return change.transition === "auto" && change.changes.length === 0;
@@ -111,7 +111,7 @@ export function changeConfiguration(
 /**
  * Validates a stored configuration by rebuilding it from changes, and returns its canonical form.
  *
- * @internal
+ * @ignore
  */
 export function restoreConfiguration(ids: ConfigurationIds): Either<ConfChangeError, Configuration> {
   if (![ids.voters, ids.votersOutgoing, ids.learners, ids.learnersNext].flat().every(isWhole)) {

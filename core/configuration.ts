@@ -73,7 +73,7 @@ export function configuration(ids: ConfigurationIds): Configuration {
 /**
  * The position of `id` in `members`, or -1.
  *
- * @internal
+ * @ignore
  */
 export function positionOf(configuration: Configuration, id: NodeId): number {
   return configuration.members.indexOf(id);
@@ -118,7 +118,7 @@ export function isSingleton(configuration: ConfigurationIds): boolean {
 /**
  * Whether two configurations are equal, ignoring the order of IDs.
  *
- * @internal
+ * @ignore
  */
 export function isEquivalent(a: ConfigurationIds, b: ConfigurationIds): boolean {
   return sameIds(a.voters, b.voters) && sameIds(a.votersOutgoing, b.votersOutgoing) &&

@@ -9,7 +9,7 @@ export type NodeId = number;
 /**
  * Converts an ID to an `Option`. As in etcd, 0 means none.
  *
- * @internal
+ * @ignore
  */
 export function idOrNone(id: NodeId): Option<NodeId> {
   return id === 0 ? O.none : O.some(id);
@@ -18,7 +18,7 @@ export function idOrNone(id: NodeId): Option<NodeId> {
 /**
  * Whether two optional IDs are equal.
  *
- * @internal
+ * @ignore
  */
 export function sameId(a: Option<NodeId>, b: Option<NodeId>): boolean {
   return a === b || (O.isSome(a) ? O.isSome(b) && a.value === b.value : O.isNone(b));
@@ -27,7 +27,7 @@ export function sameId(a: Option<NodeId>, b: Option<NodeId>): boolean {
 /**
  * Whether `n` is a non-negative safe integer, as terms and indexes must be.
  *
- * @internal
+ * @ignore
  */
 export function isWhole(n: number): boolean {
   return Number.isSafeInteger(n) && n >= 0;
@@ -124,7 +124,7 @@ export function entryAt(proposal: Proposal, index: number, term: number): Entry 
 /**
  * An empty entry list.
  *
- * @internal
+ * @ignore
  */
 export const NO_ENTRIES: readonly Entry[] = [];
 
@@ -140,7 +140,7 @@ export function isConfChange(entry: Proposal): boolean {
 /**
  * Total payload bytes, as counted by `maxInflightBytes` and `maxUncommittedSize`.
  *
- * @internal
+ * @ignore
  */
 export function payloadSize(entries: readonly Proposal[]): number {
   let sum = 0;
@@ -151,7 +151,7 @@ export function payloadSize(entries: readonly Proposal[]): number {
 /**
  * The number of bytes that `n` takes as a base-128 varint.
  *
- * @internal
+ * @ignore
  */
 export function varintSize(n: number): number {
   if (n < 128) return 1;

@@ -28,14 +28,14 @@ export interface Inflights {
 /**
  * An empty window.
  *
- * @internal
+ * @ignore
  */
 export const NO_INFLIGHTS: Inflights = { count: 0, bytes: 0, front: null, back: null };
 
 /**
  * Adds a message whose last entry is at `index`.
  *
- * @internal
+ * @ignore
  */
 export function addInflight(inflights: Inflights, index: number, bytes: number): Inflights {
   const { count, bytes: sum, front, back } = inflights;
@@ -48,7 +48,7 @@ export function addInflight(inflights: Inflights, index: number, bytes: number):
 /**
  * Removes the messages whose last index is at most `to`.
  *
- * @internal
+ * @ignore
  */
 export function freeInflights(inflights: Inflights, to: number): Inflights {
   let { count, bytes, front, back } = inflights;
@@ -68,7 +68,7 @@ export function freeInflights(inflights: Inflights, to: number): Inflights {
 /**
  * The index and bytes of every message, oldest first.
  *
- * @internal
+ * @ignore
  */
 export function listInflights(inflights: Inflights): readonly (readonly [index: number, bytes: number])[] {
   const list: [number, number][] = [];

@@ -214,6 +214,6 @@ export type Outbox = readonly Effect[];
 /**
  * An empty outbox.
  *
- * @internal
+ * @ignore
  */
 export const NO_EFFECTS: Outbox = [];

@@ -54,7 +54,7 @@ export type Progress = Probe | Replicate | SnapshotProgress;
 /**
  * A peer's initial progress under a new leader.
  *
- * @internal
+ * @ignore
  */
 export function unknownProgress(next: number): Probe {
   return { state: "probe", match: 0, next, sentCommit: 0, recentActive: false, paused: false };
@@ -63,7 +63,7 @@ export function unknownProgress(next: number): Probe {
 /**
  * The leader's own progress when its term begins.
  *
- * @internal
+ * @ignore
  */
 export function ownProgress(match: number): Replicate {
   return {
@@ -80,7 +80,7 @@ export function ownProgress(match: number): Replicate {
 /**
  * A new member's progress. It starts as active so that the next quorum check does not fail because of it.
  *
- * @internal
+ * @ignore
  */
 export function newMemberProgress(lastIndex: number): Probe {
   return { ...unknownProgress(Math.max(lastIndex, 1)), recentActive: true };
@@ -89,7 +89,7 @@ export function newMemberProgress(lastIndex: number): Probe {
 /**
  * Returns to probing, from after the match index or the pending snapshot.
  *
- * @internal
+ * @ignore
  */
 export function becomeProbe(progress: Progress): Probe {
   const { match, recentActive } = progress;
@@ -101,7 +101,7 @@ export function becomeProbe(progress: Progress): Probe {
 /**
  * Records that a snapshot at `index` was sent.
  *
- * @internal
+ * @ignore
  */
 export function becomeSnapshot(progress: Progress, index: number): SnapshotProgress {
   const { match, recentActive } = progress;
@@ -111,7 +111,7 @@ export function becomeSnapshot(progress: Progress, index: number): SnapshotProgr
 /**
  * Whether the window of unacknowledged messages is full.
  *
- * @internal
+ * @ignore
  */
 export function isFull(inflights: Inflights, options: Options): boolean {
   return inflights.count >= options.maxInflightMsgs || inflights.bytes >= options.maxInflightBytes;
@@ -120,7 +120,7 @@ export function isFull(inflights: Inflights, options: Options): boolean {
 /**
  * Whether sending `commit` could advance the peer's commit index.
  *
- * @internal
+ * @ignore
  */
 export function canBumpCommit(progress: Progress, commit: number): boolean {
   return commit > progress.sentCommit && progress.sentCommit < progress.next - 1;
@@ -129,7 +129,7 @@ export function canBumpCommit(progress: Progress, commit: number): boolean {
 /**
  * Whether an acknowledgement of `index` advances the match index or ends probing.
  *
- * @internal
+ * @ignore
  */
 export function advances(progress: Progress, index: number): boolean {
   return index > progress.match || (index === progress.match && progress.state === "probe");
@@ -138,7 +138,7 @@ export function advances(progress: Progress, index: number): boolean {
 /**
  * Records an acknowledgement for which {@linkcode advances} is true. `first` is the leader's first log index.
  *
- * @internal
+ * @ignore
  */
 export function acknowledged(progress: Progress, index: number, first: number): Progress {
   const { next, sentCommit } = progress;
@@ -161,7 +161,7 @@ export function acknowledged(progress: Progress, index: number, first: number): 
 /**
  * Lowers `next` towards `hint` after a rejection at `index`. Returns `progress` itself for a stale rejection.
  *
- * @internal
+ * @ignore
  */
 export function rejected(progress: Progress, index: number, hint: number): Progress {
   const { match, next } = progress;
@@ -177,7 +177,7 @@ export function rejected(progress: Progress, index: number, hint: number): Progr
 /**
  * Records a sent `Append` with `count` entries, `bytes` of payload and the commit index `commit`.
  *
- * @internal
+ * @ignore
  */
 export function sentAppend(
   progress: Probe | Replicate,
@@ -205,7 +205,7 @@ export function sentAppend(
 /**
  * Records the commit index last sent to the peer.
  *
- * @internal
+ * @ignore
  */
 export function sentCommit(progress: Progress, commit: number): Progress {
   return progress.sentCommit === commit ? progress : { ...progress, sentCommit: commit };
@@ -214,7 +214,7 @@ export function sentCommit(progress: Progress, commit: number): Progress {
 /**
  * Marks the peer as recently active.
  *
- * @internal
+ * @ignore
  */
 export function active(progress: Progress): Progress {
   return progress.recentActive ? progress : { ...progress, recentActive: true };
@@ -223,7 +223,7 @@ export function active(progress: Progress): Progress {
 /**
  * Clears `recentActive` for the next quorum check.
  *
- * @internal
+ * @ignore
  */
 export function inactive(progress: Progress): Progress {
   return progress.recentActive ? { ...progress, recentActive: false } : progress;
@@ -232,7 +232,7 @@ export function inactive(progress: Progress): Progress {
 /**
  * Unpauses the peer after a heartbeat response, so that replication continues even if earlier `Append`s were lost.
  *
- * @internal
+ * @ignore
  */
 export function resumed(progress: Progress): Progress {
   const live = active(progress);
@@ -244,7 +244,7 @@ export function resumed(progress: Progress): Progress {
  *
  * @deprecated The reducer no longer shares progress objects between peers.
  *
- * @internal
+ * @ignore
  */
 export function sharedProgress(all: readonly Progress[], position: number): Progress {
   const progress = all[position];

@@ -4,14 +4,14 @@ import type { Configuration } from "./configuration.ts";
 /**
  * The state of an election. It is `pending` while the missing votes can still change the outcome.
  *
- * @internal
+ * @ignore
  */
 export type VoteResult = "won" | "lost" | "pending";
 
 /**
  * A member's progress, as counted towards a quorum.
  *
- * @internal
+ * @ignore
  */
 export interface Reached {
   /** The highest log index or read position that the member has acknowledged. */
@@ -25,7 +25,7 @@ export interface Reached {
  * @param reached Each member's progress, in the order of `configuration.members`.
  * @param min The result if a majority has acknowledged nothing above it.
  *
- * @internal
+ * @ignore
  */
 export function quorumMatch(configuration: Configuration, reached: readonly Reached[], min = 0): number {
   const incoming = majorityMatch(configuration.incoming, reached, min);
@@ -39,7 +39,7 @@ export function quorumMatch(configuration: Configuration, reached: readonly Reac
  *
  * @param votes The vote of the member at each position; `undefined` where it has not voted.
  *
- * @internal
+ * @ignore
  */
 export function voteResult(
   configuration: Configuration,

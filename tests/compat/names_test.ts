@@ -20,13 +20,6 @@ interface Project {
   readonly tasks: Record<string, unknown>;
 }
 
-/** The part of what `deno doc --json` writes that names the exports. */
-interface Documented {
-  readonly nodes: Record<string, {
-    readonly symbols: readonly { readonly name: string; readonly declarations: readonly { readonly kind: string }[] }[];
-  }>;
-}
-
 const ENTRIES = [
   "root",
   "core",
@@ -41,16 +34,15 @@ const ENTRIES = [
   "cli",
 ];
 
-for (const entry of ENTRIES) {
-  longTest(`the exports of the entry point ${entry}`, async () => {
-    const { exports } = await project();
-    const file = exports[entry === "root" ? "." : `./${entry}`];
-    const command = new Deno.Command(Deno.execPath(), { args: ["doc", "--json", file], cwd: ROOT, stderr: "null" });
-    const { nodes }: Documented = JSON.parse(new TextDecoder().decode((await command.output()).stdout));
-    const symbols = Object.values(nodes).flatMap(({ symbols }) => symbols);
-    const found = symbols.flatMap(({ declarations, name }) => declarations.map(({ kind }) => `${kind} ${name}`));
-    await assertNoneMissing(entry, found);
-  });
+/** The first release's exports of the given kinds, as an entry point and a name. It has one list per entry point. */
+async function firstExports(...kinds: readonly string[]): Promise<readonly string[]> {
+  const lists = await Promise.all(
+    ENTRIES.map(async (entry) =>
+      (await names(entry)).map((line) => line.split(" ")).filter(([kind]) => kinds.includes(kind))
+        .map(([, name]) => `${entry === "root" ? "." : `./${entry}`} ${name}`)
+    ),
+  );
+  return lists.flat();
 }
 
 longTest("the exported values", async () => {
@@ -61,12 +53,16 @@ longTest("the exported values", async () => {
     }
   }
   await assertNoneMissing("values", found);
+  assertEquals((await firstExports("function", "class")).filter((name) => !found.includes(`${name}()`)), []);
+  const all = found.map((name) => name.replace("()", ""));
+  assertEquals((await firstExports("variable")).filter((name) => !all.includes(name)), []);
 });
 
 longTest("the exported types, and the fields of options and handles", () =>
   inFolder(async (folder) => {
     const { exports } = await project();
-    const uses = [...await names("types"), ...await names("members")].map((line, i) => {
+    const first = await firstExports("interface", "typeAlias", "class");
+    const uses = [...first, ...await names("types"), ...await names("members")].map((line, i) => {
       const [entry, type, field] = line.split(" ");
       const from = `"${new URL(exports[entry], ROOT)}"`;
       return field

@@ -8,7 +8,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Step } from "../../../core/step.ts";
 import { toBase64 } from "../../runtime/bytes.ts";
 
-/** Marks a field that exists on only one side. */
+/** @ignore Marks a field that exists on only one side. */
 export const MISSING: unique symbol = Symbol("missing");
 
 /** One field that differs. */
@@ -71,7 +71,7 @@ export function differenceToJson(difference: Difference | StepDifference): unkno
   return json;
 }
 
-/** Converts a value to plain JSON data, unwrapping options and expanding logs. */
+/** @ignore Converts a value to plain JSON data, unwrapping options and expanding logs. */
 export function plain(value: unknown): unknown {
   const open = unwrapOuter(value);
   if (typeof open !== "object" || open === null) {
@@ -161,7 +161,7 @@ function plainOrMissing(value: unknown): unknown {
   return value === MISSING ? MISSING : plain(value);
 }
 
-/** Formats a value on one line, truncated to 160 characters. */
+/** @ignore Formats a value on one line, truncated to 160 characters. */
 export function show(value: unknown): string {
   if (value === MISSING) return "nothing";
   if (value === null) return "none";

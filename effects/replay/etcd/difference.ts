@@ -3,7 +3,7 @@
 /**
  * A field in which the reducer's result differs from the recording.
  *
- * @internal
+ * @ignore
  */
 export interface Difference {
   /** Its path, named as in the recording: `set.progress.3.match`, `send[0]`. */

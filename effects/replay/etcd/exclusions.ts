@@ -13,7 +13,7 @@ import type { RunCache } from "./run_cache.ts";
 /**
  * The name of a rule that excludes a transition from the conformance check.
  *
- * @internal
+ * @ignore
  */
 export type RuleName = "ForeignTerm" | "ForeignMember" | "ForeignReport" | "StateSetByHand";
 

@@ -22,7 +22,7 @@ import { type LineResult, type StepFunction, TrackedNode } from "./tracked_node.
 /**
  * Options for {@linkcode judgeFile}.
  *
- * @internal
+ * @ignore
  */
 export interface JudgeFileOptions {
   /** The reducer to check. Default: `step`. */
@@ -36,7 +36,7 @@ export interface JudgeFileOptions {
 /**
  * Checks a reducer against the etcd-io/raft recording at `path`. Throws {@linkcode BadInput} for an invalid file.
  *
- * @internal
+ * @ignore
  */
 export async function judgeFile(path: string, { count, step, tell }: JudgeFileOptions = {}): Promise<Report> {
   const judge = new Judge(path, step);
@@ -50,7 +50,7 @@ export async function judgeFile(path: string, { count, step, tell }: JudgeFileOp
 /**
  * Checks a reducer against an etcd-io/raft recording, line by line.
  *
- * @internal
+ * @ignore
  */
 export class Judge {
   /** The results so far. */

@@ -7,7 +7,7 @@ import { RecordedDelta, type RecordedRole, RecordedState } from "./recorded_stat
 /**
  * How a recorded run was produced. This determines which exclusion rules apply.
  *
- * @internal
+ * @ignore
  */
 export type RunKind = "example" | "suite" | "random" | "fuzz";
 

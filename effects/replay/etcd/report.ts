@@ -7,7 +7,7 @@ import type { RunKind } from "./recorded.ts";
 /**
  * Counts of checked lines by outcome.
  *
- * @internal
+ * @ignore
  */
 export interface Tally {
   /** All checked lines. */
@@ -23,7 +23,7 @@ export interface Tally {
 /**
  * A line on which the reducer and the recording differ.
  *
- * @internal
+ * @ignore
  */
 export interface Disagreement {
   /** The name of the file. */
@@ -45,7 +45,7 @@ export interface Disagreement {
 /**
  * Counts of the events in the recorded runs.
  *
- * @internal
+ * @ignore
  */
 export interface Summary {
   /** Recorded runs. */
@@ -71,7 +71,7 @@ export interface Summary {
 /**
  * The results of a conformance check, updated in place for each line.
  *
- * @internal
+ * @ignore
  */
 export interface Report {
   /** The tally of transition lines. */

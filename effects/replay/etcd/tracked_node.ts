@@ -34,7 +34,7 @@ export type LineResult =
 /**
  * A reducer to check: the core's `step` or another version of it.
  *
- * @internal
+ * @ignore
  */
 export type StepFunction = (node: Node, message: Message) => Step;
 

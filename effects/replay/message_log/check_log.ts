@@ -31,7 +31,7 @@ export interface ParsedLog
 /**
  * A group and the result of checking it.
  *
- * @internal
+ * @ignore
  */
 export interface CheckedGroup extends LogGroup {
   readonly test: GoTest | null;
@@ -43,7 +43,7 @@ export interface CheckedGroup extends LogGroup {
 /**
  * What the lines of a log show, for `explain` and the viewer.
  *
- * @internal
+ * @ignore
  */
 export interface LogStory {
   readonly groups: readonly CheckedGroup[];

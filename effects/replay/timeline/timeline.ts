@@ -20,7 +20,7 @@ export interface Timeline {
   readonly columns: TimelineColumns;
   /** Precomputed data for diagnosis. If absent, it is derived from the steps. */
   readonly evidence?: TimelineEvidence;
-  /** @internal */
+  /** @ignore */
   readonly replacements?: readonly Replacement[];
   /** Returns a step. Throws a `RangeError` unless `number` is between 1 and {@linkcode Timeline.length}. */
   step(number: number): TimelineStep;
@@ -40,7 +40,7 @@ export interface Timeline {
 /**
  * A time in which an empty node ran under the id `node`, as part of a second cluster.
  *
- * @internal
+ * @ignore
  */
 export interface Replacement {
   readonly node: NodeId;

@@ -20,7 +20,7 @@ const RETENTION_MS = 12 * 3_600_000;
 /**
  * The dependencies of a journal.
  *
- * @internal
+ * @ignore
  */
 export interface JournalParts {
   /** The clock of the node. */
@@ -41,7 +41,7 @@ interface OpenEntry {
 /**
  * The journal of one node.
  *
- * @internal
+ * @ignore
  */
 export class Journal {
   /** The node's election timeout and heartbeat interval, against which its observations are interpreted. */

@@ -51,7 +51,7 @@ export type Noticed =
   /** A peer's clock is ahead of this node's (behind, if negative). */
   | { readonly type: "ClockDiffers"; readonly peer: NodeId; readonly aheadMs: number };
 
-/** A condition that may be older than the node's process. */
+/** @ignore A condition that may be older than the node's process. */
 export interface Unwitnessed {
   /** Set if the condition has held ever since the node restarted. */
   readonly isStartUnknown?: boolean;

@@ -38,7 +38,7 @@ export function systemDisk(root: string): Disk {
 /**
  * An alias of {@linkcode systemDisk}. It works in every runtime.
  *
- * @internal
+ * @ignore
  */
 export const denoDisk: (root: string) => Disk = systemDisk;
 

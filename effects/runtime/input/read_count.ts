@@ -3,7 +3,7 @@
 /**
  * A counter that a file reader updates as it reads.
  *
- * @internal
+ * @ignore
  */
 export interface ReadCount {
   /** The bytes read so far, before decompression. */

@@ -36,7 +36,7 @@ export const LOG_LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"
 /**
  * Whether `level` is at least as severe as `min`.
  *
- * @internal
+ * @ignore
  */
 export function isLogged(level: LogLevel, min: LogLevel): boolean {
   return LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(min);

@@ -44,7 +44,7 @@ export type CheckResult = readonly [Evidence, readonly SafetyViolation[]];
 /** A fact and the line that shows it. */
 export type Observed<A> = A & { readonly line: number };
 
-/** @internal */
+/** @ignore */
 export interface TermFacts {
   /** The first node that acted as leader. */
   readonly leader: Observed<{ readonly node: NodeId }> | null;
@@ -71,7 +71,7 @@ export interface EntryFacts {
 /**
  * What one node did in one term.
  *
- * @internal
+ * @ignore
  */
 export interface NodeFacts {
   /** The candidates that the node voted for. */
@@ -95,7 +95,7 @@ export interface NodeFacts {
 /**
  * The requests of the two highest terms on a link, highest first. Two suffice to tell if a response is ambiguous.
  *
- * @internal
+ * @ignore
  */
 export interface LinkFacts {
   readonly voteRequests: readonly Observed<{ readonly term: number; readonly last: EntryId }>[];

@@ -24,7 +24,7 @@ import type { ProofLine } from "./rules.ts";
 /**
  * A node's state as a trace line gives it.
  *
- * @internal
+ * @ignore
  */
 export interface TracedState {
   readonly role: "follower" | "candidate" | "leader";
@@ -44,7 +44,7 @@ export interface TracedState {
 /**
  * One call of `Step`.
  *
- * @internal
+ * @ignore
  */
 export interface TracedStep {
   readonly node: NodeId;

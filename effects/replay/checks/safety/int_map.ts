@@ -6,7 +6,7 @@ const BRANCHING_FACTOR = 16;
 /**
  * An immutable map from non-negative safe integers to `A`.
  *
- * @internal
+ * @ignore
  */
 export interface IntMap<A> {
   /** The number of keys that each slot covers. Slots hold values if it is 1, and subtrees otherwise. */

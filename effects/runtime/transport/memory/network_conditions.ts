@@ -29,7 +29,7 @@ export interface LinkConditions {
 /**
  * No latency and no faults.
  *
- * @internal
+ * @ignore
  */
 export const GOOD_CONDITIONS: LinkConditions = {
   leastDelayMs: 0,
@@ -55,7 +55,7 @@ export interface NetworkFaults {
 /**
  * @deprecated Use {@linkcode NetworkFaults}.
  *
- * @internal
+ * @ignore
  */
 export interface Mishaps extends NetworkFaults {}
 
