@@ -8,7 +8,7 @@ import { conformCommand, replayCommand } from "../../effects/cli/replay/replay_c
 import { main } from "../../effects/cli.ts";
 import { decodeConfChange } from "../../core/mod.ts";
 import { parseLine } from "../../effects/replay/etcd/parse_line.ts";
-import { toConfChange, toEntry } from "../../effects/replay/etcd/entries.ts";
+import { RunCache, toConfChange, toEntry } from "../../effects/replay/etcd/entries.ts";
 import { MAX_EXCLUDED_SHARE } from "../../effects/replay/etcd/exclusions.ts";
 import { Judge } from "../../effects/replay/etcd/judge_file.ts";
 import { readLines } from "../../effects/runtime/input/reader.ts";
@@ -21,7 +21,6 @@ import {
   type Report,
   tallyOf,
 } from "../../effects/replay/etcd/report.ts";
-import { RunCache } from "../../effects/replay/etcd/run_cache.ts";
 import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
 import { testsThatNeed } from "../permissions.ts";
 import { longTest, times } from "../long.ts";

@@ -34,6 +34,11 @@ export function differencesOf(expected: unknown, actual: unknown, path = ""): re
   return list;
 }
 
+/** Whether two values are equal in every field. */
+export function isEqual(a: unknown, b: unknown): boolean {
+  return a === b || differencesOf(a, b).length === 0;
+}
+
 /** Lists the fields in which two outcomes of a step from state `before` differ. */
 export function stepDifferences(before: Node, expected: Step, actual: Step): readonly StepDifference[] {
   const states = differencesOf(expected[0], actual[0], "node");
@@ -92,10 +97,12 @@ function compare(path: string, a: unknown, b: unknown, list: Difference[]): void
       compare(`${path}[${i}]`, i < left.length ? left[i] : MISSING, i < right.length ? right[i] : MISSING, list);
     }
   } else if (isRecord(left) && isRecord(right) && left.type === right.type) {
-    for (const name of new Set([...Object.keys(left), ...Object.keys(right)])) {
-      const way = path === "" ? name : `${path}.${name}`;
-      compare(way, name in left ? left[name] : MISSING, name in right ? right[name] : MISSING, list);
+    const prefix = path === "" ? "" : `${path}.`;
+    for (const name of Object.keys(left)) {
+      const other = name in right ? right[name] : MISSING;
+      if (left[name] !== other) compare(prefix + name, left[name], other, list);
     }
+    for (const name of Object.keys(right)) if (!(name in left)) compare(prefix + name, MISSING, right[name], list);
   } else {
     list.push({ path, expected: plainOrMissing(a), actual: plainOrMissing(b) });
   }

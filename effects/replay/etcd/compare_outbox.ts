@@ -1,13 +1,11 @@
 // Compares a step's effects with the recorded messages, reads, error and configuration.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import type { Entry } from "../../../core/entry.ts";
 import {
   type Fault,
-  type HardState,
-  type Header,
   type Message,
   type Node,
-  type NodeId,
   type Outbox,
   type PeerMessage,
   type Persist,
@@ -17,32 +15,25 @@ import {
   type Rejected,
 } from "../../../core/mod.ts";
 import { toBase64 } from "../../runtime/bytes.ts";
+import { isEqual } from "../common/difference.ts";
 import type { Differences } from "./difference.ts";
 import {
   describeEntry,
-  matchesEntry,
-  matchesProposal,
-  matchesSnapshot,
-  sameConfiguration,
-  sameEntry,
+  type RunCache,
+  toEntry,
   toRecordedConfig,
-  toRecordedId,
+  toRecordedHardState,
   toRecordedSnapshot,
 } from "./entries.ts";
 import { withoutForeignFields } from "./foreign_fields.ts";
-import { NO_RECORDED_ENTRIES, TRANSFER_CONTEXT } from "./message.ts";
+import { TRANSFER_CONTEXT } from "./message.ts";
 import type { RecordedRead, TransitionLine } from "./recorded.ts";
-import type { RecordedEntry, RecordedMessage } from "./recorded_message.ts";
+import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
-import type { RunCache } from "./run_cache.ts";
 
 /** The outbox's `Refused` or `Fault` effect, if any. */
 export function findRefusal(outbox: Outbox): Refused | Fault | undefined {
-  for (let i = 0; i < outbox.length; i++) {
-    const effect = outbox[i];
-    if (effect.type === "Refused" || effect.type === "Fault") return effect;
-  }
-  return undefined;
+  return outbox.find((effect) => effect.type === "Refused" || effect.type === "Fault");
 }
 
 /** Where etcd panicked, the reducer must refuse the input and leave the node unchanged. */
@@ -67,82 +58,42 @@ export function compareOutbox(
   cache: RunCache,
   found: Differences,
 ): void {
-  const { send = NO_MESSAGES, after: later = NO_MESSAGES, reads = NO_READS } = line;
-  const input = inputs[inputs.length - 1];
-  let sent = 0;
-  let held = 0;
-  let read = 0;
-  let err = false;
-  let persist: Persist | undefined;
-  for (let i = 0; i < outbox.length; i++) {
-    const effect = outbox[i];
-    switch (effect.type) {
-      case "Send":
-        if (effect.message.type === "RequestVote") {
-          found.add("send: RequestVote", "a Persist that it waits for", "none");
-        }
-        compareMessage("send", sent, send, effect.message, cache, found);
-        sent++;
-        break;
-      case "Persist":
-        if (persist !== undefined && inputs.length === 1) found.add("Persist", "one", "two");
-        persist = effect;
-        for (let k = 0; k < effect.then.length; k++) {
-          const message = effect.then[k];
-          if (message.type === "Persisted") continue; // etcd's equivalent appears only in ready lines
-          if (message.type === "RequestVote") { // etcd sends it without waiting for the write
-            compareMessage("send", sent, send, message, cache, found);
-            sent++;
-          } else {
-            compareMessage("after", held, later, message, cache, found);
-            held++;
-          }
-        }
-        break;
-      case "ReadReady":
-        compareRead(read, reads, effect.index, cache.contextOf(effect.ticket), found);
-        read++;
-        break;
-      case "ForwardedReadReady":
-        compareRead(read, reads, effect.index, toBase64(effect.context), found);
-        read++;
-        break;
-      case "Rejected":
-        err ||= isDropped(effect, input);
-        break;
-      case "Apply": // compared at ready lines
-      case "RestoreSnapshot":
-      case "SnapshotWanted": // the rest have no etcd equivalent
-      case "Appended":
-      case "RoleChanged":
-      case "Refused":
-      case "Fault":
-        break;
+  const sent: MessageFields[] = [];
+  const held: MessageFields[] = [];
+  const reads: RecordedRead[] = [];
+  // `Apply` and `RestoreSnapshot` are compared at ready lines. The other effects have no etcd equivalent.
+  for (const effect of outbox) {
+    if (effect.type === "Send") {
+      if (effect.message.type === "RequestVote") found.add("send: RequestVote", "a Persist that it waits for", "none");
+      sent.push(toMessageFields(effect.message));
+    } else if (effect.type === "Persist") {
+      // etcd's `Persisted` appears only in ready lines, and it sends vote requests without waiting for the write.
+      for (const message of effect.then) {
+        if (message.type !== "Persisted") (message.type === "RequestVote" ? sent : held).push(toMessageFields(message));
+      }
+    } else if (effect.type === "ReadReady") {
+      reads.push({ index: effect.index, context: cache.contextOf(effect.ticket) });
+    } else if (effect.type === "ForwardedReadReady") {
+      reads.push({ index: effect.index, context: toBase64(effect.context) });
     }
   }
-  for (let i = sent; i < send.length; i++) found.add(`send[${i}]`, send[i], "nothing");
-  for (let i = held; i < later.length; i++) found.add(`after[${i}]`, later[i], "nothing");
-  for (let i = read; i < reads.length; i++) found.add(`reads[${i}]`, reads[i], "nothing");
-  if (inputs.length === 1) comparePersist(line.set ?? NO_CHANGE, persist, after, found);
-  const wanted = err ? PROPOSAL_DROPPED : undefined;
-  if (line.err !== wanted) found.add("err", line.err ?? "none", wanted ?? "none");
-}
-
-/** Compares the configuration that etcd returned from applying a change. */
-export function compareConfState(line: TransitionLine, after: Node, found: Differences): void {
-  const { confState } = line;
-  if (!("conf" in line)) {
-    if (confState !== undefined) found.add("confState", confState, "nothing");
-  } else if (confState === undefined || !sameConfiguration(after.configuration, confState)) {
-    found.add("confState", confState ?? "nothing", toRecordedConfig(after.configuration));
+  compareMessages("send", line.send ?? [], sent, cache, found);
+  compareMessages("after", line.after ?? [], held, cache, found);
+  const expected = (line.reads ?? []).map(({ context = "", index }) => ({ index, context }));
+  for (let i = 0; i < Math.max(expected.length, reads.length); i++) {
+    found.same(`reads[${i}]`, expected[i] ?? "nothing", reads[i] ?? "nothing");
   }
+  if (inputs.length === 1) {
+    const persists = outbox.filter((effect) => effect.type === "Persist");
+    if (persists.length > 1) found.add("Persist", "one", "two");
+    comparePersist(line.set ?? {}, persists.at(-1), after, found);
+  }
+  const hasDropped = outbox.some((effect) => effect.type === "Rejected" && isDropped(effect, inputs.at(-1)));
+  found.same("err", line.err ?? "none", hasDropped ? PROPOSAL_DROPPED : "none");
+  // etcd returns the configuration from applying a change.
+  const confState = "conf" in line ? toRecordedConfig(after.configuration) : "nothing";
+  found.same("confState", line.confState ?? "nothing", confState);
 }
-
-const NO_MESSAGES: readonly RecordedMessage[] = [];
-
-const NO_CHANGE: RecordedDelta = {};
-
-const NO_READS: readonly RecordedRead[] = [];
 
 const PROPOSAL_DROPPED = "raft proposal dropped";
 
@@ -155,36 +106,6 @@ function isDropped({ ticket, reason }: Rejected, input: Message | undefined): bo
   if (input.type === "ForwardedPropose") return O.isNone(ticket);
   return input.type === "Propose" && O.isSome(ticket) && ticket.value === input.ticket;
 }
-
-function compareMessage(
-  list: "send" | "after",
-  position: number,
-  expected: readonly RecordedMessage[],
-  message: PeerMessage,
-  cache: RunCache,
-  found: Differences,
-): void {
-  const recorded = expected[position];
-  if (recorded === undefined) return found.add(`${list}[${position}]`, "nothing", describeMessage(message));
-  if (matchesMessage(message, recorded, cache)) return;
-  const echo = matchesMessage(message, withoutForeignFields(recorded), cache);
-  found.add(`${list}[${position}]`, recorded, describeMessage(message), echo);
-}
-
-function compareRead(
-  position: number,
-  expected: readonly RecordedRead[],
-  index: number,
-  context: string | undefined,
-  found: Differences,
-): void {
-  const recorded = expected[position];
-  if (recorded !== undefined && recorded.index === index && (recorded.context ?? "") === context) return;
-  found.add(`reads[${position}]`, recorded ?? "nothing", { index, context });
-}
-
-// ---- Compare persist ----
-// Checks that a `Persist` writes exactly the recorded state changes.
 
 /** Adds to `found` every difference between what `persist` writes and what was recorded to have changed. */
 function comparePersist(
@@ -205,8 +126,8 @@ function comparePersist(
   }
   const { hardState, entries, snapshot, sync } = persist;
   if (O.isSome(hardState) !== moved) found.add("Persist.hardState", moved, hardState);
-  if (O.isSome(hardState) && !isHardStateOf(after, hardState.value)) {
-    found.add("Persist.hardState", { term: after.term, vote: after.vote, commit: after.commit }, hardState.value);
+  if (O.isSome(hardState)) {
+    found.same("Persist.hardState", toRecordedHardState(after), toRecordedHardState(hardState.value));
   }
   if (
     O.isSome(snapshot) !== restored || (restored && O.toUndefined(snapshot) !== O.toUndefined(after.pendingSnapshot))
@@ -217,172 +138,97 @@ function comparePersist(
     found.add("Persist.entries: count", count, entries.length);
   } else if (from !== undefined) {
     for (let i = 0; i < count; i++) {
-      if (!after.log.knows(from + i) || !sameEntry(entries[i], after.log.at(from + i))) {
+      if (!after.log.knows(from + i) || !isEqual(entries[i], after.log.at(from + i))) {
         found.add(`Persist.entries[${i}]`, log?.entries?.[i], entries[i]);
       }
     }
   }
-  const due = voted || count > 0 || restored;
-  if (sync !== due) found.add("Persist.sync", due, sync);
+  found.same("Persist.sync", voted || count > 0 || restored, sync);
 }
 
-function isHardStateOf(node: Node, { term, vote, commit }: HardState): boolean {
-  return term === node.term && commit === node.commit && toRecordedId(vote) === toRecordedId(node.vote);
-}
+// ---- Messages ----
 
-// ---- Compare message ----
-// Compares the reducer's messages with recorded ones.
-
-/** Encodes a read position as a heartbeat context. An invalid position yields a string that matches no context. */
-function encodeReadPosition(read: Option<number>): string | undefined {
-  if (O.isNone(read)) return undefined;
-  const position = read.value;
-  if (!Number.isSafeInteger(position) || position < 0) return `position ${position}`;
-  if (position !== lastPosition) {
-    const bytes = new Uint8Array(8);
-    for (let i = 0, rest = position; i < 8; i++, rest = Math.floor(rest / 256)) bytes[i] = rest % 256;
-    lastPosition = position;
-    lastContext = toBase64(bytes);
-  }
-  return lastContext;
-}
-
-// Cached, because all heartbeats of a round share one context.
-let lastPosition = 0;
-
-let lastContext = "AAAAAAAAAAA=";
-
-/** A message's scalar fields in the recorded form. */
-export interface ScalarFields {
+/** A message with etcd's field names. A zero or empty field equals an absent one. */
+export type MessageFields = Omit<RecordedMessage, "type" | "entries"> & {
   readonly type: string;
-  readonly from: NodeId;
-  readonly to: NodeId;
-  readonly term: number;
-  readonly logTerm: number;
-  readonly index: number;
-  readonly commit: number;
-  readonly reject: boolean;
-  readonly rejectHint: number;
-  readonly context: string | undefined;
+  readonly entries?: readonly (Entry | Proposal)[];
+};
+
+/** Compares two lists of messages by position. */
+export function compareMessages(
+  field: string,
+  expected: readonly RecordedMessage[],
+  messages: readonly MessageFields[],
+  cache: RunCache,
+  found: Differences,
+): void {
+  const normalized = (recorded: RecordedMessage): unknown =>
+    normalize({ ...recorded, entries: recorded.entries?.map((entry) => toEntry(entry, cache)) });
+  for (let i = 0; i < Math.max(expected.length, messages.length); i++) {
+    const [recorded, ours] = [expected.at(i), i < messages.length ? normalize(messages[i]) : "nothing"];
+    if (recorded === undefined) found.add(`${field}[${i}]`, "nothing", ours);
+    else if (!isEqual(normalized(recorded), ours)) {
+      found.add(`${field}[${i}]`, recorded, ours, isEqual(normalized(withoutForeignFields(recorded)), ours));
+    }
+  }
 }
 
-function scalarFields(message: PeerMessage): ScalarFields {
+function normalize(message: MessageFields): unknown {
+  const fields: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(message)) {
+    if (Array.isArray(value) ? value.length === 0 : !value) continue;
+    fields[name] = name === "entries" ? message.entries?.map(describeEntry) : value;
+  }
+  return fields;
+}
+
+/** Written independently of `toMessage`, so that a mistake in one direction does not hide in the other. */
+export function toMessageFields(message: PeerMessage): MessageFields {
+  const { from, term, to } = message;
+  const header = { from, to, term };
   switch (message.type) {
     case "Append": {
-      const { prev, commit } = message;
-      return makeScalarFields("MsgApp", message, prev.term, prev.index, commit);
+      const { commit, entries, prev } = message;
+      return { type: "MsgApp", ...header, logTerm: prev.term, index: prev.index, commit, entries };
     }
     case "AppendResponse": {
-      const { index, hint } = message;
-      return O.isSome(hint)
-        ? makeScalarFields("MsgAppResp", message, hint.value.term, index, 0, true, hint.value.index)
-        : makeScalarFields("MsgAppResp", message, 0, index);
+      const hint = O.toUndefined(message.hint);
+      const rejection = hint && { logTerm: hint.term, reject: true, rejectHint: hint.index };
+      return { type: "MsgAppResp", ...header, index: message.index, ...rejection };
     }
     case "RequestVote":
     case "RequestPreVote": {
-      const { type, last, transfer } = message;
-      const context = transfer ? TRANSFER_CONTEXT : undefined;
-      const name = type === "RequestVote" ? "MsgVote" : "MsgPreVote";
-      return makeScalarFields(name, message, last.term, last.index, 0, false, 0, context);
+      const { last, transfer } = message;
+      const type = message.type === "RequestVote" ? "MsgVote" : "MsgPreVote";
+      return { type, ...header, logTerm: last.term, index: last.index, context: transfer ? TRANSFER_CONTEXT : "" };
     }
     case "RequestVoteResponse":
-      return makeScalarFields("MsgVoteResp", message, 0, 0, 0, !message.granted);
+      return { type: "MsgVoteResp", ...header, reject: !message.granted };
     case "RequestPreVoteResponse":
-      return makeScalarFields("MsgPreVoteResp", message, 0, 0, 0, !message.granted);
+      return { type: "MsgPreVoteResp", ...header, reject: !message.granted };
     case "Heartbeat":
-      return makeScalarFields(
-        "MsgHeartbeat",
-        message,
-        0,
-        0,
-        message.commit,
-        false,
-        0,
-        encodeReadPosition(message.read),
-      );
+      return { type: "MsgHeartbeat", ...header, commit: message.commit, context: encodeReadPosition(message.read) };
     case "HeartbeatResponse":
-      return makeScalarFields("MsgHeartbeatResp", message, 0, 0, 0, false, 0, encodeReadPosition(message.read));
+      return { type: "MsgHeartbeatResp", ...header, context: encodeReadPosition(message.read) };
     case "InstallSnapshot":
-      return makeScalarFields("MsgSnap", message);
+      return { type: "MsgSnap", ...header, snapshot: toRecordedSnapshot(message.snapshot) };
     case "ForwardedPropose":
-      return makeScalarFields("MsgProp", message);
+      return { type: "MsgProp", ...header, entries: message.entries };
     case "ForwardedReadIndex":
-      return makeScalarFields("MsgReadIndex", message);
+      return { type: "MsgReadIndex", ...header, entries: [proposal(message.context)] };
     case "ReadIndexResponse":
-      return makeScalarFields("MsgReadIndexResp", message, 0, message.index);
+      return { type: "MsgReadIndexResp", ...header, index: message.index, entries: [proposal(message.context)] };
     case "ForwardedTransferLeader":
-      return makeScalarFields("MsgTransferLeader", { ...message, from: message.transferee });
+      return { type: "MsgTransferLeader", ...header, from: message.transferee };
   }
-  return makeScalarFields(`Msg${message.type}`, message); // TimeoutNow, and any type that etcd lacks
+  return { type: `Msg${message.type}`, ...header }; // TimeoutNow, and any type that etcd lacks
 }
 
-function makeScalarFields(
-  type: string,
-  { from, to, term }: Header,
-  logTerm = 0,
-  index = 0,
-  commit = 0,
-  reject = false,
-  rejectHint = 0,
-  context?: string,
-): ScalarFields {
-  return { type, from, to, term, logTerm, index, commit, reject, rejectHint, context };
-}
-
-/** Whether `message` equals the recorded one in every field. */
-function matchesMessage(message: PeerMessage, recorded: RecordedMessage, cache: RunCache): boolean {
-  const ours = scalarFields(message);
-  return ours.type === recorded.type && ours.from === (recorded.from ?? 0) && ours.to === (recorded.to ?? 0) &&
-    ours.term === (recorded.term ?? 0) && ours.logTerm === (recorded.logTerm ?? 0) &&
-    ours.index === (recorded.index ?? 0) && ours.commit === (recorded.commit ?? 0) &&
-    ours.reject === (recorded.reject ?? false) && ours.rejectHint === (recorded.rejectHint ?? 0) &&
-    (ours.context ?? "") === (recorded.context ?? "") && (recorded.vote ?? 0) === 0 &&
-    (recorded.responses ?? NO_RECORDED_ENTRIES).length === 0 &&
-    matchesEntries(message, recorded.entries ?? NO_RECORDED_ENTRIES, cache) &&
-    matchesMessageSnapshot(message, recorded, cache);
-}
-
-function matchesEntries(message: PeerMessage, recorded: readonly RecordedEntry[], cache: RunCache): boolean {
-  switch (message.type) {
-    case "Append": {
-      const { entries } = message;
-      if (entries.length !== recorded.length) return false;
-      for (let i = 0; i < entries.length; i++) if (!matchesEntry(entries[i], recorded[i], cache)) return false;
-      return true;
-    }
-    case "ForwardedPropose":
-      return matchesProposals(message.entries, recorded, cache);
-    case "ForwardedReadIndex":
-    case "ReadIndexResponse":
-      return matchesProposals([proposal(message.context)], recorded, cache);
-    default:
-      return recorded.length === 0;
-  }
-}
-
-function matchesProposals(
-  proposals: readonly Proposal[],
-  recorded: readonly RecordedEntry[],
-  cache: RunCache,
-): boolean {
-  return proposals.length === recorded.length &&
-    proposals.every((one, i) => matchesProposal(one, recorded[i], cache));
-}
-
-function matchesMessageSnapshot(message: PeerMessage, { snapshot }: RecordedMessage, cache: RunCache): boolean {
-  return message.type === "InstallSnapshot"
-    ? snapshot !== undefined && matchesSnapshot(message.snapshot, snapshot, cache)
-    : snapshot === undefined;
-}
-
-/** Converts a message to the recorded form, for reports. */
-function describeMessage(message: PeerMessage): unknown {
-  const present = Object.entries(scalarFields(message)).filter(([, value]) => value !== 0 && value !== false && value);
-  const described: { [member: string]: unknown } = Object.fromEntries(present);
-  if ("entries" in message && message.entries.length > 0) described.entries = message.entries.map(describeEntry);
-  if (message.type === "ForwardedReadIndex" || message.type === "ReadIndexResponse") {
-    described.entries = [{ data: toBase64(message.context) }];
-  }
-  if (message.type === "InstallSnapshot") described.snapshot = toRecordedSnapshot(message.snapshot);
-  return described;
+/** Encodes a read position as a heartbeat context. An invalid position yields a string that matches no context. */
+function encodeReadPosition(read: Option<number>): string {
+  if (O.isNone(read)) return "";
+  if (!Number.isSafeInteger(read.value) || read.value < 0) return `position ${read.value}`;
+  const bytes = new DataView(new ArrayBuffer(8));
+  bytes.setBigUint64(0, BigInt(read.value), true);
+  return toBase64(new Uint8Array(bytes.buffer));
 }

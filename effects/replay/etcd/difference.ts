@@ -1,4 +1,6 @@
 // Where the reducer and a recording differ.
+import type { NodeId } from "../../../core/entry.ts";
+import { isEqual } from "../common/difference.ts";
 
 /**
  * A field in which the reducer's result differs from the recording.
@@ -20,9 +22,18 @@ export interface Difference {
 export class Differences {
   readonly list: Difference[] = [];
 
-  /** Records a difference if `got` is not `expected`. */
-  same(field: string, expected: unknown, got: unknown): void {
-    if (expected !== got) this.add(field, expected, got);
+  /** Records a difference unless `got` equals `expected` in every field. Returns whether they are equal. */
+  same(field: string, expected: unknown, got: unknown): boolean {
+    if (isEqual(expected, got)) return true;
+    this.add(field, expected, got);
+    return false;
+  }
+
+  /** Compares one value per node. */
+  sameByNode<A>(field: string, expected: Readonly<Record<string, A>>, got: readonly (readonly [NodeId, A])[]): void {
+    for (const [id, value] of got) this.same(`${field}.${id}`, expected[id], value);
+    const ids = got.map(([id]) => id).sort((a, b) => a - b);
+    this.same(field, Object.keys(expected).map(Number), ids);
   }
 
   add(field: string, expected: unknown, got: unknown, echo = false): void {

@@ -1,6 +1,8 @@
-// Converts and compares recorded entries, snapshots and configurations.
+// Converts entries, snapshots and configurations to and from their recorded form.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import type { Bytes } from "../../../core/entry.ts";
+import type { Ticket } from "../../../core/message.ts";
 import {
   type ConfChange,
   type ConfigurationIds,
@@ -13,9 +15,10 @@ import {
   type Snapshot,
   varintSize,
 } from "../../../core/mod.ts";
-import { equalBytes, toBase64 } from "../../runtime/bytes.ts";
+import type { HardState } from "../../../core/outbox.ts";
+import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
+import type { RecordedHardState } from "./recorded.ts";
 import type { RecordedConfChange, RecordedConfig, RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";
-import type { RunCache } from "./run_cache.ts";
 
 /** Converts a recorded entry. */
 export function toEntry(recorded: RecordedEntry, cache: RunCache): Entry {
@@ -25,24 +28,15 @@ export function toEntry(recorded: RecordedEntry, cache: RunCache): Entry {
 }
 
 export function toEntries(recorded: readonly RecordedEntry[], cache: RunCache): readonly Entry[] {
-  const entries = new Array<Entry>(recorded.length);
-  for (let i = 0; i < entries.length; i++) entries[i] = toEntry(recorded[i], cache);
-  return entries;
+  return recorded.map((entry) => toEntry(entry, cache));
 }
 
 /** Converts recorded proposals, ignoring any term and index. */
 export function toProposals(recorded: readonly RecordedEntry[], cache: RunCache): readonly Proposal[] {
-  const proposals = new Array<Proposal>(recorded.length);
-  for (let i = 0; i < proposals.length; i++) {
-    const { type, data } = recorded[i];
+  return recorded.map(({ data, type }) => {
     const bytes = cache.bytes(data);
-    proposals[i] = {
-      type: entryType(recorded[i]),
-      data: bytes,
-      size: encodedSize({ type, data }, bytes.length),
-    };
-  }
-  return proposals;
+    return { type: entryType({ type }), data: bytes, size: encodedSize({ type, data }, bytes.length) };
+  });
 }
 
 /** An explicit `normal` type maps to `empty`, which differs only in its encoded size. */
@@ -57,30 +51,11 @@ function encodedSize({ type, term, index, data }: RecordedEntry, length: number)
     (index === undefined ? 0 : 1 + varintSize(index)) + (data === undefined ? 0 : 1 + varintSize(length) + length);
 }
 
-/** Whether `entry` equals the recorded one in every field. */
-export function matchesEntry(entry: Entry, recorded: RecordedEntry, cache: RunCache): boolean {
-  return entry.index === (recorded.index ?? 0) && entry.term === (recorded.term ?? 0) &&
-    matchesProposal(entry, recorded, cache);
-}
-
-/** Whether `proposal` equals the recorded one, including its encoded size. */
-export function matchesProposal(proposal: Proposal, recorded: RecordedEntry, cache: RunCache): boolean {
-  const { type, data, size } = proposal;
-  return type === entryType(recorded) && size === encodedSize(recorded, data.length) &&
-    equalBytes(data, cache.bytes(recorded.data));
-}
-
-/** Whether two entries are equal in every field. */
-export function sameEntry(a: Entry, b: Entry): boolean {
-  return a === b ||
-    (a.index === b.index && a.term === b.term && a.type === b.type && a.size === b.size && equalBytes(a.data, b.data));
-}
-
-/** Converts an entry or proposal to the recorded form plus its size, for reports. */
+/** Converts an entry or proposal to the recorded form plus its size. A proposal has no position. */
 export function describeEntry(entry: Entry | Proposal): unknown {
-  const { type, size } = entry;
-  const place = "index" in entry ? { term: entry.term, index: entry.index } : {};
-  return { ...place, type, data: toBase64(entry.data), size };
+  const { data, size, type } = entry;
+  const [index, term] = "index" in entry ? [entry.index, entry.term] : [0, 0];
+  return { term, index, type, data: toBase64(data), size };
 }
 
 /** Converts a recorded snapshot. */
@@ -91,13 +66,6 @@ export function toSnapshot(recorded: RecordedSnapshot, cache: RunCache): Snapsho
 
 /** The zero value for a MsgSnap without a snapshot. */
 export const NO_SNAPSHOT: Snapshot = { index: 0, term: 0, configuration: NO_MEMBERS, data: NO_BYTES };
-
-/** Whether `snapshot` equals the recorded one. */
-export function matchesSnapshot(snapshot: Snapshot, recorded: RecordedSnapshot, cache: RunCache): boolean {
-  return snapshot.index === recorded.index && snapshot.term === recorded.term &&
-    sameConfiguration(snapshot.configuration, recorded.confState) &&
-    equalBytes(snapshot.data, cache.bytes(recorded.data));
-}
 
 /** Converts a snapshot to the recorded form. */
 export function toRecordedSnapshot({ index, term, configuration, data }: Snapshot): RecordedSnapshot {
@@ -111,27 +79,45 @@ export function toRecordedConfig(configuration: ConfigurationIds): RecordedConfi
   return { voters, votersOutgoing, learners, learnersNext, autoLeave };
 }
 
-/** Whether two configurations list the same members in the same order. */
-export function sameConfiguration(a: ConfigurationIds, b: RecordedConfig): boolean {
-  return a === b || (a.autoLeave === b.autoLeave && sameNumbers(a.voters, b.voters) &&
-    sameNumbers(a.votersOutgoing, b.votersOutgoing) && sameNumbers(a.learners, b.learners) &&
-    sameNumbers(a.learnersNext, b.learnersNext));
-}
-
 /** Converts an optional node ID to the recorded form, in which 0 means none. */
 export function toRecordedId(id: Option<NodeId>): number {
   return O.isSome(id) ? id.value : 0;
 }
 
-/** Whether two lists hold the same numbers in the same order. */
-export function sameNumbers(a: readonly number[], b: readonly number[]): boolean {
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
+/** Converts a hard state to the recorded form. */
+export function toRecordedHardState({ term, vote, commit }: HardState): RecordedHardState {
+  return { term, vote: toRecordedId(vote), commit };
 }
 
 /** Converts a recorded configuration change. */
 export function toConfChange(recorded: RecordedConfChange, cache: RunCache): ConfChange {
   const { transition, changes, context } = recorded;
   return { transition, changes, context: cache.bytes(context) };
+}
+
+/** Caches decoded base64, so that equal payloads compare by identity, and allocates tickets. */
+export class RunCache {
+  readonly #bytes = new Map<string, Bytes>();
+  readonly #contexts: string[] = [];
+
+  /** Decodes `base64`. An absent value yields no bytes. */
+  bytes(base64: string | undefined): Bytes {
+    if (base64 === undefined || base64 === "") return NO_BYTES;
+    let bytes = this.#bytes.get(base64);
+    if (bytes === undefined) {
+      bytes = fromBase64(base64);
+      this.#bytes.set(base64, bytes);
+    }
+    return bytes;
+  }
+
+  /** Allocates a ticket for a request with this `context`. */
+  ticket(context: string = ""): Ticket {
+    return this.#contexts.push(context) - 1;
+  }
+
+  /** The context of the request that has `ticket`. */
+  contextOf(ticket: Ticket): string | undefined {
+    return this.#contexts[ticket];
+  }
 }

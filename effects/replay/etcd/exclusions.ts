@@ -2,13 +2,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Node } from "../../../core/mod.ts";
+import { isEqual } from "../common/difference.ts";
 import type { Difference } from "./difference.ts";
 import type { ExpectedState } from "./expected.ts";
-import { sameEntry, toEntry } from "./entries.ts";
+import { type RunCache, toEntry } from "./entries.ts";
 import type { RunKind, TransitionLine } from "./recorded.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import { hasForeignField } from "./foreign_fields.ts";
-import type { RunCache } from "./run_cache.ts";
 
 /**
  * The name of a rule that excludes a transition from the conformance check.
@@ -116,6 +116,6 @@ function isValidApplyReport({ entries = [] }: RecordedMessage, { log, applied }:
     const entry = toEntry(recorded, cache);
     const { index } = entry;
     if (index !== applied + 1 + i || index < log.first || index > log.last.index) return false;
-    return sameEntry(entry, log.at(index));
+    return isEqual(entry, log.at(index));
   });
 }

@@ -1,7 +1,7 @@
 // Tracks a node's recorded state by applying each line's delta, independently of the reducer.
 import type { Entry } from "../../../core/mod.ts";
-import { toEntry } from "./entries.ts";
-import type { RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";
+import { type RunCache, toEntry } from "./entries.ts";
+import type { RecordedSnapshot } from "./recorded_message.ts";
 import type {
   RecordedDelta,
   RecordedFields,
@@ -10,7 +10,6 @@ import type {
   RecordedProgress,
   RecordedState,
 } from "./recorded_state.ts";
-import type { RunCache } from "./run_cache.ts";
 
 /** A mutable recorded log, with converted entries. */
 export interface ExpectedLog {
@@ -69,14 +68,10 @@ function applyLogDelta(log: ExpectedLog, delta: RecordedLogDelta, cache: RunCach
   }
   if (from !== undefined) {
     log.entries.length = Math.min(Math.max(from - log.snapshot.index - 1, 0), log.entries.length);
-    appendRecorded(log.entries, entries ?? [], cache);
+    for (const entry of entries ?? []) log.entries.push(toEntry(entry, cache));
   }
   if (stable !== undefined) log.stable = stable;
   if (pendingSnapshot !== undefined) log.pendingSnapshot = pendingSnapshot;
-}
-
-function appendRecorded(to: Entry[], entries: readonly RecordedEntry[], cache: RunCache): void {
-  for (let i = 0; i < entries.length; i++) to.push(toEntry(entries[i], cache));
 }
 
 function applyProgressDelta(
@@ -88,9 +83,4 @@ function applyProgressDelta(
     if (peer === null) delete progress[id];
     else progress[id] = peer;
   }
-}
-
-/** The index of the last entry, or the snapshot index if the log is empty. */
-export function lastIndex(log: ExpectedLog): number {
-  return log.snapshot.index + log.entries.length;
 }

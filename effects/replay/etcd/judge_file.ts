@@ -6,6 +6,7 @@ import { parseLine } from "./parse_line.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { readLines } from "../../runtime/input/reader.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
+import { RunCache } from "./entries.ts";
 import type { HeaderLine, Line, LoadLine, ReadyLine, TransitionLine } from "./recorded.ts";
 import {
   type Disagreement,
@@ -16,7 +17,6 @@ import {
   type Tally,
   tallyOf,
 } from "./report.ts";
-import { RunCache } from "./run_cache.ts";
 import { type LineResult, type StepFunction, TrackedNode } from "./tracked_node.ts";
 
 /**

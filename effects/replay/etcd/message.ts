@@ -4,10 +4,9 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { HostMessage, Message, Node, NodeId } from "../../../core/mod.ts";
-import { NO_SNAPSHOT, toEntries, toProposals, toSnapshot } from "./entries.ts";
+import { NO_SNAPSHOT, type RunCache, toEntries, toProposals, toSnapshot } from "./entries.ts";
 import { isValidReadContext } from "./foreign_fields.ts";
-import type { RecordedEntry, RecordedMessage } from "./recorded_message.ts";
-import type { RunCache } from "./run_cache.ts";
+import type { RecordedMessage } from "./recorded_message.ts";
 
 /** Marks a message that is addressed to a storage thread and is not a reducer input. */
 export type Unrepresentable = "NoInput";
@@ -18,7 +17,7 @@ export function toMessages(
   node: Pick<Node, "id" | "term" | "role">,
   cache: RunCache,
 ): Either<Unrepresentable, readonly Message[]> {
-  const { type, entries = NO_RECORDED_ENTRIES, term = 0 } = recorded;
+  const { type, entries = [], term = 0 } = recorded;
   switch (type) {
     case "MsgReadIndexResp": // without exactly one entry to identify the read, only the term has an effect
       if (entries.length !== 1) return term > node.term ? E.right([termOnlyMessage(node.id, term)]) : NO_INPUTS;
@@ -53,11 +52,9 @@ export function isHostMessage(message: Message): message is HostMessage {
   return !("from" in message);
 }
 
-export const NO_RECORDED_ENTRIES: readonly RecordedEntry[] = [];
-
 /** Converts one message for node `id`, without applying the term rules. */
 export function toMessage(recorded: RecordedMessage, id: NodeId, cache: RunCache): Message {
-  const { index = 0, logTerm = 0, commit = 0, reject = false, entries = NO_RECORDED_ENTRIES, context } = recorded;
+  const { index = 0, logTerm = 0, commit = 0, reject = false, entries = [], context } = recorded;
   const from = typeof recorded.from === "number" ? recorded.from : 0;
   const to = typeof recorded.to === "number" ? recorded.to : 0;
   const term = recorded.term ?? 0;

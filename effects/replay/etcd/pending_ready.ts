@@ -10,11 +10,11 @@ import {
   type Persist,
   type Snapshot,
 } from "../../../core/mod.ts";
+import { isEqual } from "../common/difference.ts";
 import type { Differences } from "./difference.ts";
-import { describeEntry, matchesSnapshot, sameEntry, sameNumbers, toRecordedId, toRecordedSnapshot } from "./entries.ts";
-import type { ReadyLine, RecordedBookkeeping, RecordedHardState, RecordedRawNode } from "./recorded.ts";
+import { describeEntry, toRecordedHardState, toRecordedId, toRecordedSnapshot } from "./entries.ts";
+import type { ReadyLine, RecordedBookkeeping, RecordedRawNode } from "./recorded.ts";
 import type { RecordedLogDelta } from "./recorded_state.ts";
-import type { RunCache } from "./run_cache.ts";
 
 /** The mutable sum of a node's effects since the last `Ready`. */
 export class PendingReady {
@@ -64,12 +64,7 @@ export class PendingReady {
 
   /** Accounts for a direct change to the node's state, which must be persisted too. */
   poked(before: Node, after: Node, log: RecordedLogDelta = {}): void {
-    if (
-      before.term !== after.term || before.commit !== after.commit ||
-      toRecordedId(before.vote) !== toRecordedId(after.vote)
-    ) {
-      this.hardState = hardStateOf(after);
-    }
+    if (!isEqual(hardStateOf(before), hardStateOf(after))) this.hardState = hardStateOf(after);
     const { first, last } = after.log;
     if (log.from !== undefined) this.#write(after.log.slice(Math.max(log.from, first), last.index));
     if (log.pendingSnapshot !== undefined) this.snapshot = O.toUndefined(after.pendingSnapshot);
@@ -141,7 +136,7 @@ export class PendingReady {
       if (entry.index !== ++this.through) {
         this.problem ??= `an Apply has index ${entry.index}, expected ${this.through}`;
         this.through = entry.index;
-      } else if (!log.knows(entry.index) || !sameEntry(entry, log.at(entry.index))) {
+      } else if (!log.knows(entry.index) || !isEqual(entry, log.at(entry.index))) {
         this.problem ??= `the entry applied at index ${entry.index} differs from the log`;
       }
     }
@@ -167,11 +162,6 @@ function hardStateOf({ term, vote, commit }: Node): HardState {
   return { term, vote, commit };
 }
 
-/** Converts a hard state to the recorded form. */
-function toRecordedHardState({ term, vote, commit }: HardState): RecordedHardState {
-  return { term, vote: toRecordedId(vote), commit };
-}
-
 // ---- Compare ready ----
 // Compares a recorded `Ready` with the effects accumulated since the previous one. Messages are skipped, because each
 // transition has already compared them.
@@ -182,21 +172,15 @@ export function compareReady(
   node: Node,
   pendingReady: PendingReady,
   rawNode: RecordedRawNode | undefined,
-  cache: RunCache,
   found: Differences,
 ): void {
   if (!pendingReady.complete) pendingReady.rebase(node, book);
   if (pendingReady.problem !== undefined) found.add("effects", "consecutive effects", pendingReady.problem);
   compareEntries(ready.entries, node, pendingReady, found);
-  compareHardStates("ready.hardState", ready.hardState, pendingReady.changedHardState, found);
-  const state: HardState = { term: node.term, vote: node.vote, commit: node.commit };
-  if (pendingReady.changedHardState === undefined) compareHardStates("book.hardState", book.hardState, state, found);
-  const { snapshot } = pendingReady;
-  if (ready.snapshot === undefined || snapshot === undefined) {
-    found.same("ready.snapshot", ready.snapshot, snapshot === undefined ? undefined : toRecordedSnapshot(snapshot));
-  } else if (!matchesSnapshot(snapshot, ready.snapshot, cache)) {
-    found.add("ready.snapshot", ready.snapshot, toRecordedSnapshot(snapshot));
-  }
+  const { changedHardState, snapshot } = pendingReady;
+  found.same("ready.hardState", ready.hardState, changedHardState && toRecordedHardState(changedHardState));
+  if (changedHardState === undefined) found.same("book.hardState", book.hardState, toRecordedHardState(node));
+  found.same("ready.snapshot", ready.snapshot, snapshot && toRecordedSnapshot(snapshot));
   // etcd's MustSync ignores snapshots, unlike `Persist.sync`.
   found.same("ready.mustSync", ready.mustSync, pendingReady.voted || pendingReady.entries.length > 0);
   compareSoftState(ready.softState, book.softState, node, found);
@@ -211,24 +195,11 @@ function compareEntries(
   found: Differences,
 ): void {
   const range = entries.length === 0 ? [] : [entries[0].index, entries[entries.length - 1].index];
-  if (!sameNumbers(range, expected ?? [])) return found.add("ready.entries", expected, range);
+  if (!found.same("ready.entries", expected ?? [], range)) return;
   for (const entry of entries) {
-    if (!log.knows(entry.index) || !sameEntry(entry, log.at(entry.index))) {
+    if (!log.knows(entry.index) || !isEqual(entry, log.at(entry.index))) {
       return found.add(`ready.entries: index ${entry.index}`, describeEntry(log.at(entry.index)), describeEntry(entry));
     }
-  }
-}
-
-function compareHardStates(
-  field: string,
-  expected: RecordedHardState | undefined,
-  state: HardState | undefined,
-  found: Differences,
-): void {
-  const got = state === undefined ? undefined : toRecordedHardState(state);
-  if (expected === undefined || got === undefined) return found.same(field, expected, got);
-  if (expected.term !== got.term || expected.vote !== got.vote || expected.commit !== got.commit) {
-    found.add(field, expected, got);
   }
 }
 
@@ -238,11 +209,8 @@ function compareSoftState(
   node: Node,
   found: Differences,
 ): void {
-  const lead = O.isSome(node.lead) ? node.lead.value : 0;
-  const changed = before.lead !== lead || before.role !== node.role;
-  if (expected === undefined ? changed : expected.lead !== lead || expected.role !== node.role || !changed) {
-    found.add("ready.softState", expected, changed ? { lead, role: node.role } : undefined);
-  }
+  const state = { lead: toRecordedId(node.lead), role: node.role };
+  found.same("ready.softState", expected, isEqual(before, state) ? undefined : state);
 }
 
 /**

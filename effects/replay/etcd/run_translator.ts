@@ -9,9 +9,9 @@ import { Disagreement, type Place, type PlacedRecord, RecordingError } from "../
 import { type Input, type Run, runOf } from "../recording/run.ts";
 import { recordsOf } from "../recording/write_run.ts";
 import { findRefusal } from "./compare_outbox.ts";
+import { RunCache } from "./entries.ts";
 import type { HeaderLine, Line, LoadLine, PokeLine, TransitionLine } from "./recorded.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
-import { RunCache } from "./run_cache.ts";
 import { type LineResult, TrackedNode } from "./tracked_node.ts";
 
 /** The recording of one node in a run. */

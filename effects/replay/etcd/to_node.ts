@@ -2,12 +2,12 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { idOrNone } from "../../../core/entry.ts";
 import {
   addInflight,
   type Common,
   type Configuration,
   configuration,
-  type Follower,
   type Inflights,
   type Leader,
   Log,
@@ -19,20 +19,20 @@ import {
   type ReadRequest,
   type Votes,
 } from "../../../core/mod.ts";
-import { sameConfiguration, toSnapshot } from "./entries.ts";
+import { type RunCache, toRecordedConfig, toSnapshot } from "./entries.ts";
 import type { ExpectedLog, ExpectedState } from "./expected.ts";
 import { toMessage } from "./message.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedOptions, RecordedProgress } from "./recorded_state.ts";
 import { NO_FACTS } from "../../../core/facts.ts";
 import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
-import type { RunCache } from "./run_cache.ts";
+import { isEqual } from "../common/difference.ts";
 
 /** Builds the node for a recorded state, or explains why the reducer's types cannot represent it. */
 export function toNode(expected: ExpectedState, cache: RunCache): Either<string, Node> {
   const { id, role, config, isLearner, progress, log } = expected;
   const members = configuration(config);
-  if (!sameConfiguration(members, config)) return E.left("the lists of config are not in ascending order");
+  if (!isEqual(toRecordedConfig(members), config)) return E.left("the lists of config are not in ascending order");
   if (isLearner !== config.learners.includes(id)) return E.left("isLearner does not follow from config");
   const mismatch = progressMismatch(progress, members);
   if (mismatch !== undefined) return E.left(mismatch);
@@ -46,8 +46,8 @@ export function toNode(expected: ExpectedState, cache: RunCache): Either<string,
     configuration: members,
     snapshot: expected.snapshot === null ? O.none : O.some(toSnapshot(expected.snapshot, cache)),
     term: expected.term,
-    vote: toId(expected.vote),
-    lead: toId(expected.lead),
+    vote: idOrNone(expected.vote),
+    lead: idOrNone(expected.lead),
     log: Log.of(log.snapshot, log.entries),
     stable: log.stable,
     pendingSnapshot: log.pendingSnapshot === null ? O.none : O.some(toSnapshot(log.pendingSnapshot, cache)),
@@ -60,17 +60,13 @@ export function toNode(expected: ExpectedState, cache: RunCache): Either<string,
   };
   switch (role) {
     case "follower":
-      return E.right(follower(common));
+      return E.right({ ...common, role, own: null });
     case "preCandidate":
     case "candidate":
       return E.right({ ...common, role, own: toVotes(expected.votes) });
     case "leader":
       return toLeader(common, expected, cache);
   }
-}
-
-function follower(common: Common): Follower {
-  return { ...common, role: "follower", own: null };
 }
 
 function toLeader(common: Common, expected: ExpectedState, cache: RunCache): Either<string, Leader> {
@@ -101,10 +97,6 @@ function toLeader(common: Common, expected: ExpectedState, cache: RunCache): Eit
       progress,
     },
   });
-}
-
-function toId(id: NodeId): O.Option<NodeId> {
-  return id === 0 ? O.none : O.some(id);
 }
 
 function toVotes(votes: { readonly [id: string]: boolean }): Votes {

@@ -12,17 +12,15 @@ import {
   type Step,
   step as coreStep,
 } from "../../../core/mod.ts";
-import { compareConfState, compareOutbox, comparePanic, findRefusal } from "./compare_outbox.ts";
+import { compareOutbox, comparePanic, findRefusal } from "./compare_outbox.ts";
 import { compareInit, compareNode } from "./compare_node.ts";
 import { compareReady, PendingReady } from "./pending_ready.ts";
 import { Differences } from "./difference.ts";
-import { toConfChange } from "./entries.ts";
+import { type RunCache, toConfChange } from "./entries.ts";
 import { findExclusion, type Rule, RULES } from "./exclusions.ts";
 import { applyDelta, type ExpectedState, initialExpectedState } from "./expected.ts";
 import { toMessages, type Unrepresentable } from "./message.ts";
 import type { LoadLine, PokeLine, ReadyLine, RecordedRawNode, RunKind, TransitionLine } from "./recorded.ts";
-import type { RecordedDelta } from "./recorded_state.ts";
-import type { RunCache } from "./run_cache.ts";
 import { toNode } from "./to_node.ts";
 
 /** The outcome of checking one line. */
@@ -43,7 +41,7 @@ export class TrackedNode {
   /** The effects of the last transition. Empty if it ran no step. */
   outbox: Outbox = NO_EFFECTS;
   /** The inputs of the last transition. Empty if they cannot be represented. */
-  input: readonly Message[] = NO_INPUTS;
+  input: readonly Message[] = [];
   /** The number of entries that the last transition committed, according to the recording. */
   committed = 0;
   readonly #kind: RunKind;
@@ -63,7 +61,7 @@ export class TrackedNode {
     this.#step = step;
     this.#rawNode = rawNode;
     this.#expected = initialExpectedState(load, cache);
-    const node = this.#current();
+    const node = this.node;
     if (E.isRight(node)) this.#pendingReady = new PendingReady(node.right, init !== undefined);
     if (init === undefined) return;
     const found = new Differences();
@@ -77,7 +75,7 @@ export class TrackedNode {
     const before = this.#node;
     applyDelta(this.#expected, poke, this.#cache);
     this.#node = undefined;
-    const after = this.#current();
+    const after = this.node;
     if (before === undefined || E.isLeft(before) || E.isLeft(after)) return this.#discardPending();
     this.#pendingReady?.poked(before.right, after.right, poke.log);
   }
@@ -85,9 +83,9 @@ export class TrackedNode {
   /** Checks one transition. */
   transition(line: TransitionLine): LineResult {
     this.outbox = NO_EFFECTS;
-    this.input = NO_INPUTS;
+    this.input = [];
     this.committed = 0;
-    const before = this.#current();
+    const before = this.node;
     if (E.isLeft(before)) return this.#skip(line, `state before: ${before.left}`, O.some(RULES.StateSetByHand));
     const input = this.#input(line, before.right);
     if (E.isLeft(input)) return this.#skip(line, `input: ${input.left}`, O.some(RULES.ForeignMember));
@@ -99,20 +97,16 @@ export class TrackedNode {
 
   /** Checks one `Ready`. */
   ready(line: ReadyLine): LineResult {
-    const node = this.#current();
+    const node = this.node;
     if (E.isLeft(node)) return this.#excluded(`state: ${node.left}`, O.some(RULES.StateSetByHand));
     const found = new Differences();
     this.#pendingReady ??= new PendingReady(node.right, false);
-    compareReady(line, node.right, this.#pendingReady, this.#rawNode, this.#cache, found);
+    compareReady(line, node.right, this.#pendingReady, this.#rawNode, found);
     return found.none ? AGREE : { type: "disagree", differences: found.list };
   }
 
   /** The reducer state that equals the recorded state, or the reason why it cannot be represented. */
   get node(): Either<string, Node> {
-    return this.#current();
-  }
-
-  #current(): Either<string, Node> {
     return this.#node ??= toNode(this.#expected, this.#cache);
   }
 
@@ -123,7 +117,7 @@ export class TrackedNode {
   }
 
   #compare(line: TransitionLine, before: Node, input: readonly Message[]): LineResult {
-    const { panic, set = NO_CHANGE, drew = NO_TIMEOUTS } = line;
+    const { panic, set = {}, drew = [] } = line;
     const cache = this.#cache;
     const found = new Differences();
     let after = before;
@@ -139,14 +133,13 @@ export class TrackedNode {
       this.#pendingReady = undefined;
       return this.#verdict(line, before, found);
     }
-    if (line.set !== undefined) applyDelta(this.#expected, set, cache);
+    applyDelta(this.#expected, set, cache);
     this.committed = this.#expected.commit - before.commit;
     const refused = findRefusal(this.outbox);
     if (refused !== undefined) {
       found.add("panic", "none", refused);
     } else if (threw === undefined) {
       compareOutbox(line, input, after, this.outbox, cache, found);
-      compareConfState(line, after, found);
       compareNode({ before, after, expected: this.#expected, set, drew, cache }, found);
     }
     if (!found.none) {
@@ -213,11 +206,5 @@ function stepAll(before: Node, input: readonly Message[], step: StepFunction): S
 }
 
 const AGREE: LineResult = { type: "agree" };
-
-const NO_CHANGE: RecordedDelta = {};
-
-const NO_INPUTS: readonly Message[] = [];
-
-const NO_TIMEOUTS: readonly number[] = [];
 
 const TICK: Either<Unrepresentable, readonly Message[]> = E.right([{ type: "Tick", random: 0 }]);
