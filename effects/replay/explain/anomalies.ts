@@ -12,7 +12,7 @@ import {
 } from "../common/describe.ts";
 import { pushTo } from "../common/push_to.ts";
 import { MARKS, type Timeline, type TimelineStep } from "../timeline/timeline.ts";
-import { collectElections } from "./elections.ts";
+import { collectElections } from "../timeline/index/elections.ts";
 import { describeAbsence } from "./run_end.ts";
 import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
 import { formatStepTime } from "./format_time.ts";

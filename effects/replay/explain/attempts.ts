@@ -8,7 +8,7 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { describeObjection, describeRejection, position } from "../common/describe.ts";
 import { kvRequestIn } from "./kv_data.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
-import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
+import { proposalAt, type ProposalHistory, type ProposalOutcome } from "../timeline/index/requests.ts";
 import { capital, listInWords } from "../../runtime/words.ts";
 
 /** The other attempts of a request. */

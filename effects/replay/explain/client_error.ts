@@ -6,7 +6,7 @@ import { many } from "../common/describe.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { explainIndex, knowsIndex } from "./entry.ts";
-import { indexHistory } from "./entry_history.ts";
+import { indexHistory } from "../timeline/index/entry_history.ts";
 import { formatExtent, type TimeRange, timeRangeOf } from "./format_time.ts";
 import { explainKey, SLOW_WRITE_MS, writeOutcome } from "./key.ts";
 import { findKeyWrites, type KeyWrite } from "./key_writes.ts";

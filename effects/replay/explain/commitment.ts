@@ -4,7 +4,7 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeConfiguration, many } from "../common/describe.ts";
-import type { EntryCopy, EntryHistory, IndexHistory } from "./entry_history.ts";
+import type { EntryCopy, EntryHistory, IndexHistory } from "../timeline/index/entry_history.ts";
 import { voteResult } from "../../../core/quorum.ts";
 import { unrecordedMembers } from "./unrecorded.ts";
 import type { Narrator } from "../common/sentence.ts";

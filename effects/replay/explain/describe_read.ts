@@ -3,7 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeRejection, many } from "../common/describe.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
-import { readAt, type ReadHistory, type ReadOutcome, type SentHeartbeat } from "./read.ts";
+import { readAt, type ReadHistory, type ReadOutcome, type SentHeartbeat } from "../timeline/index/reads.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
 import { describeRoute, HOST_NOT_NOTIFIED, narrateLost, narrateSubmitter } from "./describe_route.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";

@@ -14,7 +14,7 @@ import { whyNotAppended } from "./attempts.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
 import { decodeKvEntry, describeKvCommand, quoted } from "./kv_data.ts";
 import { keyInterpretations, keyText } from "./parse_key.ts";
-import { isProposal, proposalAt } from "./proposal.ts";
+import { isProposal, proposalAt } from "../timeline/index/requests.ts";
 
 const UTF_8 = new TextEncoder();
 const LATIN_1 = new TextDecoder("latin1");

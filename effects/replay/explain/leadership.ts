@@ -17,7 +17,7 @@ import {
   type Elections,
   type Leadership,
   type VoteRound,
-} from "./elections.ts";
+} from "../timeline/index/elections.ts";
 import { describeAbsence, describeRunEnd, hasStopped } from "./run_end.ts";
 import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
 import { formatStartTime, formatStepDistance, formatStepTime } from "./format_time.ts";

@@ -4,7 +4,7 @@ import { listInWords } from "../../runtime/words.ts";
 import { many, position, WHY_IGNORED } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNoneReceived } from "./describe_delivery.ts";
-import type { EntryCopy, EntryHistory, EntryMessage } from "./entry_history.ts";
+import type { EntryCopy, EntryHistory, EntryMessage } from "../timeline/index/entry_history.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
 
 export function narrateReplication(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {

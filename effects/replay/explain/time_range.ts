@@ -12,7 +12,7 @@ import { describeRejection, many } from "../common/describe.ts";
 import { pushTo } from "../common/push_to.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { collectElections, type Leadership } from "./elections.ts";
+import { collectElections, type Leadership } from "../timeline/index/elections.ts";
 import { findingsInRanges } from "./findings_in_range.ts";
 import { formatTime, type TimeRange, timeRangeOf } from "./format_time.ts";
 import { SLOW_WRITE_MS, writeOutcome } from "./key.ts";

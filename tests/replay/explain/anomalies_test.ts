@@ -1,7 +1,7 @@
 /** Anomalies other than elections: overwritten entries and lost messages. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import type { Entry } from "../../../core/mod.ts";
-import { indexHistory } from "../../../effects/replay/explain/entry_history.ts";
+import { indexHistory } from "../../../effects/replay/timeline/index/entry_history.ts";
 import { findOverwrittenEntries } from "../../../effects/replay/explain/anomalies.ts";
 import { explainLeadership, explainOddities, linesOfSentences, position } from "../../../effects/replay/mod.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";

@@ -1,16 +1,16 @@
 // Extracts campaigns, votes and leaders from the role changes in a timeline.
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/entry.ts";
-import type { PeerMessage, RequestPreVote, RequestVote } from "../../../core/message.ts";
-import type { RoleChanged, RoleChangeReason } from "../../../core/outbox.ts";
-import { type WhyNoVote, whyNoVote } from "../../../core/vote.ts";
-import { groupBy } from "../../runtime/group_by.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { countUpTo } from "../common/binary_search.ts";
-import { describeNoVote, position, whyVoteIgnored } from "../common/describe.ts";
-import { type Delivery, type Fate, MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
-import { hasStopped } from "./run_end.ts";
-import { unrecordedMembers } from "./unrecorded.ts";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { PeerMessage, RequestPreVote, RequestVote } from "../../../../core/message.ts";
+import type { RoleChanged, RoleChangeReason } from "../../../../core/outbox.ts";
+import { type WhyNoVote, whyNoVote } from "../../../../core/vote.ts";
+import { groupBy } from "../../../runtime/group_by.ts";
+import { MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
+import { countUpTo } from "../../common/binary_search.ts";
+import { describeNoVote, position, whyVoteIgnored } from "../../common/describe.ts";
+import { type Delivery, type Fate, MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
+import { hasStopped } from "../../explain/run_end.ts";
+import { unrecordedMembers } from "../../explain/unrecorded.ts";
 
 /** One voter's response to a vote request. */
 export interface VoteResponse {

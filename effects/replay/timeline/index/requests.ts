@@ -1,10 +1,10 @@
 // Traces a proposal from its submission through forwarding to its log position or rejection.
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId, Proposal } from "../../../core/entry.ts";
-import type { ForwardedPropose, Message, Propose, Ticket } from "../../../core/message.ts";
-import type { RefusedReason, RejectReason } from "../../../core/outbox.ts";
-import type { Timeline } from "../timeline/timeline.ts";
-import { firstStepOf, type Hop, submitterOf, traceRoutes } from "./route.ts";
+import type { NodeId, Proposal } from "../../../../core/entry.ts";
+import type { ForwardedPropose, Message, Propose, Ticket } from "../../../../core/message.ts";
+import type { RefusedReason, RejectReason } from "../../../../core/outbox.ts";
+import type { Timeline } from "../timeline.ts";
+import { firstStepOf, type Hop, submitterOf, traceRoutes } from "../../explain/route.ts";
 
 /** The history of one proposal. */
 export interface ProposalHistory {

@@ -1,13 +1,13 @@
 // Traces a ReadIndex request: its forwarding, the heartbeat round that confirms leadership, and the resulting read
 // index.
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/entry.ts";
-import type { ForwardedReadIndex, Message, ReadIndex, Ticket } from "../../../core/message.ts";
-import type { Node, ReadRequest } from "../../../core/node.ts";
-import type { Effect, RejectReason } from "../../../core/outbox.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
-import type { Delivery, Timeline } from "../timeline/timeline.ts";
-import { firstStepOf, type Hop, submitterOf, traceRoutes } from "./route.ts";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { ForwardedReadIndex, Message, ReadIndex, Ticket } from "../../../../core/message.ts";
+import type { Node, ReadRequest } from "../../../../core/node.ts";
+import type { Effect, RejectReason } from "../../../../core/outbox.ts";
+import { equalBytes } from "../../../runtime/bytes.ts";
+import type { Delivery, Timeline } from "../timeline.ts";
+import { firstStepOf, type Hop, submitterOf, traceRoutes } from "../../explain/route.ts";
 
 /** The history of one read. */
 export interface ReadHistory {

@@ -1,9 +1,9 @@
 // Collects the steps that wrote, sent, acknowledged, committed and applied the entries at one index.
 import * as O from "fp-ts/lib/Option.js";
-import type { Entry, NodeId } from "../../../core/entry.ts";
-import type { Message } from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
-import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
+import type { Entry, NodeId } from "../../../../core/entry.ts";
+import type { Message } from "../../../../core/message.ts";
+import type { Node } from "../../../../core/node.ts";
+import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline.ts";
 
 /** A message that carries or acknowledges the entry. */
 export interface EntryMessage {
