@@ -11,13 +11,13 @@ import { activeTerms, explainLeadership, explainTerm } from "../../replay/explai
 import { explainFindings } from "../../replay/explain/findings.ts";
 import { explainOddities } from "../../replay/explain/anomalies.ts";
 import type { Sentence } from "../../replay/common/sentence.ts";
-import { explainStep } from "../../replay/explain/step.ts";
+import { explainStep, explainTicket, stepsWithTicket } from "../../replay/explain/step.ts";
 import { explainRange } from "../../replay/explain/time_range.ts";
-import { explainTicket, stepsWithTicket } from "../../replay/explain/ticket.ts";
 import { many } from "../../replay/common/describe.ts";
 import { describeReport, type LogReport as SafetyReport } from "../../replay/message_log/report.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { formatExtent, type TimeRange, timeRangeOf } from "../../replay/explain/format_time.ts";
+import { findNodeStep } from "../../replay/timeline/index/runs.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
@@ -226,10 +226,8 @@ function resolveNodeStep(timeline: Timeline, node: number, step: number): Either
   if (runs.length === 0) {
     return notFound(`--step: there is no node ${node}; these are recordings of ${nodesInWords(timeline.nodes)}.`);
   }
-  for (const { run } of runs.toReversed()) {
-    const found = timeline.find(node, run, step);
-    if (found !== null) return E.right(found);
-  }
+  const found = findNodeStep(timeline, node, step);
+  if (found !== null) return E.right(found);
   const known = runs.map(({ before, run, first, last }) => {
     const count = first === 0 ? 0 : timeline.step(last).step - before;
     return `${before + 1} to ${before + count} in run ${run} of node ${node}`;

@@ -4,6 +4,8 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { isFromPeer, isSelfAddressed } from "../common/message_origin.ts";
 import { pushTo } from "../common/push_to.ts";
+import { laterRun, latestRun } from "../timeline/index/runs.ts";
+import { stepsWhere } from "../timeline/index/steps.ts";
 import type { Timeline, TimelineRun, TimelineStep } from "../timeline/timeline.ts";
 import type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions } from "./forked.ts";
 import { ForkedNode, messageKey, type SentMessage } from "./forked_node.ts";
@@ -172,14 +174,8 @@ export class ForkSimulation {
 
   /** Whether a node was down just before a recorded step. */
   #isDown(node: NodeId, number: number): boolean {
-    for (const [first, run] of this.#starts) {
-      if (run.node !== node || first < number) continue;
-      const earlier = this.#timeline.runs.findLast((other) =>
-        other.node === node && other.last < first && other.first > 0
-      );
-      return earlier !== undefined && earlier.last < number;
-    }
-    return false;
+    const run = latestRun(this.#timeline, node, number - 1);
+    return run !== undefined && run.last < number && laterRun(this.#timeline, run) !== undefined;
   }
 }
 
@@ -254,16 +250,14 @@ class RecordedNetwork {
 
   /** The disk completions recorded after step `besides` for writes that the node issued up to step `last`. */
   unreported(node: NodeId, last: number, besides: number): readonly Message[] {
-    const messages: Message[] = [];
-    const position = this.#timeline.nodes.indexOf(node);
-    const { cause, node: nodes } = this.#timeline.columns;
-    const run = this.#timeline.runs.findLast((one) => one.node === node && one.first > 0 && one.first <= besides);
-    for (let number = besides + 1; number <= (run?.last ?? 0); number++) {
-      if (nodes[number - 1] !== position || cause[number - 1] === 0 || cause[number - 1] > last) continue;
-      const { message } = this.#timeline.step(number);
-      if (isSelfAddressed(message)) messages.push(message);
-    }
-    return messages;
+    const timeline = this.#timeline;
+    const steps = stepsWhere(timeline, {
+      node,
+      first: besides + 1,
+      last: latestRun(timeline, node, besides)?.last ?? 0,
+    });
+    return [...steps].map((number) => timeline.step(number))
+      .flatMap(({ cause, message }) => cause !== null && cause <= last && isSelfAddressed(message) ? [message] : []);
   }
 
   #take({ deliveries, node, number }: TimelineStep): void {

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { clueIn } from "../../runtime/findings/clue.ts";
 import { durationInWords } from "../../runtime/findings/describe_finding.ts";
 import { many } from "../common/describe.ts";
-import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import type { Timeline } from "../timeline/timeline.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { explainIndex, knowsIndex } from "./entry.ts";
 import { indexHistory } from "../timeline/index/entry_history.ts";
@@ -12,7 +12,8 @@ import { explainKey, SLOW_WRITE_MS, writeOutcome } from "./key.ts";
 import { findKeyWrites, type KeyWrite } from "./key_writes.ts";
 import { matchingRanges, type ParsedTime, parseTimes } from "./parse_time.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
-import { describeStep } from "./step.ts";
+import { rejectionsIn } from "../timeline/index/steps.ts";
+import { listSteps } from "./step.ts";
 import { explainRange } from "./time_range.ts";
 
 /** The tolerated clock skew between clients and nodes. */
@@ -98,21 +99,10 @@ function writesAt(timeline: Timeline, index: number, options: DescribeOptions): 
 
 /** Lists the requests that were rejected for `reason`. */
 function rejectionsFor(timeline: Timeline, reason: string): readonly Sentence[] {
-  const narrator = new Narrator();
-  const { marks } = timeline.columns;
-  const steps: number[] = [];
-  for (let i = 0; i < timeline.length; i++) {
-    if ((marks[i] & MARKS.rejected) === 0) continue;
-    const { outbox } = timeline.step(i + 1);
-    if (outbox.some((effect) => effect.type === "Rejected" && effect.reason === reason)) steps.push(i + 1);
-  }
-  if (steps.length === 0) return [];
-  narrator.say(0, `${many(steps.length, "request was", "requests were")} rejected for this reason:`);
-  for (const step of steps.slice(0, MAX_LISTED)) narrator.say(1, describeStep(timeline, step), [step]);
-  if (steps.length > MAX_LISTED) {
-    narrator.say(1, `And ${steps.length - MAX_LISTED} more, up to step ${steps[steps.length - 1]}.`);
-  }
-  return narrator.sentences;
+  const [, steps] = [...rejectionsIn(timeline)].find(([name]) => name === reason) ?? [];
+  if (steps === undefined) return [];
+  const title = `${many(steps.length, "request was", "requests were")} rejected for this reason:`;
+  return listSteps(timeline, title, steps, MAX_LISTED);
 }
 
 const MAX_LISTED = 10;

@@ -6,9 +6,9 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { describeConfiguration, many } from "../common/describe.ts";
 import type { EntryCopy, EntryHistory, IndexHistory } from "../timeline/index/entry_history.ts";
 import { voteResult } from "../../../core/quorum.ts";
-import { unrecordedMembers } from "./unrecorded.ts";
 import type { Narrator } from "../common/sentence.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
+import { unrecordedMembers } from "../timeline/index/runs.ts";
 import { formatStepTime } from "./format_time.ts";
 
 export function narrateCommit(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {

@@ -1,20 +1,16 @@
-// Describes why a message was not received.
+// Describes the route of a request, and why a message or a node was missing.
 import type { NodeId } from "../../../core/entry.ts";
-import { WHY_IGNORED } from "../common/describe.ts";
-import type { Delivery, Fate, Timeline } from "../timeline/timeline.ts";
-import { describeAbsence } from "./run_end.ts";
-
-/** The receiver of a message and its delivery outcome. */
-export interface DeliveryOutcome {
-  readonly to: NodeId;
-  /** The sending step. */
-  readonly sent: number;
-  readonly fate: Fate;
-  readonly ignored?: Delivery["ignored"];
-}
+import { many, WHY_IGNORED } from "../common/describe.ts";
+import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
+import type { Narrator } from "../common/sentence.ts";
+import { capital } from "../../runtime/words.ts";
+import { beginsEmpty } from "../timeline/clusters.ts";
+import type { Submission } from "../timeline/index/requests.ts";
+import { laterRun, latestRun } from "../timeline/index/runs.ts";
+import type { SentDelivery } from "../timeline/index/steps.ts";
 
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
-export function whyNotReceived(timeline: Timeline, { fate, ignored, sent, to }: DeliveryOutcome): string {
+export function whyNotReceived(timeline: Timeline, { fate, ignored, sent, to }: SentDelivery): string {
   if (ignored !== undefined) {
     return `node ${to} ignored it in step ${ignored.step}, because ${WHY_IGNORED[ignored.reason]}`;
   }
@@ -26,10 +22,71 @@ export function whyNotReceived(timeline: Timeline, { fate, ignored, sent, to }: 
 }
 
 /** Why several messages to one node have no recorded receipt. Claims a loss only if every outcome is known. */
-export function whyNoneReceived(timeline: Timeline, sent: readonly DeliveryOutcome[]): string {
+export function whyNoneReceived(timeline: Timeline, sent: readonly SentDelivery[]): string {
   const notLost = sent.find(({ fate }) => fate === "unknown") ?? sent.findLast(({ ignored }) => ignored !== undefined);
   if (notLost !== undefined) return whyNotReceived(timeline, notLost);
   const lost = sent.find(({ fate }) => fate === "lost");
   const known = lost ?? sent[0];
   return sent.length > 1 && lost !== undefined ? "none of the messages arrived" : whyNotReceived(timeline, known);
+}
+
+/** Raft does not report the failure of a forwarded request to the node that forwarded it. */
+export const HOST_NOT_NOTIFIED = "Its host is not notified and waits until it times out.";
+
+/** `node 3 forwarded it to node 2, which forwarded it in step 40 to leader 1`. `last` labels the final receiver. */
+export function describeRoute(hops: readonly SentDelivery[], last: "leader" | "node" = "leader"): string {
+  return hops.map(({ from, sent, to }, i) => {
+    const whom = `${i === hops.length - 1 ? last : "node"} ${to}`;
+    return i === 0 ? `node ${from} forwarded it to ${whom}` : `which forwarded it in step ${sent} to ${whom}`;
+  }).join(", ");
+}
+
+/** Reports where the request in step `number` originated, if that was another recorded step. */
+export function narrateSubmitter(
+  { asked, node, ticket }: Submission,
+  number: number,
+  narrator: Narrator,
+): void {
+  if (asked === null || asked === number) return;
+  narrator.say(1, `The host of node ${node} submitted the request in step ${asked}, with ticket ${ticket}.`, [asked]);
+}
+
+/** Reports that the last hop of a route has no recorded receipt. */
+export function narrateLost(
+  timeline: Timeline,
+  hops: readonly SentDelivery[],
+  lost: SentDelivery,
+  narrator: Narrator,
+): void {
+  const sent = hops.length === 1 ? ` in step ${lost.sent}` : "";
+  const way = capital(describeRoute(hops, "node"));
+  const result = lost.fate === "unknown" ? "The outcome is unknown." : HOST_NOT_NOTIFIED;
+  narrator.say(1, `${way}${sent}, but ${whyNotReceived(timeline, lost)}. ${result}`, [lost.sent]);
+}
+
+/**
+ * Why `node` took no message that was sent in `step`, as a predicate. A node without data records nothing while it waits
+ * in discovery, so only a node that comes back with its data is known to have been down.
+ */
+export function describeAbsence({ runs }: Pick<Timeline, "runs">, node: NodeId, step: number): string {
+  const next = laterRun({ runs }, { node, last: step });
+  if (next !== undefined && !beginsEmpty(next)) return "was down";
+  return latestRun({ runs }, node, step) === undefined ? "had not joined yet" : "had stopped";
+}
+
+/**
+ * Describes how a run ended: `crashed after step 54; it restarted in step 90`. Without a later run, a crash cannot be
+ * distinguished from the end of the recording.
+ */
+export function describeRunEnd(
+  { runs }: Pick<Timeline, "runs">,
+  { end, last, leftOut, node, why }: TimelineRun,
+  at = "",
+): string {
+  if (end === "gap") return `has a recording gap${at}, where its recorder left out ${many(leftOut, "step")}`;
+  const next = laterRun({ runs }, { last, node });
+  const again = next === undefined ? "" : `; it restarted in step ${next.first}`;
+  if (why !== undefined) return `stopped with an error${at} (${why.replace(/\.$/, "")})${again}`;
+  if (end === "closed") return `shut down gracefully${at}${again}`;
+  return next === undefined ? `stopped abruptly${at}: it crashed, or its recording ends` : `crashed${at}${again}`;
 }

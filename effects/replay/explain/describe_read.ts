@@ -2,11 +2,18 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeRejection, many } from "../common/describe.ts";
-import { whyNotReceived } from "./describe_delivery.ts";
-import { readAt, type ReadHistory, type ReadOutcome, type SentHeartbeat } from "../timeline/index/reads.ts";
+import {
+  describeRoute,
+  HOST_NOT_NOTIFIED,
+  narrateLost,
+  narrateSubmitter,
+  whyNotReceived,
+} from "./describe_delivery.ts";
+import { readAt, type ReadHistory, type ReadOutcome } from "../timeline/index/reads.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
-import { describeRoute, HOST_NOT_NOTIFIED, narrateLost, narrateSubmitter } from "./describe_route.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
+import { findLaterStep } from "../timeline/index/runs.ts";
+import type { SentDelivery } from "../timeline/index/steps.ts";
 import { formatStepTime } from "./format_time.ts";
 
 /** Reports the origin of the read in step `number`. Does nothing for other steps. */
@@ -95,7 +102,7 @@ function narrateHeartbeatRound(
 }
 
 /** Explains why the leader got no heartbeat response from node `id`. */
-function narrateMissingResponse(id: NodeId, heartbeats: readonly SentHeartbeat[], narrator: Narrator): void {
+function narrateMissingResponse(id: NodeId, heartbeats: readonly SentDelivery[], narrator: Narrator): void {
   const mine = heartbeats.filter(({ to }) => to === id);
   const steps = mine.map(({ sent }) => sent);
   const arrived = mine.find(({ received }) => received !== null);
@@ -128,13 +135,13 @@ function narrateAnswered(
   if (back.fate === "unknown") {
     return narrator.say(
       1,
-      `Whether the answer arrived is unknown: ${whyNotReceived(timeline, { ...back, sent: step })}.`,
+      `Whether the answer arrived is unknown: ${whyNotReceived(timeline, back)}.`,
     );
   }
   if (back.received === null) {
     return narrator.say(
       1,
-      `Node ${asker} got no answer: ${whyNotReceived(timeline, { ...back, sent: step })}. ${HOST_NOT_NOTIFIED}`,
+      `Node ${asker} got no answer: ${whyNotReceived(timeline, back)}. ${HOST_NOT_NOTIFIED}`,
     );
   }
   const ready = timeline.step(back.received).outbox.some(({ type }) => type === "ForwardedReadReady");
@@ -169,13 +176,9 @@ function narrateServed(
   if (timeline.after(from).applied >= index) {
     return narrator.say(1, `${whose} immediately: index ${index} was already applied.`, [from]);
   }
-  const { run } = timeline.step(from);
-  const position = timeline.nodes.indexOf(node);
-  for (let number = from + 1; number <= timeline.length; number++) {
-    if (timeline.columns.node[number - 1] !== position) continue;
-    if (timeline.step(number).run !== run) break;
-    if (timeline.after(number).applied < index) continue;
-    return narrator.say(1, `${whose} in step ${number}, when index ${index} was reported as applied.`, [number]);
+  const step = findLaterStep(timeline, from, (step) => timeline.after(step).applied >= index);
+  if (step !== null) {
+    return narrator.say(1, `${whose} in step ${step}, when index ${index} was reported as applied.`, [step]);
   }
   narrator.say(1, `The host of node ${node} could not answer the read: the node has not applied index ${index}.`);
 }

@@ -4,11 +4,12 @@ import * as O from "fp-ts/lib/Option.js";
 import { campaign } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { describeObjection, many, WHY_IGNORED } from "../common/describe.ts";
 import type { Delivery, Timeline } from "../timeline/timeline.ts";
-import { describeAbsence, describeRunEnd } from "./run_end.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
+import { latestRun } from "../timeline/index/runs.ts";
+import { findStep, nodeAt, stepsWhere, timeAt } from "../timeline/index/steps.ts";
+import { describeAbsence, describeRunEnd } from "./describe_delivery.ts";
 import { formatStepDistance } from "./format_time.ts";
 
 export function narrateElectionTimeout(timeline: Timeline, node: NodeId, step: number, narrator: Narrator): void {
@@ -61,11 +62,8 @@ export function whyNoCampaign(node: Node): string | null {
 
 /** The node's state before its last tick before `step`. */
 function previousTick(timeline: Timeline, step: number): Node | null {
-  const { message, node } = timeline.columns;
-  for (let i = step - 2; i >= 0; i--) {
-    if (node[i] === node[step - 1] && message[i] === MESSAGE_TYPES.code("Tick")) return timeline.before(i + 1);
-  }
-  return null;
+  const tick = findStep(timeline, { node: nodeAt(timeline, step), types: ["Tick"], last: step - 1, backwards: true });
+  return tick === null ? null : timeline.before(tick);
 }
 
 /** A range of steps in which a follower received nothing from its leader. */
@@ -82,9 +80,7 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
   const down: number[] = [];
   const ignored: NonNullable<Delivery["ignored"]>[] = [];
   let taken = 0;
-  const position = timeline.nodes.indexOf(leader);
-  for (let number = Math.max(1, from); number < to; number++) {
-    if (timeline.columns.node[number - 1] !== position) continue;
+  for (const number of stepsWhere(timeline, { node: leader, first: from, last: to - 1 })) {
     taken++;
     for (const delivery of timeline.step(number).deliveries) {
       if (delivery.to !== node || delivery.message.type === "Persisted") continue;
@@ -94,8 +90,7 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
       else if (delivery.received !== null && delivery.received > to) late.push(number);
     }
   }
-  const runs = timeline.runs.filter((run) => run.node === leader && run.first > 0 && run.first <= to);
-  const last = runs[runs.length - 1];
+  const last = latestRun(timeline, leader, to);
   const ended = last !== undefined && last.last < to && last.end !== "gap" ? last : null;
   if (lost.length > 0) {
     narrator.say(
@@ -131,7 +126,7 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
   if (ended !== null) {
     const how = describeRunEnd(timeline, ended, ` after step ${ended.last}`);
     narrator.say(2, `Leader ${leader} ${how}.`, [ended.last]);
-  } else if (!hasTimestamps(timeline, from, to)) {
+  } else if (!(timeAt(timeline, Math.max(from, 1)) < timeAt(timeline, to))) {
     return; // without timestamps, the steps of two nodes cannot be aligned
   } else if (taken === 0) {
     narrator.say(2, `Leader ${leader} took no steps meanwhile: its process or clock stalled.`);
@@ -140,25 +135,11 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
   }
 }
 
-function hasTimestamps(timeline: Timeline, from: number, to: number): boolean {
-  const [a, b] = [timeline.step(Math.max(from, 1)).at, timeline.step(to).at];
-  return a !== null && b !== null && a < b;
-}
-
 /** The last step before `before` in which `node` received a message that only a leader sends. */
 export function lastLeaderContact(timeline: Timeline, node: NodeId, leader: NodeId, before: number): number | null {
-  const position = timeline.nodes.indexOf(node);
-  const { message, node: nodes } = timeline.columns;
-  for (let number = before - 1; number > 0; number--) {
-    if (nodes[number - 1] !== position || !LEADER_MESSAGE_TYPES.has(message[number - 1])) continue;
-    const step = timeline.step(number);
-    if ("from" in step.message && step.message.from === leader) return number;
-  }
-  return null;
+  const types = ["Append", "Heartbeat", "InstallSnapshot"] as const;
+  return findStep(timeline, { node, types, last: before - 1, backwards: true }, (step) => {
+    const { message } = timeline.step(step);
+    return "from" in message && message.from === leader;
+  });
 }
-
-const LEADER_MESSAGE_TYPES: ReadonlySet<number> = new Set([
-  MESSAGE_TYPES.code("Append"),
-  MESSAGE_TYPES.code("Heartbeat"),
-  MESSAGE_TYPES.code("InstallSnapshot"),
-]);

@@ -3,14 +3,15 @@ import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { describeRejection, position } from "../common/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
-import { narrateAttempts, otherAttempts } from "./attempts.ts";
+import { narrateAttempts } from "./attempts.ts";
 import { narrateApplied, narrateCommit } from "./commitment.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { describeRoute } from "./describe_route.ts";
 import { type EntryCopy, type EntryHistory, type IndexHistory, indexHistory } from "../timeline/index/entry_history.ts";
 import { proposalAt, type ProposalHistory, type ProposalOutcome } from "../timeline/index/requests.ts";
 import { narrateReplication } from "./replication.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
+import { isOver, lastRunPart } from "../timeline/index/runs.ts";
+import { describeRoute } from "./describe_delivery.ts";
 import { formatStepTime } from "./format_time.ts";
 
 /** Explains every entry that any node held at `index`: its origin, replication, commit and application. */
@@ -137,7 +138,7 @@ function narrateOrigin(
   }
   narrateReplaced(timeline, origin, entry, narrator, options);
   narrateDuplicates(origin, entry, narrator);
-  narrateAttempts(otherAttempts(timeline, entry, { first: proposal.first, own: entry }), narrator);
+  narrateAttempts(timeline, entry, { first: proposal.first, own: entry }, narrator);
   return origin;
 }
 
@@ -182,7 +183,7 @@ function narrateDuplicates({ end, proposal: { ends } }: EntryOrigin, { index }: 
 /** Reports whether the client of `proposal`, which was appended as `entry`, could get a reply. */
 function narrateClientReply(
   timeline: Timeline,
-  { proposal, end }: { readonly proposal: ProposalHistory; readonly end: ProposalOutcome },
+  { proposal, end }: EntryOrigin,
   { all, entry }: { readonly all: IndexHistory; readonly entry: EntryHistory },
   narrator: Narrator,
 ): void {
@@ -215,9 +216,9 @@ function narrateClientReply(
       [covered.step],
     );
   }
-  const stopped = endOfRun(timeline, node, run);
-  if (stopped !== null) {
-    return narrator.say(1, `${whose} stopped after step ${stopped}, before it could answer its client.`, [stopped]);
+  const part = lastRunPart(timeline, asked);
+  if (isOver(timeline, part)) {
+    return narrator.say(1, `${whose} stopped after step ${part.last}, before it could answer its client.`, [part.last]);
   }
   narrator.say(
     1,
@@ -254,13 +255,4 @@ function appliedInstead(
     if (step !== null) return { what: position(other.entry), step };
   }
   return null;
-}
-
-/** The last step of a run that is known to have ended; null if the node may still be running. */
-function endOfRun({ runs }: Timeline, node: NodeId, run: number): number | null {
-  const mine = runs.filter((one) => one.node === node && one.first > 0);
-  const last = mine.findLast((one) => one.run === run);
-  if (last === undefined) return null;
-  const isOver = last.end === "closed" || mine.some((one) => one.run !== run && one.first > last.last);
-  return isOver ? last.last : null;
 }

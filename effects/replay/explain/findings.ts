@@ -5,8 +5,10 @@ import { Narrator, type Sentence } from "../common/sentence.ts";
 import { many } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { findingsOf, nextStepsOf } from "../findings/findings_of.ts";
-import { hasTicks, lastStepUpTo } from "../findings/recorded_cluster.ts";
 import { nodesInWords } from "../../runtime/words.ts";
+import { hasTicks, lastStepUpTo } from "../timeline/index/steps.ts";
+import type { TimeRange } from "./format_time.ts";
+import { overlap } from "./parse_time.ts";
 
 const MAX_FINDINGS = 5;
 
@@ -60,4 +62,12 @@ function describeScope(timeline: Timeline): string {
     nodesInWords(nodes)
   }. Nearly full disks and requests that never reached the Raft log appear only in the nodes' logs (--logs)`;
   return missing.length === 0 ? found : `${found}. There is no recording of ${nodesInWords(missing)}`;
+}
+
+/** The findings that overlap with any of `ranges`. */
+export function findingsInRanges(timeline: Timeline, ranges: readonly TimeRange[]): readonly Finding[] {
+  if (ranges.length === 0) return [];
+  return findingsOf(timeline).filter(({ from, to }) =>
+    ranges.some((range) => overlap({ from, to: to ?? Infinity }, range))
+  );
 }

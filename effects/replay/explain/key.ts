@@ -1,13 +1,13 @@
 // Explains the outcome of the writes to a key.
-import type { EntryId } from "../../../core/entry.ts";
 import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
 import { many, position } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
 import { explainIndex } from "./entry.ts";
 import type { KeyWrite, KeyWrites } from "./key_writes.ts";
-import { findingsInRanges } from "./findings_in_range.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
+import { commitAt } from "../timeline/index/commits.ts";
+import { findingsInRanges } from "./findings.ts";
 import { formatTime, type TimeRange, timeRangeOf } from "./format_time.ts";
 
 const MAX_LISTED = 20;
@@ -77,44 +77,18 @@ export function writeOutcome(timeline: Timeline, { at, id, step, failure }: Omit
   if (id === null) {
     return never(failure === null ? "The outcome of the write is not recorded." : `The write failed: ${failure}.`);
   }
-  const committed = committedEntryAt(timeline, id);
+  const committed = commitAt(timeline, id.index);
   if (committed === null) return never("The write is not committed in these recordings.");
   if (committed.term === null) {
     return { text: "Its index was compacted, so the outcome is unknown.", step: null, took: null };
   }
+  const decided = committed.isRecorded ? committed.step : null;
   if (committed.term !== id.term) {
     const other = position({ index: id.index, term: committed.term });
-    return never(`The write was discarded: entry ${other} was committed at its index instead.`, committed.step);
+    return never(`The write was discarded: entry ${other} was committed at its index instead.`, decided);
   }
-  const end = committed.step === null || step === null ? null : timeline.step(committed.step).at;
+  const end = decided === null || step === null ? null : timeline.step(decided).at;
   const took = end === null || at === null ? null : Math.max(0, end - at);
   const after = took === null ? "" : ` after ${durationInWords(took)}`;
-  return { text: `It ${committed.step === null ? "is" : "was"} committed${after}.`, step: committed.step, took };
-}
-
-/** The entry that was committed at an index. */
-interface CommittedEntry {
-  /** Null if the entry was already compacted. */
-  readonly term: number | null;
-  /** The first step in which a node knew of the commit; null if that precedes the recordings. */
-  readonly step: number | null;
-}
-
-/** Which entry was committed at an index; null if none was. */
-function committedEntryAt(timeline: Timeline, { index }: EntryId): CommittedEntry | null {
-  let covered = false;
-  for (const { commit, log } of timeline.state(0).values()) {
-    if (commit < index) continue;
-    if (log.first <= index) return { term: log.at(index).term, step: null };
-    covered = true;
-  }
-  const { commit, node } = timeline.columns;
-  const compacted = new Set<number>();
-  for (let i = 0; i < timeline.length; i++) {
-    if (commit[i] < index || compacted.has(node[i])) continue;
-    const { log } = timeline.after(i + 1);
-    if (log.first <= index) return { term: log.at(index).term, step: i + 1 };
-    compacted.add(node[i]);
-  }
-  return covered || compacted.size > 0 ? { term: null, step: null } : null;
+  return { text: `It ${decided === null ? "is" : "was"} committed${after}.`, step: decided, took };
 }

@@ -1,20 +1,18 @@
 // Finds the proposals that write a key.
 import * as O from "fp-ts/lib/Option.js";
-import type { Bytes, EntryId, Proposal } from "../../../core/entry.ts";
+import type { Bytes, EntryId } from "../../../core/entry.ts";
 import { COMMANDS_WITHOUT_SCRIPTS } from "../../kv/commands/without_scripts.ts";
 import { CommandTable, fitsArity, keysIn } from "../../kv/engine/command_table.ts";
 import { asLatin1 } from "../../kv/engine/words.ts";
 import type { KvCommand } from "../../kv/machine/command.ts";
 import { isQuery } from "../../kv/machine/transaction_codec.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { LeftOut } from "../recording/payload.ts";
-import { position } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotAppended } from "./attempts.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
 import { decodeKvEntry, describeKvCommand, quoted } from "./kv_data.ts";
-import { keyInterpretations, keyText } from "./parse_key.ts";
-import { isProposal, proposalAt } from "../timeline/index/requests.ts";
+import { splitInline } from "../../kv/redis/inline.ts";
+import { findWrites } from "../timeline/index/requests.ts";
 
 const UTF_8 = new TextEncoder();
 const LATIN_1 = new TextDecoder("latin1");
@@ -73,64 +71,38 @@ export function findKeyWrites(
 ): KeyWrites {
   const texts = typeof typed === "string" ? [typed] : typed;
   const mentionIn = keyMatcher(texts, options);
-  const found: { readonly mention: KeyMatch; readonly write: KeyWrite }[] = [];
-  const known = new Set<string>();
   let leftOut = 0;
-  for (const one of allProposedEntries(timeline)) {
-    const { data, type } = one.entry;
-    if (type !== "normal" || data.length === 0) continue;
-    if (data instanceof LeftOut) {
-      leftOut++;
-      continue;
-    }
-    const mention = mentionIn(data);
-    if (mention === null) continue;
-    for (const write of proposalPositions(timeline, one, mention.what)) {
-      const place = write.id === null ? null : position(write.id);
-      if (place !== null && known.has(place)) continue;
-      if (place !== null) known.add(place);
-      found.push({ mention, write });
-    }
-  }
-  const likeliest = Math.min(...found.map(({ mention }) => mention.reading));
-  const named = found.find(({ mention }) => mention.reading === likeliest && likeliest < Infinity);
-  const meant = named === undefined
-    ? []
-    : found.filter(({ mention: { reading } }) => [likeliest, Infinity].includes(reading));
-  const writes = meant.map(({ write }) => write).sort((a, b) =>
-    (b.step ?? 0) - (a.step ?? 0) || (b.id?.index ?? 0) - (a.id?.index ?? 0)
-  );
-  return { key: named?.mention.key ?? quoted(UTF_8.encode(texts[0] ?? "")), writes, leftOut };
+  const found = findWrites(timeline, ({ data, type }) => {
+    if (type !== "normal" || data.length === 0) return null;
+    if (!(data instanceof LeftOut)) return mentionIn(data);
+    leftOut++;
+    return null;
+  });
+  const likeliest = found.reduce((min, { match }) => Math.min(min, match.reading), Infinity);
+  const named = found.find(({ match }) => match.reading === likeliest && likeliest < Infinity);
+  const meant = named === undefined ? [] : found.filter(({ match }) => [likeliest, Infinity].includes(match.reading));
+  const writes = meant.map(({ id, match: { what }, outcome, step }): KeyWrite => {
+    const failure = id === null && outcome !== null ? whyNotAppended(outcome) : null;
+    return { what, id, step, at: step === null ? null : timeline.step(step).at, failure };
+  }).sort((a, b) => (b.step ?? 0) - (a.step ?? 0) || (b.id?.index ?? 0) - (a.id?.index ?? 0));
+  return { key: named?.match.key ?? quoted(UTF_8.encode(texts[0] ?? "")), writes, leftOut };
 }
 
 /** Returns up to `limit` recorded keys that resemble `typed`. */
 export function similarKeys(timeline: Timeline, typed: string, limit: number): readonly string[] {
   const wanted = keyInterpretations(typed).map((key) => key.toLowerCase());
+  const isSimilar = (key: Bytes): boolean => {
+    const text = keyText(key).toLowerCase();
+    return wanted.some((one) => text.includes(one) || (one.includes(text) && text.length > one.length / 2));
+  };
   const similar = new Set<string>();
-  for (const { entry: { data, type } } of allProposedEntries(timeline)) {
-    const command = type !== "normal" || data instanceof LeftOut ? null : decodeKvEntry(data);
-    for (const key of command === null ? [] : keysChangedBy(command)) {
-      const text = keyText(key).toLowerCase();
-      const isSimilar = (one: string): boolean =>
-        text.includes(one) || (one.includes(text) && text.length > one.length / 2);
-      if (wanted.some(isSimilar)) similar.add(quoted(key));
-      if (similar.size >= limit) return [...similar];
-    }
-  }
-  return [...similar];
-}
-
-/** The log positions of a proposal, or the reason why it was not appended. */
-function proposalPositions(timeline: Timeline, { id, nth, step }: ProposedEntry, what: string): readonly KeyWrite[] {
-  const at = step === null ? null : timeline.step(step).at;
-  const proposal = step === null || id !== null ? null : proposalAt(timeline, step);
-  if (proposal === null) return [{ what, id, step, at, failure: null }];
-  return proposal.ends.map((end): KeyWrite => {
-    const { appended } = end;
-    return appended === null
-      ? { what, id: null, step, at, failure: whyNotAppended(end) }
-      : { what, id: { index: appended.first + nth, term: appended.term }, step, at, failure: null };
+  // Only the keys matter, so no write is traced.
+  findWrites(timeline, ({ data, type }) => {
+    const command = type !== "normal" || data instanceof LeftOut || similar.size >= limit ? null : decodeKvEntry(data);
+    for (const key of command === null ? [] : keysChangedBy(command)) if (isSimilar(key)) similar.add(quoted(key));
+    return null;
   });
+  return [...similar].slice(0, limit);
 }
 
 /** Returns a matcher that finds the keys in RaftKV commands, in `describe` output, or in text payloads. */
@@ -262,39 +234,47 @@ function mayWrite(request: readonly Bytes[], meant: (key: Bytes) => boolean): bo
   return /^flush(db|all)$/.test(spec.name) || keysIn(spec, request).some((key) => meant(key));
 }
 
-// ---- Proposed entries ----
-// Enumerates all proposals in a timeline, including entries whose proposal was not recorded.
-
-/** A proposal or an existing log entry. */
-interface ProposedEntry {
-  readonly entry: Proposal;
-  /** The log position; null for a proposal, which must be traced to find it. */
-  readonly id: EntryId | null;
-  /** The step that received the entry; null if a run started with it in the log. */
-  readonly step: number | null;
-  /** The zero-based position within the proposal's batch. */
-  readonly nth: number;
+/** The possible interpretations of `typed` as Latin-1 strings, likeliest first. */
+export function keyInterpretations(typed: string): readonly string[] {
+  const trimmed = typed.trim();
+  const inner = /^(["'`“„«‘‚])(.*)["'`”“»’‘]$/su.exec(trimmed)?.[2];
+  const readings = [
+    typed,
+    parseQuoted(trimmed),
+    ...(inner === undefined ? [] : [parseQuoted(`"${inner}"`), inner]),
+    trimmed,
+  ];
+  readings.push(...[typed, trimmed].flatMap((text) => [text.normalize("NFC"), text.normalize("NFD"), urlDecode(text)]));
+  readings.push(parseQuoted(`"${trimmed}"`));
+  return [...new Set(readings.flatMap((key) => key === null || key.length === 0 ? [] : [toLatin1(key)]))];
 }
 
-const PROPOSE = MESSAGE_TYPES.code("Propose");
-const FORWARDED = MESSAGE_TYPES.code("ForwardedPropose");
-const APPEND = MESSAGE_TYPES.code("Append");
+/** Converts a key to a Latin-1 string, for comparison and lookup. */
+export function keyText(key: Bytes): string {
+  return asLatin1(key);
+}
 
-/** Yields proposals in step order, then the initial logs. An entry that several logs hold is yielded once per log. */
-function* allProposedEntries(timeline: Timeline): Generator<ProposedEntry> {
-  const { cause, message: types } = timeline.columns;
-  for (let number = 1; number <= timeline.length; number++) {
-    const type = types[number - 1];
-    // Skip messages from recorded nodes: their entries were already seen on the sender.
-    if (type !== PROPOSE && (cause[number - 1] !== 0 || (type !== FORWARDED && type !== APPEND))) continue;
-    const { message } = timeline.step(number);
-    if (message.type === "Append") {
-      for (const entry of message.entries) yield { entry, id: entry, step: number, nth: 0 };
-    } else if (isProposal(message)) {
-      for (const [nth, entry] of message.entries.entries()) yield { entry, id: null, step: number, nth };
-    }
-  }
-  for (const { state: { log } } of timeline.runs) {
-    for (const entry of log.slice(log.first, log.last.index)) yield { entry, id: entry, step: null, nth: 0 };
+function toLatin1(key: string | Bytes): string {
+  return keyText(typeof key === "string" ? UTF_8.encode(key) : key);
+}
+
+/**
+ * Parses one quoted word as `redis-cli` does. Also accepts `\u{…}`, which `explain` prints for invisible characters.
+ */
+function parseQuoted(text: string): Bytes | null {
+  if (!text.startsWith('"')) return null;
+  const line = text.replaceAll(/\\u\{([0-9a-f]{1,6})\}/gi, (escape, code) => {
+    const point = parseInt(code, 16);
+    return point > 0x10ffff ? escape : String.fromCodePoint(point);
+  });
+  const words = splitInline(UTF_8.encode(line));
+  return O.isSome(words) && words.value.length === 1 ? words.value[0] : null;
+}
+
+function urlDecode(text: string): string | null {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return null;
   }
 }

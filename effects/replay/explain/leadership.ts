@@ -3,37 +3,29 @@ import { isFit } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { RoleChangeReason } from "../../../core/outbox.ts";
 import { groupBy } from "../../runtime/group_by.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
-import { purposeOfTimeoutNow } from "../findings/recorded_cluster.ts";
 import { describeReason, many, WHY_IGNORED } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { whyNotReceived } from "./describe_delivery.ts";
+import { describeAbsence, describeRunEnd, whyNotReceived } from "./describe_delivery.ts";
 import { isTimerExpired, narrateElectionTimeout, whyNoCampaign } from "./election_timeout.ts";
-import {
-  type Campaign,
-  type CampaignOutcome,
-  collectElections,
-  type Elections,
-  type Leadership,
-  type VoteRound,
-} from "../timeline/index/elections.ts";
-import { describeAbsence, describeRunEnd, hasStopped } from "./run_end.ts";
+import { type Campaign, type CampaignOutcome, campaignsOf, type VoteRound } from "../timeline/index/elections.ts";
 import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
+import { type Leadership, leadersOf, takeoverRequestAt } from "../timeline/index/leaders.ts";
+import { hasStopped } from "../timeline/index/runs.ts";
+import { neverArrived } from "../timeline/index/steps.ts";
 import { formatStartTime, formatStepDistance, formatStepTime } from "./format_time.ts";
 
 /**
  * Explains every term that had a campaign or a leader. Only the last `limit` are explained in full; the default is all.
  */
 export function explainLeadership(timeline: Timeline, limit = Infinity): readonly Sentence[] {
-  const elections = collectElections(timeline);
   const narrator = new Narrator();
-  summarize(timeline, elections, narrator);
-  const groups = groupTerms(elections);
+  summarize(timeline, narrator);
+  const groups = groupTerms(timeline);
   const first = Math.max(0, groups.length - limit);
   if (first > 0) {
     const terms = groups.slice(0, first).flat();
-    const leaders = leadersOf(elections).filter(({ term }) => terms.includes(term)).map(({ node }) => node);
+    const leaders = knownLeaders(timeline).filter(({ term }) => terms.includes(term)).map(({ node }) => node);
     narrator.say(
       0,
       `${many(terms.length, "earlier term")}, ${terms[0]} to ${terms[terms.length - 1]}, led by ${
@@ -42,18 +34,19 @@ export function explainLeadership(timeline: Timeline, limit = Infinity): readonl
     );
   }
   for (const terms of groups.slice(first)) {
-    if (terms.length === 1) narrateTerm(timeline, elections, terms[0], narrator, limit < Infinity);
-    else narrateLeaderlessTerms(timeline, elections, terms, narrator);
+    if (terms.length === 1) narrateTerm(timeline, terms[0], narrator, limit < Infinity);
+    else narrateLeaderlessTerms(timeline, terms, narrator);
   }
   return narrator.sentences;
 }
 
 /** Groups consecutive leaderless terms. Each term with a leader is a group of its own. */
-function groupTerms(elections: Elections): readonly (readonly number[])[] {
+function groupTerms(timeline: Timeline): readonly (readonly number[])[] {
   const groups: number[][] = [];
+  const ledTerms = new Set(knownLeaders(timeline).map(({ term }) => term));
   let failed: number[] = [];
-  for (const term of termsOf(elections)) {
-    const led = leadersOf(elections).some((leadership) => leadership.term === term);
+  for (const term of activeTerms(timeline)) {
+    const led = ledTerms.has(term);
     if (led || failed.length === 0) groups.push(failed = [term]);
     else failed.push(term);
     if (led) failed = [];
@@ -63,12 +56,12 @@ function groupTerms(elections: Elections): readonly (readonly number[])[] {
 
 function narrateLeaderlessTerms(
   timeline: Timeline,
-  { campaigns, isComplete }: Elections,
   terms: readonly number[],
   narrator: Narrator,
 ): void {
   const [first, last] = [terms[0], terms[terms.length - 1]];
-  const failed = campaigns.filter(({ term }) => terms.includes(term));
+  const { isComplete } = leadersOf(timeline);
+  const failed = campaignsOf(timeline).filter(({ term }) => terms.includes(term));
   const steps = failed.map(({ step }) => step);
   const [from, to] = [Math.min(...steps), Math.max(...steps)];
   narrator.say(0, `Terms ${first} to ${last}`);
@@ -82,12 +75,12 @@ function narrateLeaderlessTerms(
   );
   const answers = failed.flatMap((campaign) => [campaign, ...campaign.repeats]).flatMap((round) => round.answers);
   const refused = answers.filter(({ granted }) => granted === false).length;
-  const unasked = answers.filter(({ asked, ignored, known }) => known && asked === null && ignored === undefined);
+  const unasked = answers.map(({ request }) => request).filter(neverArrived);
   const down = unasked.filter(({ fate }) => fate === "down").length;
   const whileDown = down === 0 ? "" : `${down} arrived while the voter was absent, `;
-  const ignored = answers.filter(({ ignored }) => ignored !== undefined).length;
+  const ignored = answers.filter(({ request }) => request.ignored !== undefined).length;
   const whileIgnored = ignored === 0 ? "" : `${ignored} arrived and ${ignored === 1 ? "was" : "were"} ignored, `;
-  const unheard = answers.filter(({ isResponseLost }) => isResponseLost).length;
+  const unheard = answers.filter(({ response }) => neverArrived(response)).length;
   narrator.say(
     1,
     `Of ${many(answers.length, "vote request")}, ${
@@ -99,35 +92,32 @@ function narrateLeaderlessTerms(
 
 /** The terms with a campaign or a leader, in order. */
 export function activeTerms(timeline: Timeline): readonly number[] {
-  return termsOf(collectElections(timeline));
+  const terms = [...campaignsOf(timeline), ...knownLeaders(timeline)].map(({ term }) => term);
+  return [...new Set(terms)].sort((a, b) => a - b);
 }
 
 /** Explains the campaigns, votes and leader of one term. */
 export function explainTerm(timeline: Timeline, term: number): readonly Sentence[] {
-  const elections = collectElections(timeline);
   const narrator = new Narrator();
-  if (termsOf(elections).includes(term)) narrateTerm(timeline, elections, term, narrator);
+  if (activeTerms(timeline).includes(term)) narrateTerm(timeline, term, narrator);
   else {
-    const terms = termsOf(elections);
+    const terms = activeTerms(timeline);
     const known = terms.length === 0 ? "no term" : `terms ${listInWords(terms)}`;
     narrator.say(0, `No node campaigned for or led term ${term} in these recordings. They contain ${known}.`);
   }
   return narrator.sentences;
 }
 
-function leadersOf({ inferred, leaderships }: Elections): readonly Pick<Leadership, "node" | "term">[] {
+function knownLeaders(timeline: Timeline): readonly Pick<Leadership, "node" | "term">[] {
+  const { inferred, leaderships } = leadersOf(timeline);
   return [...leaderships, ...inferred];
-}
-
-function termsOf({ campaigns, inferred, leaderships }: Elections): readonly number[] {
-  return [...new Set([...campaigns, ...leaderships, ...inferred].map(({ term }) => term))].sort((a, b) => a - b);
 }
 
 function summarize(
   timeline: Timeline,
-  { campaigns, inferred, isComplete, leaderships }: Elections,
   narrator: Narrator,
 ): void {
+  const [{ inferred, isComplete, leaderships }, campaigns] = [leadersOf(timeline), campaignsOf(timeline)];
   const unrecorded = inferred.filter(({ step }) => step !== null).length;
   const changes = leaderships.filter(({ from }) => from !== null).length + unrecorded;
   narrator.say(
@@ -162,18 +152,18 @@ function narrateHeldBack(timeline: Timeline, narrator: Narrator): void {
 
 function narrateTerm(
   timeline: Timeline,
-  elections: Elections,
   term: number,
   narrator: Narrator,
   isShort = false,
 ): void {
-  const campaigns = elections.campaigns.filter((campaign) => campaign.term === term);
+  const leaders = leadersOf(timeline);
+  const campaigns = campaignsOf(timeline).filter((campaign) => campaign.term === term);
   const listed = isShort && campaigns.length > MAX_CAMPAIGNS
     ? campaigns.filter(({ end }) => end.how === "won")
     : campaigns;
-  const leaderships = elections.leaderships.filter((leadership) => leadership.term === term);
+  const leaderships = leaders.leaderships.filter((leadership) => leadership.term === term);
   // A pre-candidate does not enter the term that it asks for, so possibly no node did.
-  const entered = leaderships.length > 0 || elections.entered.has(term) || !elections.isComplete;
+  const entered = leaderships.length > 0 || timeline.columns.term.includes(term) || !leaders.isComplete;
   narrator.say(0, entered ? `Term ${term}` : `Term ${term}, which no node entered`);
   const left = campaigns.length - listed.length;
   if (left > 0) narrator.say(1, `${many(left, "campaign")} failed (use --term ${term} for details).`);
@@ -184,11 +174,11 @@ function narrateTerm(
     })),
     ...leaderships.map((leadership) => ({
       step: leadership.from ?? 0,
-      narrate: () => narrateLeadership(timeline, elections, leadership, narrator),
+      narrate: () => narrateLeadership(timeline, leadership, narrator),
     })),
   ].sort((a, b) => a.step - b.step);
   for (const { narrate } of events) narrate();
-  const inferred = elections.inferred.find((leader) => leader.term === term);
+  const inferred = leaders.inferred.find((leader) => leader.term === term);
   if (inferred !== undefined) {
     const { follower, node, step } = inferred;
     const since = step === null ? "the start of its recording" : `step ${step}${formatStepTime(timeline, step)}`;
@@ -198,7 +188,7 @@ function narrateTerm(
       [step],
     );
   } else if (leaderships.length === 0 && campaigns.some(({ preVote }) => !preVote)) {
-    narrator.say(1, elections.isComplete ? `No node led term ${term}.` : `No leader of term ${term} is known.`);
+    narrator.say(1, leaders.isComplete ? `No node led term ${term}.` : `No leader of term ${term} is known.`);
   }
 }
 
@@ -233,15 +223,10 @@ function describeTimeoutNow(
   step: number,
   reason: Extract<RoleChangeReason, { by: NodeId }>,
 ): string {
-  const { message, node } = timeline.columns;
-  const isRequest = (type: number, i: number): boolean => type === TIMEOUT_NOW && node[i] === node[step - 1];
-  const received = message.subarray(0, step).findLastIndex(isRequest) + 1;
-  const purpose = received === 0 ? null : purposeOfTimeoutNow(timeline, received);
+  const purpose = takeoverRequestAt(timeline, step)?.purpose;
   if (purpose === "transfer") return `leader ${reason.by} transfers leadership to it`;
   return purpose === "nomination" ? `leader ${reason.by} lost its quorum and nominated it` : describeReason(reason);
 }
-
-const TIMEOUT_NOW = MESSAGE_TYPES.code("TimeoutNow");
 
 /** If a pre-vote's result changed more often than this, the overview shows only the first and the latest results. */
 const MAX_RESULTS = 4;
@@ -269,10 +254,11 @@ function narrateRounds(timeline: Timeline, campaign: Campaign, narrator: Narrato
 
 /** Equal for rounds in which every voter answered alike. */
 function resultOf({ answers }: VoteRound): string {
-  return JSON.stringify(answers.map((answer) => {
-    const { fate, granted, heard, ignored, responseIgnored, voter, whyType } = answer;
-    return [voter, fate, granted, heard === null, whyType, ignored?.reason, responseIgnored?.reason];
-  }));
+  return JSON.stringify(
+    answers.map((
+      { granted, heard, request: { fate, ignored, to }, response, whyType },
+    ) => [to, fate, granted, heard === null, whyType, ignored?.reason, response?.ignored?.reason]),
+  );
 }
 
 /** Whether the campaign was started by a follower, rather than retried by a candidate. */
@@ -289,7 +275,7 @@ function narrateVotes(
   const heard = answers.filter(({ granted, heard }) => granted === true && heard !== null);
   if (heard.length > 0) {
     const steps = heard.flatMap(({ heard }) => heard === null ? [] : [heard]);
-    const voters = heard.map(({ voter }) => voter);
+    const voters = heard.map(({ request }) => request.to);
     narrator.say(
       2,
       `${capital(nodesInWords(voters))} ${votes[voters.length === 1 ? 0 : 1]} for it (received in ${
@@ -299,15 +285,16 @@ function narrateVotes(
     );
   }
   narrateUnreachedVoters(timeline, { answers, step }, narrator);
-  for (const { asked, granted, ignored, isResponseLost, known, responseIgnored, voter, why, heard } of answers) {
+  for (const { granted, heard, request: { fate, ignored, received: asked, to: voter }, response, why } of answers) {
+    const [isResponseLost, responseIgnored] = [neverArrived(response), response?.ignored];
     if (ignored !== undefined) {
       const { reason, step } = ignored;
       narrator.say(2, `Node ${voter} ignores the request in step ${step}, because ${WHY_IGNORED[reason]}.`, [step]);
     }
-    if (!known && granted === false) {
+    if (fate === "unknown" && granted === false) {
       narrator.say(2, `Node ${voter} refuses (received in step ${heard}).`, [heard]);
     }
-    if (asked === null || !known) continue;
+    if (asked === null) continue;
     if (granted === false) {
       const never = isResponseLost ? " The answer never arrived." : "";
       narrator.say(2, `Node ${voter} refuses in step ${asked}: ${why}.${never}`, [asked]);
@@ -327,17 +314,14 @@ function narrateVotes(
 
 /** Reports the voters with no recorded receipt of the vote request, grouped by reason. */
 function narrateUnreachedVoters(timeline: Timeline, { answers, step }: VoteRound, narrator: Narrator): void {
-  const unknown = answers.filter(({ heard, known }) => !known && heard === null);
-  for (const { fate, voter } of unknown) {
-    const why = whyNotReceived(timeline, { to: voter, fate, sent: step }).replace(
-      `the recording of node ${voter}`,
-      "its recording",
-    );
-    narrator.say(2, `What node ${voter} said is not known: ${why}.`);
+  const unknown = answers.filter(({ heard, request }) => request.fate === "unknown" && heard === null);
+  for (const { request } of unknown) {
+    const why = whyNotReceived(timeline, request).replace(`the recording of node ${request.to}`, "its recording");
+    narrator.say(2, `What node ${request.to} said is not known: ${why}.`);
   }
-  const unasked = answers.filter(({ asked, ignored, known }) => known && asked === null && ignored === undefined);
-  const down = unasked.filter(({ fate }) => fate === "down").map(({ voter }) => voter);
-  const lost = unasked.filter(({ fate }) => fate !== "down").map(({ voter }) => voter);
+  const unasked = answers.map(({ request }) => request).filter(neverArrived);
+  const down = unasked.filter(({ fate }) => fate === "down").map(({ to }) => to);
+  const lost = unasked.filter(({ fate }) => fate !== "down").map(({ to }) => to);
   if (lost.length > 0) narrator.say(2, `The request never reached ${nodesInWords(lost)}.`);
   for (const [absence, voters] of groupBy(down, (voter) => describeAbsence(timeline, voter, step))) {
     const predicate = voters.length === 1 ? absence : absence.replace("was", "were");
@@ -368,27 +352,27 @@ function narrateCampaignOutcome(timeline: Timeline, node: NodeId, end: CampaignO
   }
 }
 
-function narrateLeadership(timeline: Timeline, elections: Elections, leadership: Leadership, narrator: Narrator): void {
-  const { from, node, term, until } = leadership;
+function narrateLeadership(timeline: Timeline, leadership: Leadership, narrator: Narrator): void {
+  const { from, node, run, term, until } = leadership;
   if (from === null) narrator.say(1, `Node ${node} led term ${term} when the recordings begin.`);
   else {
     narrator.say(1, `Node ${node} leads term ${term} from step ${from} on${formatStepTime(timeline, from)}.`, [from]);
-    narrateLeaderlessTime(timeline, elections, leadership, from, narrator);
+    narrateLeaderlessTime(timeline, leadership, from, narrator);
   }
   if (until === null) return narrator.say(1, "It still leads at the end.");
-  const { step, why, run } = until;
-  const how = why === "stopped" ? `it ${describeRunEnd(timeline, run)}` : describeReason(why);
+  const { reason, step } = until;
+  const how = reason === null ? `it ${describeRunEnd(timeline, run)}` : describeReason(reason);
   narrator.say(1, `It leads until step ${step}${formatStepTime(timeline, step)}: ${how}.`, [step]);
 }
 
 /** Reports how long the cluster had no leader before `leadership`. */
 function narrateLeaderlessTime(
   timeline: Timeline,
-  { inferred, isComplete, leaderships }: Elections,
   leadership: Leadership,
   from: number,
   narrator: Narrator,
 ): void {
+  const { inferred, isComplete, leaderships } = leadersOf(timeline);
   const before = leaderships.filter((other) => other.term < leadership.term && (other.from ?? 0) < from);
   const last = before.reduce<Leadership | null>((a, b) => a === null || b.term > a.term ? b : a, null);
   if (last === null) return;

@@ -4,8 +4,9 @@ import { listInWords } from "../../runtime/words.ts";
 import { many, position, WHY_IGNORED } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNoneReceived } from "./describe_delivery.ts";
-import type { EntryCopy, EntryHistory, EntryMessage } from "../timeline/index/entry_history.ts";
+import type { EntryCopy, EntryHistory } from "../timeline/index/entry_history.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
+import type { SentDelivery } from "../timeline/index/steps.ts";
 
 export function narrateReplication(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {
   const { copies, sends, acks, appended } = history;
@@ -55,7 +56,7 @@ function whyNotSent(timeline: Timeline, id: NodeId, { leader, step }: NonNullabl
   }
 }
 
-function narrateMissingCopy(timeline: Timeline, id: NodeId, sends: readonly EntryMessage[], narrator: Narrator): void {
+function narrateMissingCopy(timeline: Timeline, id: NodeId, sends: readonly SentDelivery[], narrator: Narrator): void {
   const arrived = sends.flatMap(({ received }) => received === null ? [] : [received]);
   if (arrived.length === 0) {
     const lost = sends.map(({ sent }) => sent);

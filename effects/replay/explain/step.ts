@@ -2,9 +2,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { campaign } from "../../../core/campaign.ts";
-import type { Message } from "../../../core/message.ts";
+import type { Message, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { nodesInWords } from "../../runtime/words.ts";
+import { capital, nodesInWords } from "../../runtime/words.ts";
 import { changesOf, describeChanged, type Difference } from "../common/difference.ts";
 import {
   addressed,
@@ -14,19 +14,32 @@ import {
   describeNoVote,
   describeObjection,
   describeReason,
+  describeRejection,
   leaderInWords,
+  many,
   position,
   roleInWords,
   whyVoteIgnored,
 } from "../common/describe.ts";
-import type { Delivery, Timeline, TimelineStep } from "../timeline/timeline.ts";
-import { whyNotReceived } from "./describe_delivery.ts";
+import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
+import {
+  describeRoute,
+  HOST_NOT_NOTIFIED,
+  narrateLost,
+  narrateSubmitter,
+  whyNotReceived,
+} from "./describe_delivery.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { narrateProposalOrigin, narrateProposalOutcome } from "./describe_proposal.ts";
 import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
 import { isTimerExpired, whyNoCampaign } from "./election_timeout.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
 import { formatStepTime } from "./format_time.ts";
+import type { NodeId } from "../../../core/entry.ts";
+import { narrateAttempts } from "./attempts.ts";
+import { narrateOutcome } from "./entry.ts";
+import { indexHistory } from "../timeline/index/entry_history.ts";
+import { proposalAt, type ProposalHistory, type ProposalOutcome } from "../timeline/index/requests.ts";
+import { type SentDelivery, sentIn, stepsWhere, TICKETED_TYPES } from "../timeline/index/steps.ts";
 
 /** Explains a step: its input, the state changes, the effects, and the delivery of its messages. */
 export function explainStep(timeline: Timeline, number: number, options: DescribeOptions = {}): readonly Sentence[] {
@@ -156,22 +169,23 @@ function describeEntryChange({ path }: Difference, before: Node, after: Node, op
   return `${path}: ${show(before)} → ${show(after)}`;
 }
 
-function narrateEffects(timeline: Timeline, { deliveries, number, outbox }: TimelineStep, narrator: Narrator): void {
+function narrateEffects(timeline: Timeline, step: TimelineStep, narrator: Narrator): void {
+  const { outbox } = step;
   if (outbox.length === 0) return;
   narrator.say(1, "Effects:");
   for (const effect of outbox) narrator.say(2, describeEffect(effect));
-  const messages = deliveries.filter(({ message }) => message.type !== "Persisted");
+  const messages = sentIn(step).filter(({ message }) => message.type !== "Persisted");
   if (messages.length === 0) return;
   narrator.say(1, "Delivery of its messages:");
   for (const delivery of messages) {
-    narrator.say(2, describeDelivery(timeline, { ...delivery, sent: number }), [
+    narrator.say(2, describeDelivery(timeline, delivery), [
       delivery.ignored?.step ?? delivery.received,
       ...delivery.duplicates,
     ]);
   }
 }
 
-function describeDelivery(timeline: Timeline, delivery: Delivery & { readonly sent: number }): string {
+function describeDelivery(timeline: Timeline, delivery: SentDelivery): string {
   const { duplicates, fate, message, received } = delivery;
   const what = "to" in message ? addressed(message) : describeMessage(message);
   if (delivery.ignored !== undefined) return `${what}: ${whyNotReceived(timeline, delivery)}`;
@@ -187,4 +201,120 @@ function describeDelivery(timeline: Timeline, delivery: Delivery & { readonly se
     case "unknown":
       return `${what}: ${whyNotReceived(timeline, delivery)}`;
   }
+}
+
+/** The steps that submitted a request with `ticket`, on node `asked` or, by default, on any node. */
+export function stepsWithTicket(timeline: Timeline, ticket: Ticket, asked: NodeId | null = null): readonly number[] {
+  return [...stepsWhere(timeline, { types: TICKETED_TYPES, node: asked ?? undefined })].filter((step) => {
+    const { message } = timeline.step(step);
+    return "ticket" in message && message.ticket === ticket;
+  });
+}
+
+/** Explains a single step in full, or lists several. */
+export function explainTicket(
+  timeline: Timeline,
+  steps: readonly number[],
+  options: DescribeOptions = {},
+): readonly Sentence[] {
+  if (steps.length === 1) return explainStep(timeline, steps[0], options);
+  const title = `${many(steps.length, "request has", "requests have")} this ticket (use --step for details):`;
+  return listSteps(timeline, title, steps, MAX_TICKET_STEPS);
+}
+
+const MAX_TICKET_STEPS = 20;
+
+/** Lists the first `max` steps below a title. */
+export function listSteps(
+  timeline: Timeline,
+  title: string,
+  steps: readonly number[],
+  max: number,
+): readonly Sentence[] {
+  const narrator = new Narrator();
+  narrator.say(0, title);
+  for (const step of steps.slice(0, max)) narrator.say(1, describeStep(timeline, step), [step]);
+  if (steps.length > max) narrator.say(1, `And ${steps.length - max} more, up to step ${steps[steps.length - 1]}.`);
+  return narrator.sentences;
+}
+
+/** The maximum number of entries described per proposal. */
+const MAX_LISTED = 3;
+
+/** Reports the content and origin of the proposal in step `number`. Does nothing for other steps. */
+function narrateProposalOrigin(
+  timeline: Timeline,
+  number: number,
+  narrator: Narrator,
+  options: DescribeOptions,
+): void {
+  const proposal = proposalAt(timeline, number);
+  if (proposal === null) return;
+  const { entries } = proposal;
+  narrateSubmitter(proposal, number, narrator);
+  const { configuration } = timeline.before(number);
+  const what = entries.slice(0, MAX_LISTED).map((entry) => describeEntry(entry, options, configuration));
+  const more = entries.length > MAX_LISTED ? `; and ${entries.length - MAX_LISTED} more` : "";
+  if (entries.length > 0) narrator.say(1, `The proposal contains ${what.join("; ")}${more}.`);
+}
+
+/** Reports the outcome of the proposal in step `number`. Does nothing for other steps. */
+function narrateProposalOutcome(timeline: Timeline, number: number, narrator: Narrator): void {
+  const proposal = proposalAt(timeline, number);
+  if (proposal === null) return;
+  const { ends, entries: [entry], first } = proposal;
+  narrator.say(1, "Outcome of the proposal:");
+  for (const end of ends) narrateRouteOutcome(timeline, proposal, end, narrator.deeper(1));
+  if (entry === undefined) return;
+  const place = ends.find(({ appended }) => appended !== null)?.appended ?? null;
+  const own = place === null ? null : { index: place.first, term: place.term };
+  narrateAttempts(timeline, entry, { first, own }, narrator.deeper(1));
+}
+
+function narrateRouteOutcome(
+  timeline: Timeline,
+  proposal: ProposalHistory,
+  end: ProposalOutcome,
+  narrator: Narrator,
+): void {
+  const { appended, hops, lost, node, refused, rejected, step } = end;
+  if (appended !== null) return narrateAppended(timeline, proposal, end, narrator);
+  if (lost !== null) return narrateLost(timeline, hops, lost, narrator);
+  const who = hops.length === 0 ? `node ${node}` : `${describeRoute(hops, "node")}, which`;
+  const notification = hops.length > 0 ? HOST_NOT_NOTIFIED : "Its host is notified immediately and may retry.";
+  const why = rejected !== null
+    ? `rejected it in step ${step}, because ${describeRejection(rejected)}. ${notification}`
+    : refused !== null
+    ? `refused it in step ${step}: ${describeObjection(refused)}.`
+    : `ignored it in step ${step}.`;
+  narrator.say(1, capital(`${who} ${why}`), [step]);
+}
+
+function narrateAppended(
+  timeline: Timeline,
+  proposal: ProposalHistory,
+  end: ProposalOutcome,
+  narrator: Narrator,
+): void {
+  const { again, appended, hops, node, rejected, step } = end;
+  if (appended === null) return;
+  const { first, term } = appended;
+  const who = hops.length === 0 ? `leader ${node}` : `${describeRoute(hops)}, which`;
+  const count = proposal.entries.length;
+  const where = count === 1 ? `entry ${first}` : `entries ${first} to ${first + count - 1}`;
+  const once = again ? ", since the message was duplicated" : "";
+  narrator.say(
+    1,
+    capital(`${who} appended it in step ${step}${formatStepTime(timeline, step)} as ${where} of term ${term}${once}.`),
+    [step],
+  );
+  if (rejected !== null) {
+    const why = describeRejection(rejected);
+    narrator.say(2, `Its configuration change was rejected: ${why}. An empty entry was appended instead.`);
+  }
+  const all = indexHistory(timeline, first);
+  const entry = all.entries.find((one) => one.entry.term === term);
+  if (entry === undefined) return;
+  if (count > 1) narrator.say(2, `Entry ${first} (use --index for the others):`);
+  narrateOutcome(timeline, { all, entry, origin: { proposal, end } }, narrator.deeper(count > 1 ? 2 : 1));
 }

@@ -5,12 +5,14 @@ import { diagnose } from "../../runtime/diagnosis/diagnose.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { nextSteps } from "../../runtime/findings/next_steps.ts";
 import { countUpTo } from "../common/binary_search.ts";
+import { lastSignOfLife, SHUTDOWN_MS } from "../timeline/index/runs.ts";
+import { hasTicks, lastStepUpTo } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { withMembership } from "./member_facts.ts";
 import { linkFacts, unrecordedSilences } from "./network_facts.ts";
 import { fullDisks, invalidInputs, logRepairs, processFacts, slowSyncs, transfers } from "./node_facts.ts";
 import { backlogs, lags, leaderlessFacts, slowWrites } from "./progress_facts.ts";
-import { hasTicks, indexCluster, lastSignOfLife, lastStepUpTo, SHUTDOWN_MS } from "./recorded_cluster.ts";
+import { indexCluster } from "./recorded_cluster.ts";
 
 /** Returns the incidents in a timeline, the most important first. */
 export function findingsOf(timeline: Timeline): readonly Finding[] {

@@ -6,8 +6,9 @@ import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
 import { beginsEmpty } from "../timeline/clusters.ts";
+import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import { MARKS } from "../timeline/timeline.ts";
-import { type RecordedCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
+import type { RecordedCluster } from "./recorded_cluster.ts";
 
 /** The facts that describe a node's contact with the cluster, as opposed to its own process or disk. */
 const CONTACT: readonly Cause["type"][] = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard", "Down"];

@@ -13,8 +13,9 @@ import {
 } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { countUpTo } from "../common/binary_search.ts";
+import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import type { SentMessages, TimelineColumns } from "../timeline/timeline.ts";
-import { type RecordedCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
+import type { RecordedCluster } from "./recorded_cluster.ts";
 
 /** A link counts as down if it is silent for this share of the time, and as slow if this share of its messages is. */
 const MIN_SHARE = 0.6;

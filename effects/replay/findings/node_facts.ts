@@ -3,14 +3,12 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, overlaps } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import { describeMessage, describeObjection } from "../common/describe.ts";
-import { MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
-import { hasTicks, lastSignOfLife, type RecordedCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
-
-const MESSAGE_IGNORED = MESSAGE_TYPES.code("MessageIgnored");
-const ENTRIES_LOST = MESSAGE_TYPES.code("EntriesLost");
+import { lastSignOfLife, SHUTDOWN_MS } from "../timeline/index/runs.ts";
+import { findStep, hasTicks, ignoredIn, objectionsIn, stepsWhere, timeAt } from "../timeline/index/steps.ts";
+import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
+import type { RecordedCluster } from "./recorded_cluster.ts";
 
 /** Stalls, wrong clocks, and how each run ended. */
 export function* processFacts(cluster: RecordedCluster): Iterable<Fact> {
@@ -70,7 +68,7 @@ export function* logRepairs({ timeline, uptimes }: RecordedCluster): Iterable<Fa
     for (const [i, { from, run }] of runs.entries()) {
       const start = repairStart(timeline, run);
       if (start === null) continue;
-      const steps = stepsOf(timeline, run).filter((step) => step >= start);
+      const steps = [...stepsWhere(timeline, { ...run, first: start })];
       const waiting = countUpTo(steps.length, (k) => Number(O.isNone(timeline.after(steps[k]).election.lost)), 0);
       const isDone = waiting < steps.length;
       const what = isDone
@@ -85,18 +83,7 @@ export function* logRepairs({ timeline, uptimes }: RecordedCluster): Iterable<Fa
 
 /** The first step of a run at which the node knew of entries that it had lost, or null. */
 function repairStart(timeline: Timeline, run: TimelineRun): number | null {
-  if (O.isSome(run.state.election.lost)) return run.first;
-  const { message, node } = timeline.columns;
-  for (let i = run.first - 1; i < run.last; i++) {
-    if (message[i] === ENTRIES_LOST && node[i] === node[run.first - 1]) return i + 1;
-  }
-  return null;
-}
-
-function stepsOf({ columns: { node } }: Timeline, { first, last }: TimelineRun): readonly number[] {
-  const steps: number[] = [];
-  for (let step = first; step <= last; step++) if (node[step - 1] === node[first - 1]) steps.push(step);
-  return steps;
+  return O.isSome(run.state.election.lost) ? run.first : findStep(timeline, { ...run, types: ["EntriesLost"] });
 }
 
 /** A node sends itself a message when a write is durable, so that message's delay is the fsync latency. */
@@ -129,30 +116,23 @@ export function* transfers({ elections, timeline }: RecordedCluster): Iterable<F
 
 /** A recording shows a nearly full disk only if the node had to ignore entries. */
 export function* fullDisks({ span, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
-  const { at, message: types } = timeline.columns;
-  for (let i = types.indexOf(MESSAGE_IGNORED); i >= 0; i = types.indexOf(MESSAGE_IGNORED, i + 1)) {
-    const { message, node } = timeline.step(i + 1);
-    if (message.type !== "MessageIgnored" || message.reason !== "DiskFull") continue;
-    const to = at[i] > span.to - THRESHOLDS.recoveryTimeouts * timeoutMs ? Infinity : at[i];
-    yield fact({ type: "Alert", node, what: "its disk is nearly full, so it takes no entries" }, { from: at[i], to });
+  for (const [{ node, number }, { reason }] of ignoredIn(timeline)) {
+    if (reason !== "DiskFull") continue;
+    const from = timeAt(timeline, number);
+    const to = from > span.to - THRESHOLDS.recoveryTimeouts * timeoutMs ? Infinity : from;
+    yield fact({ type: "Alert", node, what: "its disk is nearly full, so it takes no entries" }, { from, to });
   }
 }
 
 /** Inputs that the reducer rejected, one fact per node and reason. */
 export function invalidInputs({ timeline }: RecordedCluster): Iterable<Fact> {
   const facts = new Map<string, Fact>();
-  const { at, marks } = timeline.columns;
-  for (let i = 0; i < marks.length; i++) {
-    if ((marks[i] & MARKS.fault) === 0) continue;
-    const { message, node, outbox } = timeline.step(i + 1);
-    const hasStopReason = timeline.runs.some(({ last, why }) => last === i + 1 && why !== undefined);
-    for (const effect of outbox) {
-      if (effect.type !== "Refused" && (effect.type !== "Fault" || hasStopReason)) continue;
-      const what = `${describeObjection(effect.reason)} (${describeMessage(message)})`;
-      const key = `${node} ${effect.type} ${effect.reason.type}`;
-      const cause = { type: "Refused", node, what, stopped: effect.type === "Fault" } as const;
-      facts.set(key, { cause, from: at[i], ...facts.get(key), to: at[i] });
-    }
+  for (const [{ message, node, number }, { reason, type }] of objectionsIn(timeline)) {
+    if (type === "Fault" && timeline.runs.some(({ last, why }) => last === number && why !== undefined)) continue;
+    const what = `${describeObjection(reason)} (${describeMessage(message)})`;
+    const [key, at] = [`${node} ${type} ${reason.type}`, timeAt(timeline, number)];
+    const cause = { type: "Refused", node, what, stopped: type === "Fault" } as const;
+    facts.set(key, { cause, from: at, ...facts.get(key), to: at });
   }
   return facts.values();
 }

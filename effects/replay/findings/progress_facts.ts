@@ -2,19 +2,16 @@
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { LEADER, type RecordedCluster } from "./recorded_cluster.ts";
-
-const HEARTBEAT_RESPONSE = MESSAGE_TYPES.code("HeartbeatResponse");
+import { roleAfter, stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
+import type { RecordedCluster } from "./recorded_cluster.ts";
 
 /** Times without an active leader. Recordings do not show requests that wait for one. */
 export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
-  const { at, role } = timeline.columns;
   let led = span.from;
-  for (let i = 0; i < at.length && at[i] <= span.to; i++) {
-    if (role[i] !== LEADER) continue;
-    if (at[i] - led >= timeoutMs) yield fact({ type: "NoLeader" }, { from: led, to: at[i] });
-    led = at[i];
+  for (const step of stepsWhere(timeline, { role: "leader", last: stepsDuring(timeline, span).last })) {
+    const at = timeAt(timeline, step);
+    if (at - led >= timeoutMs) yield fact({ type: "NoLeader" }, { from: led, to: at });
+    led = at;
   }
   if (span.to - led >= THRESHOLDS.recoveryTimeouts * timeoutMs) {
     yield fact({ type: "NoLeader" }, { from: led, to: Infinity });
@@ -23,13 +20,13 @@ export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster)
 
 /** Follows one entry at a time from its append on the leader to its commit, also across a leader change. */
 export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterable<Fact> {
-  const { columns: { at, commit, message, node, role, term }, nodes } = timeline;
+  const { columns: { at, commit, node, term }, nodes } = timeline;
   let probe: { readonly from: number; readonly node: number; index: number } | null = null;
   let [committed, committedAt, commitGapMs, leaderTerm] = [0, NaN, NaN, 0];
   /** When a leader last heard a follower while it had no write to commit. */
   let idleAt = -Infinity;
   for (let i = 0; i < at.length && at[i] <= span.to; i++) {
-    if (role[i] === LEADER && term[i] > leaderTerm) {
+    if (roleAfter(timeline, i + 1) === "leader" && term[i] > leaderTerm) {
       // Clients that were writing steadily until the leader failed have been waiting since the last commit.
       const wereWriting = Math.max(commitGapMs, idleAt - committedAt) < THRESHOLDS.longDelayMs;
       if (wereWriting && at[i] - committedAt < THRESHOLDS.lagMs) {
@@ -39,8 +36,8 @@ export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterabl
       leaderTerm = term[i];
     }
     if (commit[i] > committed) [committed, committedAt, commitGapMs] = [commit[i], at[i], at[i] - committedAt];
-    const isLeader = role[i] === LEADER && term[i] === leaderTerm;
-    if (isLeader && steps.unapplied[i] === 0 && message[i] === HEARTBEAT_RESPONSE) idleAt = at[i];
+    const isLeader = roleAfter(timeline, i + 1) === "leader" && term[i] === leaderTerm;
+    if (isLeader && steps.unapplied[i] === 0 && typeAt(timeline, i + 1) === "HeartbeatResponse") idleAt = at[i];
     if (probe !== null && (committed >= probe.index || (isLeader && steps.unapplied[i] === 0))) {
       const slowestMs = at[i] - probe.from;
       if (slowestMs >= THRESHOLDS.slowWriteMs) {
@@ -62,13 +59,13 @@ export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterabl
 
 /** A leader is overloaded if it keeps a backlog although it commits quickly. A blocked leader has a backlog too. */
 export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
-  const { columns: { at, commit, node, role }, nodes } = timeline;
+  const { columns: { at, commit, node }, nodes } = timeline;
   const { backlogEntries, largeBacklog, longDelayMs } = THRESHOLDS;
   const minEntriesAt = (i: number): number =>
     steps.unappliedKib[i] >= largeBacklog.kib ? largeBacklog.entries : backlogEntries;
   const periods: { readonly first: number; last: number }[] = [];
   for (let i = 0; i < at.length; i++) {
-    if (role[i] !== LEADER || steps.unapplied[i] < minEntriesAt(i)) continue;
+    if (roleAfter(timeline, i + 1) !== "leader" || steps.unapplied[i] < minEntriesAt(i)) continue;
     const open = periods.at(-1);
     if (open !== undefined && node[open.last] === node[i] && at[i] - at[open.last] < timeoutMs) open.last = i;
     else periods.push({ first: i, last: i });

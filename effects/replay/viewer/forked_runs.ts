@@ -1,6 +1,7 @@
 // Computes a fork's runs. Runs from the shared history continue, and each restart begins a new one.
 import type { NodeId } from "../../../core/entry.ts";
 import type { ForkedStep, ForkedTimeline } from "../edit/fork_timeline.ts";
+import { findStep } from "../timeline/index/steps.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 
 export interface ForkedRuns {
@@ -48,12 +49,8 @@ export function forkedRuns(base: Timeline, { at, steps }: ForkedTimeline): Forke
 
 /** The number of steps that a node has taken in its run, up to timeline step `at`. */
 function stepsUpTo(base: Timeline, run: TimelineRun, at: number): number {
-  const { columns, nodes } = base;
-  const lane = nodes.indexOf(run.node);
-  for (let number = Math.min(run.last, at); number >= Math.max(1, run.first); number--) {
-    if (columns.node[number - 1] === lane) return base.step(number).step;
-  }
-  return run.before;
+  const last = findStep(base, { ...run, last: Math.min(run.last, at), backwards: true });
+  return last === null ? run.before : base.step(last).step;
 }
 
 /** Starts the run of a restarted node. It inherits its ending from the node's last recorded run. */

@@ -8,7 +8,8 @@ import { listInWords } from "../../runtime/words.ts";
 import { formatExtent, isDated, timeRangeOf } from "../explain/format_time.ts";
 import { findKeyWrites, similarKeys } from "../explain/key_writes.ts";
 import { matchingRanges, parseTimes } from "../explain/parse_time.ts";
-import { countUpTo } from "../common/binary_search.ts";
+import { findNodeStep } from "../timeline/index/runs.ts";
+import { stepsDuring, typeAt } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 
 /** The starting step and direction of a search. */
@@ -26,7 +27,7 @@ export function find(timeline: Timeline, text: string, start: SearchStart): Eith
   if (E.isLeft(time)) return time;
   if (time.right === null) return search(timeline, parseQuery(text), start);
   const { at, rest } = time.right;
-  const begin = countUpTo(timeline.length, (i) => timeline.columns.at[i], at - 0.001);
+  const begin = stepsDuring(timeline, { from: at, to: at }).first - 1;
   const query = rest === "" ? null : parseQuery(rest);
   if (query === null || E.isLeft(query) || query.right.key !== null) {
     return E.right(Math.min(begin + 1, timeline.length));
@@ -74,8 +75,7 @@ function search(
 /** Resolves a step number. With a node, it refers to that node's last run that has such a step. */
 function resolveStep(timeline: Timeline, step: number, node: number | null): number | null {
   if (node === null) return step >= 1 && step <= timeline.length ? step : null;
-  const runs = timeline.runs.filter((run) => run.node === node).map(({ run }) => run);
-  return runs.map((run) => timeline.find(node, run, step)).findLast((number) => number !== null) ?? null;
+  return findNodeStep(timeline, node, step);
 }
 
 /** The maximum number of suggested keys. */
@@ -115,7 +115,7 @@ function matches(timeline: Timeline, query: Query, number: number): boolean {
 /** Whether the step received a request with this ticket, or rejected one. */
 function involvesTicket(timeline: Timeline, number: number, ticket: number): boolean {
   const { columns } = timeline;
-  const type = MESSAGE_TYPES.name(columns.message[number - 1]);
+  const type = typeAt(timeline, number);
   const asks = type === "Propose" || type === "ReadIndex" || type === "TransferLeader";
   // Skip other steps, because inspecting one requires a replay.
   if (!asks && (columns.marks[number - 1] & MARKS.rejected) === 0) return false;
@@ -136,7 +136,7 @@ function touchesIndex(timeline: Timeline, number: number, index: number): boolea
   const { columns } = timeline;
   const commits = (columns.marks[number - 1] & MARKS.commit) !== 0;
   if (commits && columns.commit[number - 1] >= index && timeline.before(number).commit < index) return true;
-  const type = MESSAGE_TYPES.name(columns.message[number - 1]);
+  const type = typeAt(timeline, number);
   if (type !== "Append" && type !== "AppendResponse" && type !== "InstallSnapshot" && type !== "Propose") return false;
   const { message, outbox } = timeline.step(number);
   if (outbox.some((effect) => effect.type === "Appended" && isWithin(index, effect.first, effect.count))) return true;

@@ -16,6 +16,7 @@ import {
   describeNoVote,
   describeReason,
 } from "../common/describe.ts";
+import { isOver, latestRun } from "../timeline/index/runs.ts";
 
 /** A described step and the cluster after it. It is plain data, so that the worker can post it to the page. */
 export interface StepDetails {
@@ -176,11 +177,9 @@ function sentMessageViews(node: NodeId, { fate, ignored, message, received, to }
   };
 }
 
-/** A node is down after a run ends, if it shut down gracefully or restarts later. */
-function isRunning({ runs }: Timeline, node: NodeId, number: number): boolean {
-  const own = runs.filter((run) => run.node === node && run.first > 0);
-  const at = own.findLastIndex(({ first }) => first <= number);
-  return at < 0 || number <= own[at].last || (own[at].end !== "closed" && at === own.length - 1);
+function isRunning(timeline: Timeline, node: NodeId, number: number): boolean {
+  const run = latestRun(timeline, node, number);
+  return run === undefined || number <= run.last || !isOver(timeline, run);
 }
 
 function initialDetails(states: ReadonlyMap<NodeId, Node>, window: LogWindow): StepDetails {

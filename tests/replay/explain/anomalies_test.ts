@@ -2,8 +2,8 @@
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import type { Entry } from "../../../core/mod.ts";
 import { indexHistory } from "../../../effects/replay/timeline/index/entry_history.ts";
-import { findOverwrittenEntries } from "../../../effects/replay/explain/anomalies.ts";
 import { explainLeadership, explainOddities, linesOfSentences, position } from "../../../effects/replay/mod.ts";
+import { findOverwrittenEntries } from "../../../effects/replay/timeline/index/commits.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { LEADER_ELECTED, LEADER_PARTITIONED, settle, timelineIn } from "../stories/stories.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertExists, assertStringIncludes } from "@std/a
 import type { RequestPreVote } from "../../../core/mod.ts";
 import { whyVoteIgnored } from "../../../effects/replay/common/describe.ts";
 import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
-import { describeRunEnd } from "../../../effects/replay/explain/run_end.ts";
+import { describeRunEnd } from "../../../effects/replay/explain/describe_delivery.ts";
 import { explainLeadership, explainTerm, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { FOLLOWER_REJOINS, LEADER_CRASHED, preVoteTimeline, settle, timelineIn } from "../stories/stories.ts";

@@ -1,7 +1,6 @@
 /** Parsing node logs and matching their lines to incidents. */
 import { assertEquals } from "@std/assert";
-import { parseLogLine } from "../../../effects/replay/explain/log_line.ts";
-import { formatNote, LogNotes } from "../../../effects/replay/explain/log_notes.ts";
+import { formatNote, LogNotes, parseLogLine } from "../../../effects/replay/explain/log_notes.ts";
 import { jsonLogger, textLogger } from "../../../effects/runtime/logging/mod.ts";
 
 const AT = "2026-12-18T00:46:16.163Z";

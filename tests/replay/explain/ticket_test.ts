@@ -1,9 +1,9 @@
 /** Finding requests by ticket. */
 import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { explainCommand } from "../../../effects/cli/replay/replay_commands.ts";
-import { explainTicket, stepsWithTicket } from "../../../effects/replay/explain/ticket.ts";
 import { explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { explainTicket, stepsWithTicket } from "../../../effects/replay/explain/step.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { inFolder } from "../../cli/replay/command_line.ts";

@@ -1,7 +1,8 @@
 /** Explaining the leaders and in-flight writes of a time range. */
 import { assertEquals } from "@std/assert";
 import { linesOfSentences } from "../../../effects/replay/mod.ts";
-import { explainRange, writeLatenciesIn } from "../../../effects/replay/explain/time_range.ts";
+import { explainRange } from "../../../effects/replay/explain/time_range.ts";
+import { writeLatenciesIn } from "../../../effects/replay/timeline/index/commits.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { timelineOf } from "../stories/chaos.ts";
 import { LEADER_PARTITIONED, runsIn, timelineIn } from "../stories/stories.ts";

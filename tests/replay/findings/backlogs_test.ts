@@ -1,7 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { backlogs } from "../../../effects/replay/findings/progress_facts.ts";
-import { LEADER, type RecordedCluster } from "../../../effects/replay/findings/recorded_cluster.ts";
+import type { RecordedCluster } from "../../../effects/replay/findings/recorded_cluster.ts";
+import { ROLE_NAMES } from "../../../effects/runtime/wire/names.ts";
 
 /** Whether a leader that keeps this backlog for five seconds is reported as overloaded. */
 function isOverloaded(entries: number, kib: number, commitsPerSecond: number): boolean {
@@ -10,7 +11,7 @@ function isOverloaded(entries: number, kib: number, commitsPerSecond: number): b
     at: column((second) => 1_000 * second),
     commit: column((second) => commitsPerSecond * second),
     node: column(() => 0),
-    role: column(() => LEADER),
+    role: column(() => ROLE_NAMES.code("leader")),
   };
   const steps = { unapplied: column(() => entries), unappliedKib: column(() => kib) };
   const cluster = { steps, timeline: { columns, nodes: [1] }, timeoutMs: 1_000 };

@@ -3,19 +3,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline.ts";
-
-/** A message that carries or acknowledges the entry. */
-export interface EntryMessage {
-  readonly from: NodeId;
-  readonly to: NodeId;
-  /** The sending step. */
-  readonly sent: number;
-  /** The receiving step, or null. */
-  readonly received: number | null;
-  readonly fate: Fate;
-  readonly ignored?: Delivery["ignored"];
-}
+import type { Timeline, TimelineStep } from "../timeline.ts";
+import { type SentDelivery, sentIn } from "./steps.ts";
 
 /**
  * One node's copy of the entry. Each event is a step number: 0 if it precedes the recording, null if it never happened.
@@ -46,9 +35,9 @@ export interface EntryHistory {
   /** One copy for each time a node appended the entry. */
   readonly copies: EntryCopy[];
   /** The appends that carried the entry. */
-  readonly sends: EntryMessage[];
+  readonly sends: SentDelivery[];
   /** The responses that acknowledged the entry. */
-  readonly acks: EntryMessage[];
+  readonly acks: SentDelivery[];
   /** The nodes whose acknowledgement a leader received, even if the input lacks the step that sent it. */
   readonly acknowledgedBy: Set<NodeId>;
 }
@@ -65,15 +54,10 @@ export function indexHistory(timeline: Timeline, index: number): IndexHistory {
   const collector = new HistoryCollector(index);
   for (const node of timeline.nodes) collector.begin(timeline.state(0).get(node));
   for (let number = 1; number <= timeline.length; number++) {
-    if (timeline.columns.commit[number - 1] < index && !mayInvolveIndex(timeline.after(number), index)) continue;
+    if (timeline.columns.commit[number - 1] < index && timeline.after(number).log.last.index + 1 < index) continue;
     collector.step(timeline.step(number), timeline.before(number), timeline.after(number));
   }
   return collector;
-}
-
-/** Whether the node's log is long enough for its step to involve `index`. */
-function mayInvolveIndex({ log }: Node, index: number): boolean {
-  return log.last.index >= index || log.snapshot.index >= index || log.last.index + 1 >= index;
 }
 
 class HistoryCollector implements IndexHistory {
@@ -158,15 +142,15 @@ class HistoryCollector implements IndexHistory {
   }
 
   #messages(step: TimelineStep, before: Node): void {
-    for (const { fate, ignored, message, received, to } of step.deliveries) {
-      const { node: from, number: sent } = step;
+    for (const delivery of sentIn(step)) {
+      const { from, message, to } = delivery;
       if (to === from) continue;
       if (message.type === "Append") {
         const entry = message.entries.find((one) => one.index === this.#index);
-        if (entry !== undefined) this.#of(entry)?.sends.push({ from, to, sent, received, fate, ignored });
+        if (entry !== undefined) this.#of(entry)?.sends.push(delivery);
       }
       if (message.type === "AppendResponse" && O.isNone(message.hint) && message.index >= this.#index) {
-        this.#acknowledged(step.message, before)?.acks.push({ from, to, sent, received, fate, ignored });
+        this.#acknowledged(step.message, before)?.acks.push(delivery);
       }
     }
   }

@@ -2,41 +2,29 @@
 // index.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { ForwardedReadIndex, Message, ReadIndex, Ticket } from "../../../../core/message.ts";
+import type { ForwardedReadIndex, Message, ReadIndex } from "../../../../core/message.ts";
 import type { Node, ReadRequest } from "../../../../core/node.ts";
 import type { Effect, RejectReason } from "../../../../core/outbox.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
-import type { Delivery, Timeline } from "../timeline.ts";
-import { firstStepOf, type Hop, submitterOf, traceRoutes } from "../../explain/route.ts";
+import type { Timeline } from "../timeline.ts";
+import { firstStepOf, type RouteEnd, type Submission, submissionOf, traceRoutes } from "./requests.ts";
+import { findLaterStep } from "./runs.ts";
+import { findStep, type SentDelivery, sentIn } from "./steps.ts";
 
 /** The history of one read. */
-export interface ReadHistory {
-  /** The node on which the read was submitted. */
-  readonly node: NodeId;
-  /** The step of the submission; null if not recorded. */
-  readonly asked: number | null;
-  /** The ticket of the submission; null if not recorded. */
-  readonly ticket: Ticket | null;
+export interface ReadHistory extends Submission {
   /** One outcome, or several if the network duplicated a forwarding message. */
   readonly ends: readonly ReadOutcome[];
 }
 
 /** The outcome of a read, and its route. */
-export interface ReadOutcome {
-  /** The forwarding messages, in order. */
-  readonly hops: readonly Hop[];
-  /** The last step that received the request. */
-  readonly step: number;
-  /** The node that last received the request. */
-  readonly node: NodeId;
-  /** The forwarding message that has no recorded receipt, if any. */
-  readonly lost: Hop | null;
+export interface ReadOutcome extends RouteEnd {
   /** Whether the leader deferred the read until it had committed an entry of its term (§8). */
   readonly held: boolean;
   /** The step that started the heartbeat round; null if there was none. */
   readonly round: number | null;
   /** The heartbeats sent for this read, in order. */
-  readonly heartbeats: readonly SentHeartbeat[];
+  readonly heartbeats: readonly SentDelivery[];
   /** The heartbeat responses that the leader received. */
   readonly confirmed: readonly { readonly from: NodeId; readonly step: number }[];
   /** The step that answered the read, and the read index. */
@@ -46,18 +34,7 @@ export interface ReadOutcome {
   /** The step in which the leader stepped down while the read was pending. */
   readonly dropped: number | null;
   /** The response to a forwarded read; null for local or unanswered reads. */
-  readonly back: Delivery | null;
-}
-
-/** A heartbeat sent to confirm leadership. */
-export interface SentHeartbeat {
-  readonly fate: Delivery["fate"];
-  readonly ignored?: Delivery["ignored"];
-  readonly to: NodeId;
-  /** The sending step. */
-  readonly sent: number;
-  /** The receiving step, or null. */
-  readonly received: number | null;
+  readonly back: SentDelivery | null;
 }
 
 export function isRead(message: Message): message is ReadIndex | ForwardedReadIndex {
@@ -71,16 +48,10 @@ export function readAt(timeline: Timeline, number: number): ReadHistory | null {
   const first = timeline.step(firstStepOf(timeline, request, "ForwardedReadIndex"));
   const { message } = first;
   if (!isRead(message)) return null;
-  return {
-    node: submitterOf(first),
-    asked: message.type === "ReadIndex" ? first.number : null,
-    ticket: message.type === "ReadIndex" ? message.ticket : null,
-    ends: traceRoutes(timeline, first.number, "ForwardedReadIndex").map(({ hops, step }) => {
-      const last = hops[hops.length - 1];
-      if (last !== undefined && last.received === null) return { ...emptyOutcome(timeline, hops, step), lost: last };
-      return new ReadTracker(timeline, hops, step, message).follow();
-    }),
-  };
+  const ends = traceRoutes(timeline, first.number, "ForwardedReadIndex").map((end) =>
+    end.lost === null ? new ReadTracker(timeline, end, message).follow() : { ...end, ...NO_OUTCOME }
+  );
+  return { ...submissionOf(first), ends };
 }
 
 /** The step of the read request that step `number` received or got the response to. */
@@ -88,59 +59,42 @@ function readRequestStep(timeline: Timeline, number: number): number | null {
   const { message, node, run } = timeline.step(number);
   if (isRead(message)) return number;
   if (message.type !== "ReadIndexResponse") return null;
-  for (let earlier = number - 1; earlier > 0; earlier--) {
-    if (timeline.nodes[timeline.columns.node[earlier - 1]] !== node) continue;
+  return findStep(timeline, { node, types: ["ReadIndex"], last: number, backwards: true }, (earlier) => {
     const { message: asked, run: then } = timeline.step(earlier);
-    if (asked.type === "ReadIndex" && then === run && equalBytes(asked.context, message.context)) return earlier;
-  }
-  return null;
+    return asked.type === "ReadIndex" && then === run && equalBytes(asked.context, message.context);
+  });
 }
 
-function emptyOutcome(timeline: Timeline, hops: readonly Hop[], step: number): ReadOutcome {
-  const { node } = timeline.step(step);
-  return {
-    hops,
-    step,
-    node,
-    lost: null,
-    held: false,
-    round: null,
-    heartbeats: [],
-    confirmed: [],
-    answered: null,
-    rejected: null,
-    dropped: null,
-    back: null,
-  };
-}
+const NO_OUTCOME: Omit<ReadOutcome, keyof RouteEnd> = {
+  held: false,
+  round: null,
+  heartbeats: [],
+  confirmed: [],
+  answered: null,
+  rejected: null,
+  dropped: null,
+  back: null,
+};
 
 /** Follows a read through the leader's steps. */
 class ReadTracker {
   readonly #timeline: Timeline;
   readonly #request: ReadRequest;
-  readonly #first: number;
   /** The read's sequence number in the leader's term; null until it is assigned. */
   #position: number | null = null;
   #end: { -readonly [K in keyof ReadOutcome]: ReadOutcome[K] };
-  readonly #heartbeats: SentHeartbeat[] = [];
+  readonly #heartbeats: SentDelivery[] = [];
   readonly #confirmed: { from: NodeId; step: number }[] = [];
 
-  constructor(timeline: Timeline, hops: readonly Hop[], step: number, asked: ReadRequest) {
+  constructor(timeline: Timeline, end: RouteEnd, asked: ReadRequest) {
     this.#timeline = timeline;
-    this.#first = step;
-    const { message } = timeline.step(step);
+    const { message } = timeline.step(end.step);
     this.#request = isRead(message) ? message : asked;
-    this.#end = { ...emptyOutcome(timeline, hops, step), heartbeats: this.#heartbeats, confirmed: this.#confirmed };
+    this.#end = { ...end, ...NO_OUTCOME, heartbeats: this.#heartbeats, confirmed: this.#confirmed };
   }
 
   follow(): ReadOutcome {
-    const timeline = this.#timeline;
-    const { node, run } = timeline.step(this.#first);
-    const position = timeline.nodes.indexOf(node);
-    for (let number = this.#first; number <= timeline.length; number++) {
-      if (timeline.columns.node[number - 1] !== position) continue;
-      if (timeline.step(number).run !== run || this.#isOver(number)) break;
-    }
+    findLaterStep(this.#timeline, this.#end.step, (step) => this.#isOver(step));
     return this.#end;
   }
 
@@ -171,9 +125,10 @@ class ReadTracker {
       this.#position = after.own.reads.confirmed + place + 1;
       this.#end.round = number;
     }
-    for (const { fate, ignored, message, received, to } of this.#timeline.step(number).deliveries) {
+    for (const delivery of sentIn(this.#timeline.step(number))) {
+      const { message } = delivery;
       if (message.type !== "Heartbeat" || O.isNone(message.read) || message.read.value < this.#position) continue;
-      this.#heartbeats.push({ to, sent: number, received, fate, ignored });
+      this.#heartbeats.push(delivery);
     }
   }
 
@@ -189,7 +144,7 @@ class ReadTracker {
       const { message } = effect;
       if (message.to !== request.from || !equalBytes(message.context, request.context)) return;
       this.#end.answered = { step: number, index: message.index };
-      this.#end.back = this.#timeline.step(number).deliveries.find((one) => {
+      this.#end.back = sentIn(this.#timeline.step(number)).find((one) => {
         return one.message.type === "ReadIndexResponse" && one.to === message.to &&
           equalBytes(one.message.context, message.context);
       }) ?? null;

@@ -1,19 +1,69 @@
-// Traces a proposal from its submission through forwarding to its log position or rejection.
+// Traces a request from its submission through forwarding, and a proposal on to its log position or rejection.
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId, Proposal } from "../../../../core/entry.ts";
+import type { Entry, EntryId, NodeId, Proposal } from "../../../../core/entry.ts";
 import type { ForwardedPropose, Message, Propose, Ticket } from "../../../../core/message.ts";
 import type { RefusedReason, RejectReason } from "../../../../core/outbox.ts";
-import type { Timeline } from "../timeline.ts";
-import { firstStepOf, type Hop, submitterOf, traceRoutes } from "../../explain/route.ts";
+import { position } from "../../common/describe.ts";
+import type { Timeline, TimelineStep } from "../timeline.ts";
+import { nodeAt, type SentDelivery, sentIn, stepsWhere } from "./steps.ts";
 
-/** The history of one proposal. */
-export interface ProposalHistory {
-  /** The node on which the proposal was submitted. */
+/** The end of a route: a step that handled the request, or whose forwarding message has no recorded receipt. */
+export interface RouteEnd {
+  /** The forwarding messages, in order. */
+  readonly hops: readonly SentDelivery[];
+  /** The last step that received the request. */
+  readonly step: number;
+  /** The node that took that step. */
+  readonly node: NodeId;
+  /** The forwarding message that has no recorded receipt, if any. */
+  readonly lost: SentDelivery | null;
+  /** Whether this route results from a duplicated message. */
+  readonly again: boolean;
+}
+
+/** The message types that forward a request. */
+export type ForwardedType = "ForwardedPropose" | "ForwardedReadIndex";
+
+/** The ends of the routes of the request in step `first`. A duplicated message yields two. */
+export function traceRoutes(timeline: Timeline, first: number, type: ForwardedType): readonly RouteEnd[] {
+  const follow = (here: RouteEnd): readonly RouteEnd[] => {
+    const forwarded = sentIn(timeline.step(here.step)).filter(({ message }) => message.type === type);
+    return forwarded.length === 0 ? [here] : forwarded.flatMap((hop) => {
+      if (hop.received === null) return [{ ...here, hops: [...here.hops, hop], lost: hop }];
+      return [hop.received, ...hop.duplicates].flatMap((step, i) =>
+        follow({ ...here, hops: [...here.hops, hop], step, node: hop.to, again: here.again || i > 0 })
+      );
+    });
+  };
+  return follow({ hops: [], step: first, node: nodeAt(timeline, first), again: false, lost: null });
+}
+
+/** The earliest recorded step on the route of the request in step `number`. */
+export function firstStepOf(timeline: Timeline, number: number, type: ForwardedType): number {
+  let first = timeline.step(number);
+  while (first.message.type === type && first.cause !== null) first = timeline.step(first.cause);
+  return first.number;
+}
+
+/** Where a request was submitted. */
+export interface Submission {
   readonly node: NodeId;
   /** The step of the submission; null if not recorded. */
   readonly asked: number | null;
   /** The ticket of the submission; null if not recorded. */
   readonly ticket: Ticket | null;
+}
+
+/** The submission of the request that a step received from its host or from a node without a recording. */
+export function submissionOf({ message, node, number }: TimelineStep): Submission {
+  if ("ticket" in message) return { node, asked: number, ticket: message.ticket };
+  return { node: "from" in message ? message.from : node, asked: null, ticket: null };
+}
+
+// ---- Proposals ----
+
+/** The history of one proposal. */
+export interface ProposalHistory extends Submission {
   /** The first recorded step that handled the proposal. */
   readonly first: number;
   readonly entries: readonly Proposal[];
@@ -22,23 +72,13 @@ export interface ProposalHistory {
 }
 
 /** The outcome of a proposal, and its route. */
-export interface ProposalOutcome {
-  /** The forwarding messages, in order. */
-  readonly hops: readonly Hop[];
-  /** Whether this outcome results from a duplicated message. */
-  readonly again: boolean;
-  /** The last step that received the proposal. */
-  readonly step: number;
-  /** The node that last received the proposal. */
-  readonly node: NodeId;
+export interface ProposalOutcome extends RouteEnd {
   /** The log position; null if the proposal was not appended. */
   readonly appended: { readonly first: number; readonly term: number } | null;
   /** Why the proposal, or a configuration change in it, was rejected. */
   readonly rejected: RejectReason | null;
   /** Why the reducer refused the message as invalid. */
   readonly refused: RefusedReason | null;
-  /** The forwarding message that has no recorded receipt, if any. */
-  readonly lost: Hop | null;
 }
 
 export function isProposal(message: Message): message is Propose | ForwardedPropose {
@@ -50,46 +90,69 @@ export function proposalAt(timeline: Timeline, number: number): ProposalHistory 
   const first = timeline.step(firstStepOf(timeline, number, "ForwardedPropose"));
   const { message } = first;
   if (!isProposal(message)) return null;
-  const own = message.type === "Propose";
+  const ends = traceRoutes(timeline, first.number, "ForwardedPropose").map((end) => outcomeAt(timeline, end));
+  return { ...submissionOf(first), first: first.number, entries: message.entries, ends };
+}
+
+function outcomeAt(timeline: Timeline, end: RouteEnd): ProposalOutcome {
+  const { message, outbox } = timeline.step(end.step);
+  const ticket = message.type === "Propose" ? message.ticket : null;
+  const rejections = outbox.filter((effect) => effect.type === "Rejected");
+  const [first, { log, term }] = [timeline.before(end.step).log.last.index + 1, timeline.after(end.step)];
   return {
-    node: submitterOf(first),
-    asked: own ? first.number : null,
-    ticket: own ? message.ticket : null,
-    first: first.number,
-    entries: message.entries,
-    ends: traceOutcomes(timeline, first.number),
+    ...end,
+    appended: log.last.index >= first ? { first, term } : null,
+    rejected: rejections.find((effect) => O.toNullable(effect.ticket) === ticket)?.reason ?? null,
+    refused: outbox.find((effect) => effect.type === "Refused")?.reason ?? null,
   };
 }
 
-function traceOutcomes(timeline: Timeline, first: number): readonly ProposalOutcome[] {
-  return traceRoutes(timeline, first, "ForwardedPropose").map(({ again, hops, step }) => {
-    const { node, outbox } = timeline.step(step);
-    const last = hops[hops.length - 1];
-    const rejected = outbox.find((effect) =>
-      effect.type === "Rejected" && matchesTicket(timeline, step, effect.ticket)
-    );
-    const refused = outbox.find((effect) => effect.type === "Refused");
-    return {
-      hops,
-      again,
-      step,
-      node,
-      appended: appendedPosition(timeline, step),
-      rejected: rejected?.type === "Rejected" ? rejected.reason : null,
-      refused: refused?.type === "Refused" ? refused.reason : null,
-      lost: last !== undefined && last.received === null ? last : null,
-    };
-  });
+// ---- Writes ----
+
+/** One attempt to write an entry. */
+export interface Write<Match> {
+  readonly match: Match;
+  /** The log position; null if the entry was never appended. */
+  readonly id: EntryId | null;
+  /** The step that proposed or first received the entry; null if a run started with it in the log. */
+  readonly step: number | null;
+  /** The outcome of the proposal; null if the proposal is not recorded. */
+  readonly outcome: ProposalOutcome | null;
 }
 
-function matchesTicket(timeline: Timeline, step: number, ticket: O.Option<Ticket>): boolean {
-  const { message } = timeline.step(step);
-  return message.type === "Propose" ? O.isSome(ticket) && ticket.value === message.ticket : O.isNone(ticket);
-}
-
-/** The position at which the leader appended the proposal of `step`, or null. */
-function appendedPosition(timeline: Timeline, step: number): ProposalOutcome["appended"] {
-  const [before, after] = [timeline.before(step), timeline.after(step)];
-  const first = before.log.last.index + 1;
-  return after.log.last.index >= first ? { first, term: after.term } : null;
+/**
+ * The writes of all entries for which `matcher` returns a match, once per log position. Includes the entries whose
+ * proposal is not recorded.
+ */
+export function findWrites<Match>(
+  timeline: Timeline,
+  matcher: (entry: Proposal) => Match | null,
+): readonly Write<Match>[] {
+  const writes = new Map<string | number, Write<Match>>();
+  const add = (write: Write<Match>): void => {
+    const key = write.id === null ? writes.size : position(write.id);
+    if (!writes.has(key)) writes.set(key, write);
+  };
+  const addEntries = (entries: readonly Entry[], step: number | null): void => {
+    for (const id of entries) {
+      const match = matcher(id);
+      if (match !== null) add({ match, id, step, outcome: null });
+    }
+  };
+  for (const step of stepsWhere(timeline, { types: ["Propose", "ForwardedPropose", "Append"] })) {
+    // Skip messages from recorded nodes: their entries were already seen on the sender.
+    if (timeline.columns.cause[step - 1] !== 0) continue;
+    const { message } = timeline.step(step);
+    if (message.type === "Append") addEntries(message.entries, step);
+    let ends: readonly ProposalOutcome[] | undefined;
+    for (const [i, match] of isProposal(message) ? message.entries.map(matcher).entries() : []) {
+      if (match === null) continue;
+      for (const outcome of ends ??= proposalAt(timeline, step)?.ends ?? []) {
+        const { appended } = outcome;
+        add({ match, id: appended && { index: appended.first + i, term: appended.term }, step, outcome });
+      }
+    }
+  }
+  for (const { state: { log } } of timeline.runs) addEntries(log.slice(log.first, log.last.index), null);
+  return [...writes.values()];
 }

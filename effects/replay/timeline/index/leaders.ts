@@ -1,0 +1,180 @@
+// Who led when: the role changes of a timeline, and the leaders that follow from them.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Leader } from "../../../../core/node.ts";
+import type { RoleChanged, RoleChangeReason } from "../../../../core/outbox.ts";
+import type { Election } from "../../../runtime/diagnosis/evidence.ts";
+import { groupBy } from "../../../runtime/group_by.ts";
+import { countUpTo } from "../../common/binary_search.ts";
+import { MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
+import { hasStopped, runAt, unrecordedMembers } from "./runs.ts";
+import { findStep, nodeAt, oncePerTimeline, type StepRange, stepsWhere, timeAt } from "./steps.ts";
+
+/** A change of a node's role, term or leader. */
+export interface RoleChange extends Omit<RoleChanged, "reason" | "type"> {
+  readonly step: number;
+  readonly node: NodeId;
+  /** Null in another implementation's log, which shows only the states. */
+  readonly reason: RoleChangeReason | null;
+}
+
+/** A time in which a recorded node led. A gap in its recording starts a second leadership of the same term. */
+export interface Leadership {
+  readonly node: NodeId;
+  readonly term: number;
+  readonly run: TimelineRun;
+  /** The step in which the node was elected; null if it already led when the recordings begin. */
+  readonly from: number | null;
+  /** When and why the node stopped leading, with no reason if its run ended. Null if it still leads at the end. */
+  readonly until: Pick<RoleChange, "reason" | "step"> | null;
+}
+
+/** A leader whose election is not recorded, known from the states of its followers. */
+export interface InferredLeader {
+  readonly node: NodeId;
+  readonly term: number;
+  readonly follower: NodeId;
+  /** The step in which the follower learned of the leader; null if that precedes its recording. */
+  readonly step: number | null;
+  /** The steps during which any node followed it. */
+  readonly followed: StepRange;
+}
+
+/** A change of leader, at the first time that any node knew of it. */
+export interface LeaderChange extends Election {
+  /** The step that received `TimeoutNow`, unless that was a nomination or the node campaigned by itself. */
+  readonly transferStep: number | null;
+}
+
+export interface Leaders {
+  /** The leaderships, in election order. */
+  readonly leaderships: readonly Leadership[];
+  readonly inferred: readonly InferredLeader[];
+  /** The recorded and inferred leaders in ascending terms. A leader that was outdated when first known is left out. */
+  readonly changes: readonly LeaderChange[];
+  /** Whether every member has a recording, so that a term without a known leader had none. */
+  readonly isComplete: boolean;
+}
+
+/** All role changes, in order. */
+export const roleChangesOf: (timeline: Timeline) => readonly RoleChange[] = oncePerTimeline((timeline) =>
+  [...stepsWhere(timeline, { marks: MARKS.role })].flatMap((step): readonly RoleChange[] => {
+    const { node, outbox } = timeline.step(step);
+    const effects = outbox.filter((effect) => effect.type === "RoleChanged");
+    if (effects.length > 0) return effects.map((effect) => ({ ...effect, step, node }));
+    const { lead, role, term } = timeline.after(step);
+    return [{ step, node, from: timeline.before(step).role, to: role, term, lead, reason: null }];
+  })
+);
+
+const roleChangesByNode = oncePerTimeline((timeline: Timeline) => groupBy(roleChangesOf(timeline), ({ node }) => node));
+
+/** The first role change in `run` after step `after`. */
+export function nextRoleChange(timeline: Timeline, { last, node }: TimelineRun, after: number): RoleChange | null {
+  const own = roleChangesByNode(timeline).get(node) ?? [];
+  const change = own.at(countUpTo(own.length, (i) => own[i].step, after));
+  return change !== undefined && change.step <= last ? change : null;
+}
+
+/** A node's knowledge of a leader, which may be itself, from the start of a run or from a role change on. */
+interface Sighting {
+  readonly leader: NodeId;
+  readonly term: number;
+  readonly run: TimelineRun;
+  /** Null at the start of the run. */
+  readonly step: number | null;
+}
+
+export const leadersOf: (timeline: Timeline) => Leaders = oncePerTimeline((timeline) => {
+  const sightings: Sighting[] = [];
+  for (const run of timeline.runs) {
+    const { lead, term } = run.state;
+    if (O.isSome(lead)) sightings.push({ leader: lead.value, term, run, step: null });
+  }
+  for (const { lead, step, term } of roleChangesOf(timeline)) {
+    if (O.isSome(lead)) sightings.push({ leader: lead.value, term, run: runAt(timeline, step), step });
+  }
+  const own = sightings.filter(({ leader, run }) => leader === run.node && run.first > 0);
+  const recorded = new Set(own.map(({ term }) => term));
+  const others = groupBy(sightings.filter(({ term }) => !recorded.has(term)), ({ term }) => term);
+  return {
+    leaderships: own.map((sighting) => leadershipOf(timeline, sighting, own)),
+    inferred: Array.from(others.values(), (ofTerm) => inferLeader(timeline, ofTerm)),
+    changes: leaderChanges(timeline, sightings),
+    isComplete: unrecordedMembers(timeline).length === 0,
+  };
+});
+
+function leadershipOf(timeline: Timeline, { run, step, term }: Sighting, all: readonly Sighting[]): Leadership {
+  const isOver = (): boolean =>
+    hasStopped(timeline, run) || all.some((other) => other.term > term && (other.step ?? 0) > run.last);
+  const until = nextRoleChange(timeline, run, step ?? run.first - 1) ??
+    (isOver() ? { step: run.last, reason: null } : null);
+  return { node: run.node, term, run, from: step, until };
+}
+
+function inferLeader(timeline: Timeline, sightings: readonly Sighting[]): InferredLeader {
+  const [{ leader, run, step, term }] = sightings;
+  const lastStepOf = ({ run, step }: Sighting): number =>
+    nextRoleChange(timeline, run, step ?? run.first - 1)?.step ?? run.last;
+  const followed = { first: Math.min(...sightings.map(firstStepOf)), last: Math.max(...sightings.map(lastStepOf)) };
+  return { node: leader, term, follower: run.node, step, followed };
+}
+
+function firstStepOf({ run, step }: Sighting): number {
+  return step ?? run.first;
+}
+
+function leaderChanges(timeline: Timeline, sightings: readonly Sighting[]): readonly LeaderChange[] {
+  const requested = roleChangesOf(timeline).filter(({ reason }) => reason?.type === "TransferRequested");
+  const changes: LeaderChange[] = [];
+  for (const sighting of sightings.toSorted((a, b) => firstStepOf(a) - firstStepOf(b))) {
+    const [{ leader, run, term }, previous] = [sighting, changes.at(-1)];
+    if (run.first === 0 || term <= (previous?.term ?? 0)) continue;
+    const campaign = requested.find((change) => change.node === leader && change.term === term);
+    const request = campaign === undefined ? null : takeoverRequestAt(timeline, campaign.step);
+    changes.push({
+      node: leader,
+      term,
+      at: timeAt(timeline, firstStepOf(sighting)),
+      before: previous?.node ?? null,
+      transferStep: request === null || request.purpose === "nomination" ? null : request.step,
+    });
+  }
+  return changes;
+}
+
+/** The last node that became leader before a time. */
+export function leaderAt(timeline: Timeline, time: number): NodeId | null {
+  return leadersOf(timeline).changes.findLast(({ at }) => at < time)?.node ?? null;
+}
+
+/** The nodes that still lead when the recordings end, highest term first. Includes stale leaders. */
+export function finalLeaders(timeline: Timeline): readonly Leader[] {
+  const states = timeline.state(timeline.length);
+  return leadersOf(timeline).leaderships.filter(({ until }) => until === null).map(({ node }) => states.get(node))
+    .filter((state) => state?.role === "leader").sort((a, b) => b.term - a.term);
+}
+
+/** A received `TimeoutNow`. */
+export interface TakeoverRequest {
+  /** The receiving step. */
+  readonly step: number;
+  /**
+   * Why the leader sent it: to transfer its leadership, or to nominate a successor after losing its quorum. Null if the
+   * leader's step is not recorded.
+   */
+  readonly purpose: "transfer" | "nomination" | null;
+}
+
+/** The last request that the node of `step` received up to that step. Its campaign may wait for a change to apply. */
+export function takeoverRequestAt(timeline: Timeline, last: number): TakeoverRequest | null {
+  const step = findStep(timeline, { node: nodeAt(timeline, last), types: ["TimeoutNow"], last, backwards: true });
+  if (step === null) return null;
+  const { cause } = timeline.step(step);
+  if (cause === null) return { step, purpose: null };
+  const lostQuorum = timeline.step(cause).outbox.some((effect) =>
+    effect.type === "RoleChanged" && effect.reason.type === "QuorumInactive"
+  );
+  return { step, purpose: lostQuorum ? "nomination" : "transfer" };
+}

@@ -1,0 +1,162 @@
+// The index answers questions about a timeline: who was up (`runs.ts`), who led (`leaders.ts`, `elections.ts`), and what
+// became of a request (`requests.ts`, `reads.ts`, `commits.ts`, `entry_history.ts`). Views query it and derive nothing
+// themselves, so they cannot disagree.
+//
+// This file selects steps by the timeline's columns, which needs no replay.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Message, MessageIgnored } from "../../../../core/message.ts";
+import type { Fault, Refused, RejectReason, RoleName } from "../../../../core/outbox.ts";
+import type { Span } from "../../../runtime/diagnosis/span.ts";
+import { MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
+import { ROLE_NAMES } from "../../../runtime/wire/names.ts";
+import { countUpTo } from "../../common/binary_search.ts";
+import { pushTo } from "../../common/push_to.ts";
+import { type Delivery, MARKS, type Timeline, type TimelineStep } from "../timeline.ts";
+
+/** The parts of a timeline that need no replay. */
+export type TimelineOutline = Pick<Timeline, "columns" | "evidence" | "length" | "nodes" | "runs">;
+
+/** Caches the result of `derive` for each timeline. */
+export function oncePerTimeline<T extends TimelineOutline, A>(derive: (timeline: T) => A): (timeline: T) => A {
+  const results = new WeakMap<T, A>();
+  return (timeline) => {
+    const result = results.get(timeline) ?? derive(timeline);
+    results.set(timeline, result);
+    return result;
+  };
+}
+
+/** An inclusive range of step numbers. */
+export interface StepRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Conditions that a step must all meet. */
+export interface StepFilter extends Partial<StepRange> {
+  readonly node?: NodeId | undefined;
+  /** The step's message has one of these types. */
+  readonly types?: readonly Message["type"][] | undefined;
+  /** The step has one of these {@linkcode MARKS}. */
+  readonly marks?: number | undefined;
+  /** The node's role after the step. */
+  readonly role?: RoleName;
+  /** Yields the latest step first. */
+  readonly backwards?: boolean;
+}
+
+/** Yields the numbers of the steps that match `filter`. */
+export function* stepsWhere({ columns, length, nodes }: TimelineOutline, filter: StepFilter): Generator<number> {
+  const { backwards = false, marks } = filter;
+  const [first, last] = [Math.max(filter.first ?? 1, 1), Math.min(filter.last ?? length, length)];
+  const lane = filter.node === undefined ? undefined : nodes.indexOf(filter.node);
+  const tags = filter.types?.map((type) => MESSAGE_TYPES.code(type));
+  const role = filter.role && ROLE_NAMES.code(filter.role);
+  for (let count = 0; count <= last - first; count++) {
+    const i = (backwards ? last - count : first + count) - 1;
+    if (lane !== undefined && columns.node[i] !== lane) continue;
+    if (marks !== undefined && (columns.marks[i] & marks) === 0) continue;
+    if (role !== undefined && columns.role[i] !== role) continue;
+    if (tags === undefined || tags.includes(columns.message[i])) yield i + 1;
+  }
+}
+
+/** The first step that matches `filter` and `isWanted`, or null. */
+export function findStep(
+  timeline: TimelineOutline,
+  filter: StepFilter,
+  isWanted: (step: number) => boolean = () => true,
+): number | null {
+  for (const step of stepsWhere(timeline, filter)) if (isWanted(step)) return step;
+  return null;
+}
+
+/** The node that took a step. */
+export function nodeAt({ columns, nodes }: TimelineOutline, step: number): NodeId {
+  return nodes[columns.node[step - 1]];
+}
+
+/** The role of a step's node after the step. */
+export function roleAfter({ columns }: TimelineOutline, step: number): RoleName | undefined {
+  return ROLE_NAMES.name(columns.role[step - 1]);
+}
+
+/** The type of a step's message. */
+export function typeAt({ columns }: TimelineOutline, step: number): Message["type"] | undefined {
+  return MESSAGE_TYPES.name(columns.message[step - 1]);
+}
+
+/** The time of a step; NaN if no times are recorded. */
+export function timeAt({ columns }: TimelineOutline, step: number): number {
+  return columns.at[step - 1];
+}
+
+/** The number of the last step at or before a time, or 1 if there is none. */
+export function lastStepUpTo(timeline: TimelineOutline, at: number): number {
+  return Math.max(1, stepsDuring(timeline, { from: at, to: at }).last);
+}
+
+/** The steps that were taken in a time range. */
+export function stepsDuring({ columns: { at }, length }: TimelineOutline, { from, to }: Span): StepRange {
+  return {
+    first: countUpTo(length, (i) => Number(at[i] >= from), 0) + 1,
+    last: countUpTo(length, (i) => at[i], to),
+  };
+}
+
+/** Without ticks, as in most handwritten logs, silence proves nothing. */
+export const hasTicks: (timeline: TimelineOutline) => boolean = oncePerTimeline((timeline) =>
+  findStep(timeline, { types: ["Tick"] }) !== null
+);
+
+/** The types of the requests that a host submits with a ticket. */
+export const TICKETED_TYPES: readonly Message["type"][] = [
+  "Propose",
+  "ReadIndex",
+  "LeaseRead",
+  "WitnessedRead",
+  "TransferLeader",
+];
+
+/** The steps that rejected a request, by reason. */
+export function rejectionsIn(timeline: Timeline, range?: StepRange): ReadonlyMap<RejectReason, readonly number[]> {
+  const byReason = new Map<RejectReason, number[]>();
+  for (const step of stepsWhere(timeline, { ...range, marks: MARKS.rejected })) {
+    for (const effect of timeline.step(step).outbox) {
+      if (effect.type === "Rejected") pushTo(byReason, effect.reason, step);
+    }
+  }
+  return byReason;
+}
+
+/** Each `Refused` and `Fault` effect, with its step. */
+export function* objectionsIn(timeline: Timeline): Generator<readonly [TimelineStep, Refused | Fault]> {
+  for (const number of stepsWhere(timeline, { marks: MARKS.fault })) {
+    const step = timeline.step(number);
+    for (const effect of step.outbox) if (effect.type === "Refused" || effect.type === "Fault") yield [step, effect];
+  }
+}
+
+/** Each message that a host kept from its reducer, with the step that recorded it. */
+export function* ignoredIn(timeline: Timeline): Generator<readonly [TimelineStep, MessageIgnored]> {
+  for (const number of stepsWhere(timeline, { types: ["MessageIgnored"] })) {
+    const step = timeline.step(number);
+    if (step.message.type === "MessageIgnored") yield [step, step.message];
+  }
+}
+
+/** A delivery together with its origin. */
+export interface SentDelivery extends Delivery {
+  readonly from: NodeId;
+  /** The sending step. */
+  readonly sent: number;
+}
+
+export function sentIn({ deliveries, node, number }: TimelineStep): readonly SentDelivery[] {
+  return deliveries.map((delivery) => ({ ...delivery, from: node, sent: number }));
+}
+
+/** Whether a message is known not to have reached its receiver's host. */
+export function neverArrived(delivery: Delivery | null): boolean {
+  return delivery?.ignored === undefined && (delivery?.fate === "lost" || delivery?.fate === "down");
+}
