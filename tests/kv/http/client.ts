@@ -71,11 +71,9 @@ export async function connect(server: HttpServer): Promise<Deno.TcpConn> {
 
 /** Sends a raw HTTP request and returns the raw response. */
 export async function exchange(server: HttpServer, request: string): Promise<string> {
-  const connection = await connect(server);
+  using connection = await connect(server);
   await connection.write(new TextEncoder().encode(request));
-  const answer = await readAnswer(connection);
-  connection.close();
-  return answer;
+  return await readAnswer(connection);
 }
 
 /** Reads one response by its Content-Length, because the server may keep the connection open. */

@@ -58,7 +58,8 @@ test("respServer() listens on a free port, replies and closes", async () => {
 test("respServer() says why it cannot listen", async () => {
   const server = start();
   const again = left(respServer({ listen: server.address, node: new FakeNode() }));
-  assertMatch(again.message, new RegExp(`^Cannot listen on ${server.address}: .*in use`, "i"));
+  const cause = Deno.build.os === "windows" ? "os error 10048" : "in use"; // Windows translates the text
+  assertMatch(again.message, new RegExp(`^Cannot listen on ${server.address}: .*${cause}`, "i"));
   const nowhere = left(respServer({ listen: "nowhere", node: new FakeNode() }));
   assertEquals(nowhere, new BadInput('Cannot listen on nowhere: "nowhere" is not host:port.'));
   await server.close();

@@ -118,9 +118,11 @@ everyDisk("removes a file, also one that is open", (disk) => {
   put(disk, "a/b/file", bytes(1));
   const file = disk.open("a/b/file");
   disk.remove("a/b/file");
-  assertEquals(disk.list("a/b"), []);
+  // Older Windows versions and Wine list a deleted file until it is closed.
+  if (Deno.build.os !== "windows") assertEquals(disk.list("a/b"), []);
   assertEquals(file.size(), 1);
   file.close();
+  assertEquals(disk.list("a/b"), []);
   assertEquals(assertThrows(() => disk.remove("a/b/file"), DiskError).kind, "NotFound");
   assertEquals(assertThrows(() => disk.rename("a/b/file", "a/b/x"), DiskError).kind, "NotFound");
 });
