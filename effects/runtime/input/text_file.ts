@@ -1,6 +1,6 @@
 // Reads small hand-edited files such as tokens, certificates and keys. Accepts byte order marks, UTF-16 (written by `>`
 // in PowerShell) and any line ending.
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { flow, pipe } from "fp-ts/lib/function.js";
@@ -13,10 +13,12 @@ export function readText(path: string): Either<string, string> {
   return pipe(readBytes(path), E.flatMap(flow(decodeText, E.mapLeft((why) => `Cannot read ${path}: ${why}.`))));
 }
 
-/** Reads a PEM file, trimming each line and dropping blank ones. */
-export function readPem(path: string): Either<string, string> {
+/** Reads a PEM file, or PEM text given in place of its path. Trims each line and drops blank ones. */
+export function readPem(source: string, name: string = nameOf(source)): Either<string, string> {
+  // An environment variable often has `\n` in place of line breaks.
+  const inline = isPem(source) ? new TextEncoder().encode(`${source}`.replace(/(\\r)?\\n/g, "\n")) : null;
   return pipe(
-    readBytes(path),
+    inline === null ? readBytes(source, name) : E.right(inline),
     E.flatMap(flow(
       E.fromPredicate(
         (bytes) => !isDer(bytes),
@@ -33,13 +35,31 @@ export function readPem(path: string): Either<string, string> {
         (lines) => !lines.some((line) => line.includes("ENCRYPTED")),
         () => "the key has a passphrase. Remove it with `openssl pkey`",
       ),
-      E.bimap((why) => `Cannot read ${path}: ${why}.`, (lines) => `${lines.join("\n")}\n`),
+      E.bimap((why) => `Cannot read ${name}: ${why}.`, (lines) => `${lines.join("\n")}\n`),
     )),
   );
 }
 
-function readBytes(path: string): Either<string, Bytes> {
-  return E.tryCatch(() => readFileSync(path), (error) => `Cannot read ${path}: ${describeFileError(error)}.`);
+/** Converts to a string, because users of `node:tls` also pass a `Buffer`. */
+function isPem(source: string): boolean {
+  return `${source}`.includes("-----BEGIN ");
+}
+
+/** How an error names a file. A secret is often passed in place of its path, so only an evident path is quoted. */
+export function nameOf(source: string, option = "the given value"): string {
+  const [text, top] = [`${source}`, /^.+?(?=[\\/])/.exec(source)?.[0]];
+  if (isPem(text)) return option;
+  const isPath = /^.{0,200}\.\w{1,5}$/.test(text) || existsSync(text) || (top !== undefined && existsSync(top));
+  return isPath ? text : `${option} (not shown, because it may be a secret)`;
+}
+
+function readBytes(path: string, name: string = nameOf(path)): Either<string, Bytes> {
+  return E.tryCatch(() => readFileSync(path), (error) => {
+    // The runtime's own messages quote the path.
+    return `Cannot read ${name}: ${
+      name === `${path}` ? describeFileError(error) : "there is no such file or directory"
+    }.`;
+  });
 }
 
 /** Decodes UTF-8 or UTF-16 and normalizes line endings to LF. */

@@ -5,13 +5,13 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { readPem } from "../../input/text_file.ts";
+import { nameOf, readPem } from "../../input/text_file.ts";
 import type { Logger } from "../../logging/logger.ts";
 import type { CertificateValidity } from "../transport.ts";
 import { certificateName, certifies, missingUsages } from "./certificate.ts";
 import { reasonOf } from "../../problem.ts";
 
-/** Paths of the PEM files for mutual TLS between nodes. */
+/** The PEM files for mutual TLS between nodes. Each is a path, or the PEM text itself. */
 export interface TlsFiles {
   /** One or more CA certificates that peers' certificates must chain to. The system's CAs are not trusted. */
   readonly ca: string;
@@ -34,12 +34,18 @@ export interface Credentials {
 }
 
 /** Reads and validates the files of node `id`, or of a client port for null. A `Left` is a message for the operator. */
-export function readCredentials(files: TlsFiles, id: NodeId | null): Either<string, Credentials> {
+export function readCredentials(sources: TlsFiles, id: NodeId | null): Either<string, Credentials> {
+  // Errors use only these names, because a source may be the key itself.
+  const files = {
+    ca: nameOf(sources.ca, "tls.ca"),
+    cert: nameOf(sources.cert, "tls.cert"),
+    key: nameOf(sources.key, "tls.key"),
+  };
   return pipe(
     E.Do,
-    E.apSW("ca", readPem(files.ca)),
-    E.apSW("cert", readPem(files.cert)),
-    E.apSW("key", readPem(files.key)),
+    E.apSW("ca", readPem(sources.ca, files.ca)),
+    E.apSW("cert", readPem(sources.cert, files.cert)),
+    E.apSW("key", readPem(sources.key, files.key)),
     E.bindW("authorities", ({ ca }) => parse(files.ca, "certificate", () => certificatesIn(ca))),
     E.bindW("chain", ({ cert }) => parse(files.cert, "certificate", () => certificatesIn(cert))),
     E.bindW(
@@ -143,7 +149,7 @@ function notExpired(found: Credentials, { cert }: TlsFiles): Either<string, Cred
   const [{ validTo }] = found.chain;
   return new Date() <= new Date(validTo)
     ? E.right(found)
-    : E.left(`Cannot use the certificate in ${cert}: it expired on ${validTo}.`);
+    : E.left(`Cannot use the certificate in ${nameOf(cert, "tls.cert")}: it expired on ${validTo}.`);
 }
 
 /** Parses all certificates in a PEM string. Throws if there is none. */
