@@ -58,6 +58,20 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#node.context.journal;
   }
 
+  /**
+   * Resolves when the entries that are known to be committed have been applied. It is not part of `RaftNode`. It runs the
+   * turns itself, because a simulated clock may stand still until the start has been awaited.
+   */
+  async replayed(): Promise<void> {
+    const { applier, context: { clock, signal }, node: { commit } } = this.#node;
+    while (applier.index < commit && applier.corruption === null && !signal.aborted) {
+      const { index } = applier;
+      this.#node.runNow();
+      await new Promise<void>((resolve) => applier.whenAtRest(resolve));
+      if (applier.index === index) await wait(1, clock, signal);
+    }
+  }
+
   propose(command: Command, options: RequestOptions = {}): Promise<Either<ProposeError, Reply>> {
     const { writeQueue, requests } = this.#node;
     try {

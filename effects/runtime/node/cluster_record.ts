@@ -26,7 +26,10 @@ export const RECORD_VERSION = 3;
 /** Adds the commands of `replicate` that hold changes instead of actions, and the fence base of `runOnLeader`. */
 export const CHANGES_VERSION = 4;
 
-/** Adds the arrival time of keyed commands, RaftKV's scripts on a full disk, and its higher default memory limit. */
+/**
+ * Adds the arrival time of keyed commands, RaftKV's scripts on a full disk and its higher default memory limit, objects
+ * without a prototype in `replicate`, and the fence of `runOnLeader` that survives a restore.
+ */
 export const ARRIVAL_VERSION = 5;
 
 /** The highest cluster version that this build supports. */

@@ -3,6 +3,7 @@
 // Patches and snapshots preserve key order and shared objects, so a reducer that iterates or compares with `===` behaves
 // the same in every process.
 import type { TimeSlice } from "../clock/clock.ts";
+import { ARRIVAL_VERSION, CHANGES_VERSION } from "../node/cluster_record.ts";
 import { Problem } from "../problem.ts";
 
 /** A value that JSON would drop or change. */
@@ -24,11 +25,12 @@ export class NotJson extends Problem {
  *   [ELEMENT, index, patch]            a patch of one element of the counterpart
  * [MOVED, key…]                      the object or array at this path of the old state
  * [REPEATED, n]                      the nth object or array that this patch has completed
+ * [BARE, patch]                      that object without a prototype, from cluster version 5
  * ```
  */
 export type Patch = null | boolean | number | string | Patch[] | { [key: string]: Patch };
 
-const [SAME, EDIT, ARRAY, RANGE, ELEMENT, MOVED, REPEATED] = [0, 1, 2, 3, 4, 5, 6];
+const [SAME, EDIT, ARRAY, RANGE, ELEMENT, MOVED, REPEATED, BARE] = [0, 1, 2, 3, 4, 5, 6, 7];
 
 /** An object or array. */
 type Container = Record<string | number, unknown>;
@@ -37,10 +39,13 @@ type Container = Record<string | number, unknown>;
 export class FrozenJson {
   readonly #frozen = new WeakSet<object>();
 
-  /** Returns the patch from the frozen value `old` to `next`. Throws `NotJson` with a path that starts at `name`. */
-  diff(old: unknown, next: unknown, name: string): Patch {
+  /**
+   * Returns the patch from the frozen value `old` to `next`, for a cluster at `version`. Throws `NotJson` with a path
+   * that starts at `name`.
+   */
+  diff(old: unknown, next: unknown, name: string, version: number = Infinity): Patch {
     for (let known: ObjectSet = this.#frozen;;) {
-      const differ = new Differ(name, known);
+      const differ = new Differ(next, name, known, version);
       const patch = differ.visit(next, { value: old, key: "", parent: null });
       const reachable = differ.locateMoved(old);
       if (reachable === null) return patch;
@@ -52,21 +57,23 @@ export class FrozenJson {
   /** Returns the frozen value that `patch` builds from the frozen value `old`. */
   apply(old: unknown, patch: Patch): unknown {
     const built: object[] = [];
-    const finish = (container: object): object => {
-      this.#frozen.add(Object.freeze(container));
+    const finish = (container: object, isBare = false): object => {
+      this.#frozen.add(Object.freeze(isBare ? Object.setPrototypeOf(container, null) : container));
       built.push(container);
       return container;
     };
-    const build = (patch: Patch, counterpart: unknown): unknown => {
+    const build = (patch: Patch, counterpart: unknown, isBare = false): unknown => {
       if (!isContainer(patch)) return patch;
       if (!Array.isArray(patch)) {
-        return finish(mapObject(patch, (item, key) => build(item as Patch, childOf(counterpart, key))));
+        return finish(mapObject(patch, (item, key) => build(item as Patch, childOf(counterpart, key))), isBare);
       }
       switch (patch[0]) {
         case SAME:
           return counterpart;
         case EDIT:
-          return finish(editObject(counterpart as Container, patch, build));
+          return finish(editObject(counterpart as Container, patch, build), isBare);
+        case BARE:
+          return build(patch[1], counterpart, true);
         case ARRAY:
           return finish(editArray(Array.isArray(counterpart) ? counterpart : [], patch, build));
         case MOVED:
@@ -81,8 +88,8 @@ export class FrozenJson {
   }
 
   /** Returns a frozen copy of `next`, which shares the unchanged parts of `old`. Throws `NotJson`. */
-  freeze<A>(next: A, name: string, old?: unknown): A {
-    return this.apply(old, this.diff(old, next, name)) as A;
+  freeze<A>(next: A, name: string, old?: unknown, version?: number): A {
+    return this.apply(old, this.diff(old, next, name, version)) as A;
   }
 
   /** Parses the output of {@linkcode serialize} into a frozen value. */
@@ -90,7 +97,9 @@ export class FrozenJson {
     const table: Container[] = [];
     // Older releases wrote the whole table on one line.
     for (const line of text.slice(1, -1).split("\n,")) {
-      for (const row of JSON.parse(`[${line}]`)) table.push(row);
+      for (const row of JSON.parse(`[${line}]`)) {
+        table.push(typeof row === "string" ? Object.setPrototypeOf(JSON.parse(row), null) : row);
+      }
       if (slice.isOver) await slice.pause();
     }
     const resolve = (item: unknown): unknown => Array.isArray(item) ? table[item[0]] : item;
@@ -104,10 +113,15 @@ export class FrozenJson {
   }
 }
 
-/** Throws `NotJson` unless `value` survives JSON unchanged. Returns its JSON. */
+/** Returns the JSON of `value`, which omits `undefined` properties. Throws `NotJson` if it would change anything else. */
 export function toJson(value: unknown, name: string): string {
-  new Differ(name, NO_OBJECTS).visit(value, null);
+  new Differ(value, name, NO_OBJECTS, Infinity).visit(value, null);
   return JSON.stringify(value);
+}
+
+/** Copies a value that {@linkcode toJson} accepts, including its `undefined` properties. */
+export function copyOf(value: unknown): unknown {
+  return Array.isArray(value) ? Array.from(value, copyOf) : isContainer(value) ? mapObject(value, copyOf) : value;
 }
 
 const SIZES = new WeakMap<Container, number>();
@@ -128,7 +142,7 @@ const LINE_LENGTH = 65_536;
 
 /**
  * Serializes a value, line by line, as a JSON array with one row per object or array, where `[n]` refers to row n. Nested
- * JSON would duplicate shared objects.
+ * JSON would duplicate shared objects. The row of an object without a prototype is a string that holds its JSON.
  */
 export function* serialize(root: object): Generator<string> {
   const rows = new Map<object, number>([[root, 0]]);
@@ -141,7 +155,7 @@ export function* serialize(root: object): Generator<string> {
   // The iterator also visits the rows that `reference` adds.
   for (const row of rows.keys()) {
     const flat = Array.isArray(row) ? Array.from(row).map(reference) : mapObject(row as Container, reference);
-    line += (row === root ? "[" : ",") + JSON.stringify(flat);
+    line += (row === root ? "[" : ",") + JSON.stringify(hasNoPrototype(row) ? JSON.stringify(flat) : flat);
     if (line.length < LINE_LENGTH) continue;
     yield `${line}\n`;
     line = "";
@@ -161,6 +175,12 @@ const MIN_DICTIONARY_KEYS = 128;
 /** After this many linear searches of one array, an index is cheaper. */
 const MAX_LINEAR_SEARCHES = 16;
 
+/** A few unchanged copies are cheaper to log than to replace with their originals. */
+const MAX_LOGGED_COPIES = 4;
+
+/** Replacing copies takes a pass over the state, which is skipped if the state is this much larger than the new parts. */
+const MAX_STATE_TO_COPY_RATIO = 100;
+
 type ObjectSet = Pick<WeakSet<object>, "has">;
 
 const NO_OBJECTS: ObjectSet = new WeakSet();
@@ -174,6 +194,9 @@ interface Place {
 
 /** Validates one new value and computes its patch. */
 class Differ {
+  readonly #root: unknown;
+  /** Before version 4 every replica validated the state, so this one must refuse exactly what the old releases did. */
+  readonly #version: number;
   readonly #name: string;
   /** The objects and arrays that may be parts of the old state. */
   readonly #known: ObjectSet;
@@ -185,8 +208,15 @@ class Differ {
   readonly #moved = new Map<unknown, Patch[]>();
   /** The old objects and arrays that have changed. A moved value usually comes from one of them. */
   readonly #changed: Place[] = [];
+  /** The old value that replaces each unchanged copy. */
+  readonly #originals = new Map<object, unknown>();
+  #copyCount = 0;
+  /** The old values that the result contains. Null while no copy may be replaced. */
+  #retained: Set<unknown> | null = null;
 
-  constructor(name: string, known: ObjectSet) {
+  constructor(root: unknown, name: string, known: ObjectSet, version: number) {
+    this.#root = root;
+    this.#version = version;
     this.#name = name;
     this.#known = known;
   }
@@ -198,14 +228,30 @@ class Differ {
     if (!isContainer(item)) return this.#fail(typeof item);
     if (item === old?.value) return [SAME];
     if (this.#known.has(item)) return this.#moved.get(item) ?? this.#move(item);
+    if (this.#originals.has(item)) return this.visit(this.#originals.get(item), old);
     const number = this.#numbers.get(item);
     if (number !== undefined) return number === null ? this.#fail("a circular reference") : [REPEATED, number];
     this.#checkPlain(item, old?.value);
     this.#numbers.set(item, null);
     if (old !== null && isContainer(old.value)) this.#changed.push(old);
     const patch = Array.isArray(item) ? this.#array(item, old) : this.#object(item, old);
+    if (old !== null && isUnchanged(patch, item, old.value) && this.#retain(old.value)) {
+      this.#originals.set(item, old.value);
+      return [SAME];
+    }
     this.#numbers.set(item, this.#completed++);
-    return patch;
+    return hasNoPrototype(item) && this.#version >= ARRIVAL_VERSION ? [BARE, patch] : patch;
+  }
+
+  /**
+   * Whether `original` may replace its copy. It must not occur elsewhere in the result: `structuredClone` preserves
+   * shared objects, so the next reducer would change both places at once.
+   */
+  #retain(original: unknown): boolean {
+    if (this.#copyCount++ === MAX_LOGGED_COPIES) this.#retained = knownPartsOf(this.#root, this.#known);
+    if (this.#retained === null || this.#retained.has(original)) return false;
+    this.#retained.add(original);
+    return true;
   }
 
   /** Fills in the paths of moved values. If one is not in `root`, returns the objects and arrays that are. */
@@ -262,36 +308,58 @@ class Differ {
 
   #object(next: Container, place: Place | null): Patch {
     const old = place?.value;
-    const edit = isContainer(old) && !Array.isArray(old) ? changedKeys(old, next) : null;
-    if (edit !== null) {
-      const patch: Patch[] = [EDIT, edit.removed];
-      for (const key of edit.set) patch.push(key, this.#child(next[key], key, place));
-      return patch;
+    let keys = Object.keys(next);
+    let values = valuesOf(next, keys);
+    if (this.#version >= CHANGES_VERSION && values.includes(undefined)) {
+      keys = keys.filter((_, i) => values[i] !== undefined);
+      values = values.filter((value) => value !== undefined);
     }
-    return mapObject(next, (item, key) => this.#child(item, key, place)) as Patch;
+    const edit = isContainer(old) && !Array.isArray(old) ? changedKeys(old, keys, values) : null;
+    if (edit === null) {
+      const patch: Container = {};
+      keys.forEach((key, i) => define(patch, key, this.#child(values[i], key, place)));
+      return patch as Patch;
+    }
+    const patch: Patch[] = [EDIT, [...edit.removed]];
+    for (const key of edit.set) {
+      const child = this.#child(next[key], key, place);
+      if (!isSame(child) || edit.removed.has(key)) patch.push(key, child);
+    }
+    return patch;
   }
 
   #array(items: readonly unknown[], place: Place | null): Patch {
     const old: readonly unknown[] = Array.isArray(place?.value) ? mirrorOf(place.value) : [];
     const next = Object.isFrozen(items) ? Array.from(items) : items;
-    const find = searcher(old);
+    const isNew = (item: unknown): boolean => isContainer(item) && !this.#known.has(item);
+    // The elements of a deep copy can be recognized only by their contents.
+    const isCopy = old.length > 1 &&
+      [next[0], next[next.length >> 1], next.at(-1)].every((item) =>
+        isNew(item) && Object.values(item as Container).filter(isContainer).every(isNew)
+      );
+    const [oldIds, ids] = isCopy ? [old.map(contentsOf), next.map(contentsOf)] : [old, next];
+    const find = searcher(oldIds);
     const patch: Patch[] = [ARRAY];
     // `at` is the position in `old` that corresponds to `i`.
     for (let i = 0, at = 0; i < next.length;) {
       const item = next[i];
-      const isNew = isContainer(item) && !this.#known.has(item);
-      const mayHaveMoved = isContainer(item) ? !isNew : at < old.length && next[i + 1] !== old[at + 1];
-      const start = at < old.length && item === old[at] ? at : mayHaveMoved ? find(item, at) : -1;
-      if (start >= 0) {
+      const mayHaveMoved = isContainer(item)
+        ? isCopy || !isNew(item)
+        : at < old.length && ids[i + 1] !== oldIds[at + 1];
+      const start = at < old.length && ids[i] === oldIds[at] ? at : mayHaveMoved ? find(ids[i], at) : -1;
+      if (start >= 0 && item === old[start]) {
         const count = commonLength(next, i, old, start);
-        patch.push([RANGE, start, count]);
+        addRange(patch, start, count);
         i += count;
         at = start + count;
         continue;
       }
-      const replaces = at < old.length && next[i + 1] !== old[at];
-      const isEdit = replaces && isNew;
-      patch.push(isEdit ? [ELEMENT, at, this.#child(item, i, place, at)] : this.#child(item, i, null));
+      if (start >= 0) at = start;
+      const replaces = start >= 0 || (at < old.length && ids[i + 1] !== oldIds[at]);
+      const isEdit = replaces && isNew(item);
+      const child = this.#child(item, i, isEdit ? place : null, at);
+      if (isSame(child)) addRange(patch, at, 1);
+      else patch.push(isEdit ? [ELEMENT, at, child] : child);
       i++;
       if (replaces) at++;
     }
@@ -301,7 +369,8 @@ class Differ {
   #checkPlain(item: object, old: unknown): void {
     if (this.#path.length >= MAX_DEPTH) this.#fail(`more than ${MAX_DEPTH} levels of nesting`);
     const prototype = Object.getPrototypeOf(item);
-    if (prototype !== null && prototype !== (Array.isArray(item) ? Array.prototype : Object.prototype)) {
+    const isPlain = prototype === null || prototype === (Array.isArray(item) ? Array.prototype : Object.prototype);
+    if (!isPlain && (this.#version < CHANGES_VERSION || !isPlainInAnyRealm(item, prototype))) {
       this.#fail(`an instance of ${prototype.constructor?.name || "a class"}`);
     }
     if (Array.isArray(item)) {
@@ -320,10 +389,67 @@ class Differ {
   }
 }
 
-/** The keys to remove from `old` and then set. Null if that keeps nothing, or cannot produce the key order of `next`. */
-function changedKeys(old: Container, next: Container): { removed: string[]; set: string[] } | null {
-  const [oldKeys, keys] = [keysOf(old), Object.keys(next)];
-  const [oldValues, values] = [valuesOf(old, oldKeys), valuesOf(next, keys)];
+/** Each realm, such as a test file under Jest, has its own `Object.prototype` and `Array.prototype`. */
+function isPlainInAnyRealm(item: object, prototype: object): boolean {
+  if (Array.isArray(item)) return Array.isArray(prototype);
+  return hasNoPrototype(prototype) && Object.hasOwn(prototype, "isPrototypeOf");
+}
+
+function hasNoPrototype(item: object): boolean {
+  return Object.getPrototypeOf(item) === null && !Array.isArray(item);
+}
+
+function isSame(patch: Patch): boolean {
+  return Array.isArray(patch) && patch[0] === SAME;
+}
+
+/** Whether the patch from `old` to `item` only copies `old`. */
+function isUnchanged(patch: Patch, item: Container, old: unknown): boolean {
+  if (!Array.isArray(patch) || patch.length > 2 || !isContainer(old)) return false;
+  const operand = patch[1] as Patch[];
+  if (patch[0] === EDIT) return operand.length === 0 && hasNoPrototype(item) === hasNoPrototype(old);
+  if (!Array.isArray(old) || item.length !== old.length) return false;
+  return old.length === 0 || (operand?.[0] === RANGE && operand[2] === old.length);
+}
+
+/** Ranges that adjoin become one. */
+function addRange(patch: Patch[], start: number, count: number): void {
+  const last = patch.at(-1) as number[];
+  if (Array.isArray(last) && last[0] === RANGE && last[1] + last[2] === start) last[2] += count;
+  else patch.push([RANGE, start, count]);
+}
+
+/** The JSON of an object or array. It only suggests a counterpart, so an invalid value is left for validation. */
+function contentsOf(item: unknown): unknown {
+  try {
+    return isContainer(item) ? JSON.stringify(item) : item;
+  } catch {
+    return item;
+  }
+}
+
+/** The objects and arrays of `root` that are in `known`, or null if they far outnumber the others. */
+function knownPartsOf(root: unknown, known: ObjectSet): Set<unknown> | null {
+  const [fresh, parts] = [new Set([root]), new Set<unknown>()];
+  for (const queue of [fresh, parts]) {
+    for (const parent of queue) {
+      if (queue === parts && parts.size > MAX_STATE_TO_COPY_RATIO * fresh.size) return null;
+      for (const item of Object.values(parent as Container)) {
+        if (isContainer(item)) (known.has(item) ? parts : fresh).add(item);
+      }
+    }
+  }
+  return parts;
+}
+
+/** The keys to remove from `old` and then set. Null if listing all keys is shorter, or the key order requires it. */
+function changedKeys(
+  old: Container,
+  keys: readonly string[],
+  values: readonly unknown[],
+): { removed: Set<string>; set: string[] } | null {
+  const oldKeys = keysOf(old);
+  const oldValues = valuesOf(old, oldKeys);
   const removed = new Set<string>();
   const set: string[] = [];
   let at = 0;
@@ -341,7 +467,8 @@ function changedKeys(old: Container, next: Container): { removed: string[]; set:
     if (hasAppended) return null;
     if (values[i] !== oldValues[at++]) set.push(key);
   }
-  return set.length === keys.length ? null : { removed: [...removed, ...oldKeys.slice(at)], set };
+  for (const key of oldKeys.slice(at)) removed.add(key);
+  return set.length === keys.length && removed.size > keys.length ? null : { removed, set };
 }
 
 function isArrayIndex(key: string): boolean {

@@ -1,6 +1,7 @@
 // Replicates a `(state, action) => state` reducer, without codec or snapshot code.
 import * as E from "fp-ts/lib/Either.js";
 import { errorLogger } from "../logging/error_logger.ts";
+import { NodeHandle } from "../node/api.ts";
 import { attemptNow } from "../problem.ts";
 import { type ClusterMember, invalidSetting, Member, startMember } from "./member.ts";
 import { type DispatchOptions, type ReplicateOptions, Store } from "./store.ts";
@@ -27,11 +28,11 @@ export interface ReplicatedStore<State, Action> extends ClusterMember {
   dispatch(action: Action, options?: DispatchOptions): Promise<State>;
   /** A linearizable read: includes every action that was acknowledged, in any process, before the call. */
   read(options?: StoreRequestOptions): Promise<State>;
-  /** This replica's state. It is available without a quorum, and may be stale. */
+  /** This replica's state. It is available without a quorum and may be stale. A restart resumes where it left off. */
   readonly state: State;
   /**
-   * Calls `listener` with each new state of this replica, in order, including states replayed after a restart. Catching
-   * up from a snapshot skips states. Returns a function that unsubscribes.
+   * Calls `listener` with each new state of this replica, in order. Catching up from a snapshot skips states.
+   * Returns a function that unsubscribes.
    */
   subscribe(listener: (state: State) => unknown): () => void;
 }
@@ -43,7 +44,7 @@ const ENTRIES_PER_SNAPSHOT = 2_000;
  * Replicates a reducer's state across your processes and stores it on disk.
  *
  * The log holds the changes that the reducer made, so a new release may change the reducer freely. It may read the clock,
- * but must have no side effects, because it runs again if another process wrote first. State and actions must be JSON.
+ * but must have no side effects, because it runs again if another process wrote first. The state must be JSON.
  * If the reducer throws, that action is rejected and the state stays unchanged. Rejects with a `StartFailure` if the node
  * cannot start.
  *
@@ -74,6 +75,7 @@ export async function replicate<State, Action>(
   const node = await startMember("store", { ...settings, compaction }, store.machine);
   const member = new Member(node, options, () => store.drain());
   store.attach(node, member);
+  if (node instanceof NodeHandle) await node.replayed();
   return member.handle<Omit<ReplicatedStore<State, Action>, keyof ClusterMember>>({
     get state() {
       return store.state as State;

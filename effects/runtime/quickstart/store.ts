@@ -16,7 +16,7 @@ import { requestLimitsOf } from "../node/settings.ts";
 import { reasonOf } from "../problem.ts";
 import { randomName, systemRandom } from "../random/random.ts";
 import { retentionOf, SESSION_LIMITS } from "../session/sessions.ts";
-import { NotJson, type Patch, sizeOf, toJson } from "./frozen_json.ts";
+import { copyOf, NotJson, type Patch, sizeOf, toJson } from "./frozen_json.ts";
 import { type DiscoveringMemberOptions, formatOf, type Member, type MemberOptions } from "./member.ts";
 import { type KeyRecord, type Part, type StoreCommand, StoreMachine, type StoreReply } from "./store_machine.ts";
 import {
@@ -65,8 +65,10 @@ type StoreNode = RaftNode<StoreCommand, StoreReply, null, void>;
 
 /** A `dispatch` call that has not settled. */
 interface Request {
-  /** The action's JSON. Each run of the reducer gets its own copy. */
-  readonly action: string;
+  /** If the action is JSON, each run of the reducer gets its own copy. */
+  readonly action: unknown;
+  /** The action's JSON, or null if it is not JSON. */
+  readonly json: string | null;
   readonly key: string | undefined;
   readonly result: ((state: never, previous: never) => unknown) | undefined;
   readonly deadline: number;
@@ -90,6 +92,7 @@ interface Draft {
   readonly outcomes: Map<Request, Outcome>;
   /** The error for actions that add data, if the previous commit was rejected because a disk is nearly full. */
   readonly diskFull: ProposeError | null;
+  readonly clusterVersion: number;
 }
 
 /** A batch ends after this much reducer time. Applying it costs a replica less, so neither misses heartbeats. */
@@ -109,6 +112,8 @@ const UPGRADE_POLL_MS = 1_000;
 const MAX_DRAIN_MS = 2_000;
 
 const ROLLOUT_POLL_MS = 20;
+
+const INITIAL_POLL_MS = 5;
 
 export class Store {
   readonly machine: StoreMachine;
@@ -172,6 +177,9 @@ export class Store {
     this.#attached = new Promise((resolve) => this.#resolveAttached = resolve);
     this.machine = new StoreMachine(this.#reducer, clock, {
       changed: (state, version) => this.#notify(state, version),
+      initialized: (state, version) => {
+        if (JSON.stringify(state) !== JSON.stringify(this.#initial)) this.#notify(state, version);
+      },
       partApplied: (part, isCommitted) => {
         this.#turns.observe(part, isCommitted, clock.now());
         this.#wake();
@@ -202,7 +210,18 @@ export class Store {
   }
 
   async read(options: StoreRequestOptions): Promise<unknown> {
-    await withRetries(this.#retries, "read", options, (attempt) => this.#node.read(null, attempt));
+    await withRetries(this.#retries, "read", options, async (attempt) => {
+      const deadline = this.#clock.now() + (attempt.timeoutMs ?? 0);
+      const result = await this.#node.read(null, attempt);
+      // The processes may have different initial states, so none is an answer until it is committed.
+      while (E.isRight(result) && this.machine.state === undefined && this.#needsUpgrade()) {
+        if (this.#stopped.signal.aborted || attempt.signal?.aborted) return E.left(rejection("Aborted"));
+        if (this.#clock.now() >= deadline) return E.left({ type: "Timeout" });
+        this.#writing ??= this.#write();
+        await wait(INITIAL_POLL_MS, this.#clock, attempt.signal);
+      }
+      return result;
+    });
     return this.state;
   }
 
@@ -231,7 +250,16 @@ export class Store {
         else reject(outcome.left);
       };
       const deadline = this.#clock.now() + timeoutMs;
-      const request: Request = { action: json, key, result, deadline, signal, settle, isSent: false };
+      const request: Request = {
+        action: json === null ? action : copyOf(action),
+        json,
+        key,
+        result,
+        deadline,
+        signal,
+        settle,
+        isSent: false,
+      };
       signal?.addEventListener("abort", abort);
       this.#requests.add(request);
       this.#writing ??= this.#write();
@@ -247,8 +275,8 @@ export class Store {
     await wait(MAX_DRAIN_MS, this.#clock, done.signal);
   }
 
-  /** Returns the action's JSON, or throws a `StoreError`. */
-  #validate(action: unknown, key: string | undefined, timeoutMs: number): string {
+  /** Returns the action's JSON, which it needs only to be compared under a key. Throws a `StoreError`. */
+  #validate(action: unknown, key: string | undefined, timeoutMs: number): string | null {
     const { maxCommandBytes, maxWaiting } = requestLimitsOf(this.#options);
     checkTimeout(timeoutMs);
     if (key !== undefined && (typeof key !== "string" || key === "" || key.length > 128)) {
@@ -259,7 +287,9 @@ export class Store {
     try {
       json = toJson(action, "action");
     } catch (error) {
-      throw error instanceof NotJson ? new StoreError("NotSerializable", error.message) : error;
+      if (!(error instanceof NotJson)) throw error;
+      if (key === undefined) return null;
+      throw new StoreError("NotSerializable", `With an idempotencyKey, ${error.message}`);
     }
     if (json.length > maxCommandBytes) throw storeError(rejection("TooLarge"), "write", false);
     return json;
@@ -315,7 +345,7 @@ export class Store {
       throw new StoreError("InvalidRequest", `${versions}. Upgrade it.`);
     }
     // Nothing is awaited between the checks above and the batch, which relies on them.
-    const delayMs = this.#turns.delayMs(this.#node.id, this.#clock.now());
+    const delayMs = this.#requests.size === 0 ? 0 : this.#turns.delayMs(this.#node.id, this.#clock.now());
     return delayMs === 0 ? this.#commitBatch() : delayMs === null ? this.#askForTurn() : this.#waitForTurn(delayMs);
   }
 
@@ -361,13 +391,16 @@ export class Store {
 
   #newHeader(): Pick<Part, "writer" | "token" | "base" | "turnMs"> {
     const token = this.#tokenPrefix + (++this.#tokenCount).toString(36);
-    return { writer: this.#node.id, token, base: this.machine.revision, turnMs: this.#turnMs };
+    // Without an action this process needs no turn, because any other commit does its work too.
+    const turnMs = this.#requests.size === 0 ? 0 : this.#turnMs;
+    return { writer: this.#node.id, token, base: this.machine.revision, turnMs };
   }
 
   async #commitBatch(): Promise<void> {
     const { machine } = this;
     const began = this.#clock.now();
     const [header, from, version] = [this.#newHeader(), machine.state, this.#appVersion];
+    const { clusterVersion = CHANGES_VERSION } = this.#node.status();
     const diskFull = this.#diskFull;
     this.#diskFull = null;
     const draft: Draft = {
@@ -378,12 +411,14 @@ export class Store {
       keys: new Map(),
       outcomes: new Map(),
       diskFull,
+      clusterVersion,
     };
     let initial = "";
     if (machine.revision === 0) {
-      draft.state = this.state;
-      initial = `"initial":${JSON.stringify(machine.json.diff(undefined, draft.state, "state"))},`;
-    } else if (this.state !== from) this.#add(draft, machine.json.diff(from, this.state, "state"));
+      const patch = machine.json.diff(undefined, this.state, "state", clusterVersion);
+      draft.state = machine.json.apply(undefined, patch);
+      initial = `"initial":${JSON.stringify(patch)},`;
+    } else if (this.state !== from) this.#add(draft, machine.json.diff(from, this.state, "state", clusterVersion));
     for (const request of this.#requests) {
       if (request.key !== undefined && draft.keys.has(request.key)) break; // the next batch finds the key stored
       this.#run(request, draft);
@@ -394,8 +429,11 @@ export class Store {
     const text = `{${initial}"version":${version},${keys},"patches":[${draft.patches.join(",")}]}`;
     const texts = split(text, this.#maxPartLength());
     const { patches, states } = draft;
+    // Reads wait for the initial state, so a full disk must not hold it back.
     const addsData = (): boolean =>
-      initial !== "" || states.some((after, i) => grows(i === 0 ? from : states[i - 1], after, patches[i]));
+      initial === ""
+        ? states.some((after, i) => grows(i === 0 ? from : states[i - 1], after, patches[i]))
+        : from !== undefined || states.length > 0;
     machine.expected = { token: header.token, from, states, addsData };
     await this.#send(texts.map((text, index) => ({ ...header, index, count: texts.length, text })), draft.outcomes);
     machine.expected = null;
@@ -413,8 +451,8 @@ export class Store {
   /** Runs one action on the draft's state. A repeated idempotency key is settled at once. */
   #run(request: Request, draft: Draft): void {
     const { json, keys } = this.machine;
-    const { action, key, result } = request;
-    const digest = key === undefined ? "" : digestOf(action);
+    const { action, json: text, key, result } = request;
+    const digest = key === undefined || text === null ? "" : digestOf(text);
     const known = key === undefined ? undefined : keys.get(key);
     if (known !== undefined) {
       if (known.digest !== digest) return this.#giveUp(request, rejection("KeyReused"));
@@ -422,7 +460,8 @@ export class Store {
     }
     const before = draft.state;
     try {
-      const patch = json.diff(before, this.#reducer(before, JSON.parse(action)), "state");
+      const next = this.#reducer(before, text === null ? action : copyOf(action));
+      const patch = json.diff(before, next, "state", draft.clusterVersion);
       const after = json.apply(before, patch);
       if (draft.diskFull !== null && after !== before && grows(before, after, JSON.stringify(patch))) {
         return this.#giveUp(request, draft.diskFull);
@@ -515,10 +554,11 @@ export class Store {
     }
   }
 
-  /** Whether a commit is due even without an action, to store a migration or to replace legacy actions. */
+  /** Whether a commit is due even without an action, to store the initial state or a migration, or to replace legacy actions. */
   #needsUpgrade(): boolean {
     const { revision, state, version } = this.machine;
-    return state !== undefined && (revision === 0 || version < this.#appVersion) && !this.#isAhead();
+    if (state === undefined && formatOf(this.#node.status()) === "legacy") return false;
+    return (revision === 0 || version < this.#appVersion) && !this.#isAhead();
   }
 
   async #upgradeWhenIdle(): Promise<void> {
@@ -547,14 +587,15 @@ export class Store {
   #sendLegacyActions(): void {
     if (this.#isAhead() || (this.machine.state !== undefined && this.state !== this.machine.state)) return;
     for (const request of this.#requests) {
-      if (!request.isSent && request.key === undefined && request.result === undefined) void this.#sendLegacy(request);
+      const { isSent, json, key, result } = request;
+      if (!isSent && json !== null && key === undefined && result === undefined) void this.#sendLegacy(request, json);
     }
   }
 
-  async #sendLegacy(request: Request): Promise<void> {
+  async #sendLegacy(request: Request, json: string): Promise<void> {
     const id = this.#newHeader().token;
     const initial = this.machine.state === undefined ? { initial: this.#initial } : {};
-    const command = { id, action: JSON.parse(request.action), ...initial };
+    const command = { id, action: JSON.parse(json), ...initial };
     const options = { signal: request.signal, timeoutMs: Math.max(1, request.deadline - this.#clock.now()) };
     request.isSent = true;
     this.#legacyOutcomes.set(id, null);

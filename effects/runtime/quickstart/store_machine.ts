@@ -10,6 +10,7 @@ import * as t from "io-ts";
 import { createHash } from "node:crypto";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { type Clock, TimeSlice } from "../clock/clock.ts";
+import { RECORD_VERSION } from "../node/cluster_record.ts";
 import { jsonCodec } from "../node/json_codec.ts";
 import type { Batch, Codec, StateMachine } from "../node/state_machine.ts";
 import { FrozenJson, type Patch, serialize } from "./frozen_json.ts";
@@ -72,6 +73,8 @@ const SEALED: StoreReply = { reason: "Replaced", message: "The cluster was upgra
 export interface StoreObserver {
   /** Called with each new state and the `appVersion` of its shape. */
   changed(state: unknown, version: number): void;
+  /** Called with the first state, if it is committed without a change. */
+  initialized(state: unknown, version: number): void;
   /** Called for each part, except the duplicates of a commit that was applied. */
   partApplied(part: Part, isCommitted: boolean): void;
   /** Called for each legacy action. Applying waits for the result. */
@@ -211,9 +214,11 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
 
   #commit({ token, writer }: Part, { expiredKeys, initial, keys, patches, version }: Commit): void {
     const known = this.expected?.token === token && this.expected.from === this.state ? this.expected.states : null;
-    const replacesLegacy = initial !== undefined && this.state !== undefined;
-    if (initial !== undefined) this.state = this.json.apply(undefined, initial);
-    if (replacesLegacy && patches.length === 0) this.#observer.changed(this.state, version);
+    if (initial !== undefined) {
+      const event = this.state === undefined ? "initialized" : "changed";
+      this.state = this.json.apply(undefined, initial);
+      if (patches.length === 0) this.#observer[event](this.state, version);
+    }
     patches.forEach((patch, i) => {
       const before = this.state;
       this.state = known !== null && initial === undefined ? known[i] : this.json.apply(before, patch);
@@ -238,7 +243,7 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
     const before = this.state;
     let error: StoreError | null = null;
     try {
-      this.state = this.json.freeze(this.#reducer(before, action), "state", before);
+      this.state = this.json.freeze(this.#reducer(before, action), "state", before, RECORD_VERSION);
     } catch (thrown) {
       error = reducerError(thrown);
     }

@@ -12,9 +12,10 @@ export class Turns {
   /** When the first writer's turn began, or it last sent something. */
   #progressAt = 0;
 
-  /** Records a part from the log. One that did not commit asks for a turn. */
+  /** Records a part from the log. One that did not commit asks for a turn, unless its `turnMs` is 0. */
   observe({ turnMs, writer }: Pick<Part, "turnMs" | "writer">, isCommitted: boolean, now: number): void {
     if (!isCommitted) {
+      if (turnMs === 0) return;
       this.#queue.set(writer, turnMs);
       if (this.#queue.keys().next().value === writer) this.#progressAt = now;
     } else if (this.#queue.has(writer)) {

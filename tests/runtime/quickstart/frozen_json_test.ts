@@ -1,8 +1,9 @@
-import { assertEquals, assertLess, assertStrictEquals } from "@std/assert";
+import { assertEquals, assertLess, assertStrictEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { runInNewContext } from "node:vm";
 import { seededRandom, SimulatedClock } from "../../../effects/mod.ts";
 import { TimeSlice } from "../../../effects/runtime/clock/clock.ts";
-import { FrozenJson, serialize } from "../../../effects/runtime/quickstart/frozen_json.ts";
+import { FrozenJson, NotJson, serialize } from "../../../effects/runtime/quickstart/frozen_json.ts";
 
 /** Equal for two values exactly if their contents, key order and shared objects are. */
 const shape = (root: unknown): string => [...serialize({ root })].join("");
@@ -31,6 +32,8 @@ function mutator(seed: number): (state: unknown) => unknown {
   const change = (value: unknown): unknown => {
     if (typeof value !== "object" || value === null || below(15) === 0) return fresh(below(3));
     seen.push(value);
+    if (below(4) === 0) return structuredClone(value);
+    if (below(20) === 0) return JSON.parse(JSON.stringify(value));
     const entries = Object.entries(value);
     for (let edits = 1 + below(3); edits > 0; edits--) {
       const at = below(entries.length);
@@ -43,7 +46,8 @@ function mutator(seed: number): (state: unknown) => unknown {
         () => at < entries.length && (entries[at] = [entries[at][0], change(entries[at][1])]),
       ])();
     }
-    return Array.isArray(value) ? entries.map(([, item]) => item) : Object.fromEntries(entries);
+    if (Array.isArray(value)) return entries.map(([, item]) => item);
+    return Object.setPrototypeOf(Object.fromEntries(entries), below(5) === 0 ? null : Object.prototype);
   };
   return change;
 }
@@ -54,7 +58,7 @@ describe("FrozenJson", () => {
       const [writer, replica, change] = [new FrozenJson(), new FrozenJson(), mutator(seed)];
       let [here, there]: unknown[] = [null, null];
       for (let step = 0; step < 40; step++) {
-        const next = change(here);
+        const next = change(step % 3 === 2 ? structuredClone(here) : here);
         const patch = writer.diff(here, next, "state");
         here = writer.apply(here, patch);
         there = replica.apply(
@@ -92,6 +96,56 @@ describe("FrozenJson", () => {
     for (const [i, change] of changes.entries()) {
       assertLess(JSON.stringify(json.diff(old, { ...old, ...change }, "state")).length, 100, `change ${i}`);
     }
+  });
+
+  it("gives a small change of a deep copy a small patch", () => {
+    const json = new FrozenJson();
+    const item = (id: number) => ({ id, tags: ["new"], owner: { id } });
+    const items = Array.from({ length: 300 }, (_, id) => item(id));
+    const byId = Object.fromEntries(items.map(({ id }) => [`id ${id}`, item(id)]));
+    const old = json.freeze({ count: 0, items, byId, selected: items[200] }, "");
+    const changes: ((copy: typeof old) => unknown)[] = [
+      (copy) => copy.count++,
+      (copy) => copy.items.unshift(item(-1), item(-2)),
+      (copy) => copy.items.splice(100, 3),
+      (copy) => copy.items.push(...copy.items.splice(50, 1)),
+      (copy) => copy.items[250].tags.push("done"),
+      (copy) => copy.selected = copy.items[9],
+      (copy) => copy.byId["id 7"].owner.id = -1,
+      (copy) => delete copy.byId["id 7"],
+    ];
+    for (const [i, change] of changes.entries()) {
+      const copy = structuredClone(old);
+      change(copy);
+      const patch = json.diff(old, copy, "state");
+      assertLess(JSON.stringify(patch).length, 300, `change ${i}`);
+      assertEquals(shape(json.apply(old, patch)), shape(copy), `change ${i}`);
+    }
+  });
+
+  it("does not merge equal objects, which a reducer that clones would then change together", () => {
+    const json = new FrozenJson();
+    const old = json.freeze({ board: Array.from({ length: 20 }, () => ({ n: 0 })), history: [] as unknown[] }, "");
+    const grown = { ...old, board: [...structuredClone(old.board), { n: 0 }] };
+    for (const next of [grown, { board: structuredClone(old.board), history: [old.board] }]) {
+      assertEquals(shape(json.freeze(next, "state", old)), shape(next));
+    }
+  });
+
+  it("accepts the plain values of another realm, but not its instances", () => {
+    const json = new FrozenJson();
+    assertEquals(json.freeze(runInNewContext("({ a: [{ b: 1 }] })"), "state"), { a: [{ b: 1 }] });
+    const instances = ["new Date()", "new (class {})()", "new (class extends Array {})()", "Object.create({ a: 1 })"];
+    for (const source of [...instances, "Object.create(Object.create(null))"]) {
+      assertThrows(() => json.freeze({ at: runInNewContext(source) }, "state"), NotJson, "state.at");
+    }
+  });
+
+  it("keeps an object without a prototype, once every member can", async () => {
+    const json = new FrozenJson();
+    const words = Object.assign(Object.create(null), { a: 1 });
+    assertEquals((await restored(json, json.freeze({ words }, "state"))).words.constructor, undefined);
+    assertEquals(json.diff(undefined, { words }, "state", 4), { words: { a: 1 } });
   });
 
   it("edits a long array repeatedly, also from an earlier version of it", () => {

@@ -3,8 +3,9 @@ import { describe, it } from "@std/testing/bdd";
 import { discoverCluster, StartFailure } from "../../../effects/mod.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { replicate, type ReplicateOptions, StoreError } from "../../../effects/runtime/quickstart/mod.ts";
+import { StoreMachine } from "../../../effects/runtime/quickstart/store_machine.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
-import { asVersion3, simulatedWorld } from "./world.ts";
+import { asVersion, simulatedWorld } from "./world.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 
@@ -111,16 +112,71 @@ describe("replicate", () => {
     assertEquals(await run(Promise.all(stores.map((store) => store.read()))), [[7], [7], [7]]);
   });
 
-  it("refuses actions and initial states that JSON would change", async () => {
+  it("refuses keyed actions and initial states that JSON would change", async () => {
     const { leader, options } = await started((_: unknown, next: unknown) => next, null, simulatedWorld(1));
     const cycle: unknown[] = [];
     cycle.push(cycle);
     const deep = JSON.parse("[".repeat(300) + "]".repeat(300));
     const objects = [new Map(), new Uint8Array(1), new Array(1), "a".match(/a/), { [Symbol()]: 1 }, cycle, deep];
-    for (const value of [undefined, NaN, Infinity, 1n, Symbol(), add, ...objects]) {
-      await assertRejects(() => leader.dispatch({ value }), StoreError, "action.value");
+    for (const value of [[undefined], NaN, Infinity, 1n, Symbol(), add, ...objects]) {
+      await assertRejects(() => leader.dispatch({ value }, { idempotencyKey: "k" }), StoreError, "action.value");
       await assertRejects(() => replicate(options(1), (state) => state, { value }), StartFailure, "initialState.value");
     }
+  });
+
+  it("takes an undefined property for an absent one, in the state, a result and a keyed action", async () => {
+    type Todo = { title?: string; due?: number };
+    const edit = (todo: Todo, changes: Todo): Todo => ({ ...todo, ...changes });
+    const { follower, leader, run } = await started(edit, { title: undefined, due: 1 });
+    const options = { idempotencyKey: "k", result: ({ due, title }: Todo) => ({ due, title }) };
+    const results = [
+      await run(leader.dispatch({ title: "a", due: undefined }, options)),
+      await run(follower.dispatch({ title: "a" }, options)),
+      await run(follower.read()),
+    ];
+    assertEquals(results.map(Object.entries), Array(3).fill([["title", "a"]]));
+  });
+
+  it("passes an action that is not JSON to the reducer, and copies one that is", async () => {
+    const { leader, run } = await started((_: number, { at }: { at: Date | number }) => +at, 0, simulatedWorld(1));
+    assertEquals(await run(leader.dispatch({ at: new Date(7) })), 7);
+    const action = { at: 8 };
+    const result = leader.dispatch(action);
+    action.at = 9;
+    assertEquals(await run(result), 8);
+  });
+
+  it("reads one initial state in every process from the first call, and delays no dispatch for it", async () => {
+    const { clock, ids, options, run } = simulatedWorld(3);
+    const stores = await run(Promise.all(ids.map((id) => replicate(options(id), add, 100 * id))));
+    const seen = stores.map(({ state }) => [state]);
+    stores.forEach((store, i) => store.subscribe((state) => seen[i].push(state)));
+    const [first, ...others] = await run(Promise.all(stores.map((store) => store.read())));
+    assertEquals(others, [first, first]);
+    assertEquals(seen, ids.map((id) => [...new Set([100 * id, first])]));
+    for (const store of stores) await run(store.dispatch(1, { timeoutMs: 100 }));
+    await clock.advance(200);
+    assertEquals(stores.map(({ state }) => state), Array(3).fill(first + 3));
+  });
+
+  it("agrees on the initial state without a request", async () => {
+    const { clock, ids, options, run } = simulatedWorld(3);
+    const stores = await run(Promise.all(ids.map((id) => replicate(options(id), add, id))));
+    await clock.advance(5_000);
+    assertEquals(new Set(stores.map(({ state }) => state)).size, 1);
+  });
+
+  it("resumes with its last state, without a quorum or a running clock, and repeats no old state", async () => {
+    const { options, run, stores } = await started(add, 0);
+    for (let i = 0; i < 20; i++) await run(stores[0].dispatch(1));
+    await run(stores[2].read());
+    for (const store of stores) await run(store.close());
+    const restarted = await replicate(options(3), add, 0);
+    const seen = [restarted.state];
+    restarted.subscribe((state) => seen.push(state));
+    await run(replicate(options(1), add, 0));
+    await run(restarted.dispatch(1));
+    assertEquals(seen, [20, 21]);
   });
 
   for (const source of ["log", "snapshot"]) {
@@ -252,6 +308,24 @@ describe("replicate", () => {
   });
 });
 
+it("a dispatch is applied once if its writer learns of the commit from a snapshot", async () => {
+  const world = simulatedWorld(3);
+  const options = (id: number) => ({ ...world.options(id), compaction: { entries: 4, keep: 0 } });
+  const { clock, follower, isolate, leader, network, run } = await started(add, 0, { ...world, options });
+  await run(follower.dispatch(0));
+  const { last } = leader.node.status();
+  const result = follower.dispatch(1);
+  await clock.runUntil(() => leader.node.status().last > last, 1_000);
+  isolate(follower.node.id);
+  await clock.advance(8_000);
+  for (let i = 0; i < 10; i++) await run(leader.dispatch(10));
+  await run(leader.node.compact());
+  await clock.advance(1_000);
+  assertLess(follower.node.status().last + 1, leader.node.status().first);
+  network.healAll();
+  assertEquals([await run(result), await run(follower.read())], [1, 101]);
+});
+
 describe("a new release of a replicate program", () => {
   async function deployment() {
     const world = await started(add, 0);
@@ -326,7 +400,7 @@ describe("an upgrade from cluster version 3, whose log holds actions", () => {
 
   async function oldCluster() {
     const world = simulatedWorld(3);
-    const old = await started(positive, 0, { ...world, options: (id) => asVersion3(world.options(id)) });
+    const old = await started(positive, 0, { ...world, options: (id) => asVersion(3, world.options(id)) });
     await world.run(old.follower.dispatch(7));
     await world.run(assertRejects(() => old.follower.dispatch(-1), StoreError, "negative"));
     assertEquals(old.leader.node.status().clusterVersion, 3);
@@ -351,6 +425,19 @@ describe("an upgrade from cluster version 3, whose log holds actions", () => {
     isDone = true;
     await run(load);
     for (const store of stores) assertEquals(await run(store.read()), 107 + acknowledged);
+  });
+
+  it("refuses an undefined property as the old release does, also when it replays the action", async () => {
+    const world = simulatedWorld(1);
+    const machine = new StoreMachine(() => ({ due: undefined }), world.clock, {
+      changed() {},
+      initialized() {},
+      partApplied() {},
+      legacyApplied() {},
+    });
+    const commands = [{ id: "a", action: null, initial: { due: 1 } }];
+    const [reply] = await machine.apply({ commands, index: 1, time: 0, stamped: false, records: () => [] });
+    assertEquals([reply?.reason, machine.state], ["NotSerializable", { due: 1 }]);
   });
 
   it("stores the state, so that the next release does not depend on the old actions", async () => {

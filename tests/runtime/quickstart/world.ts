@@ -25,9 +25,12 @@ export function simulatedWorld(size: number, seed = 1) {
   return { clock, errors, ids, isolate, network, options, run };
 }
 
-/** Makes a process tell its peers that it supports only cluster version 3. */
-export function asVersion3<Options extends Required<Pick<MemberOptions, "transport">>>(options: Options): Options {
-  const downgrade = (text: string): string => text.replace(/"version":\d/, '"version":3');
+/** Makes a process tell its peers that it supports only an older cluster version. */
+export function asVersion<Options extends Required<Pick<MemberOptions, "transport">>>(
+  version: number,
+  options: Options,
+): Options {
+  const downgrade = (text: string): string => text.replace(/"version":\d/, `"version":${version}`);
   const open: Options["transport"]["open"] = async (local, handler) => {
     const profile = (to: number): string => downgrade(local.profile!(to));
     const opened = await options.transport.open(Object.create(local, { profile: { value: profile } }), handler);

@@ -61,7 +61,7 @@ export class LogWriter implements LogAtRotation {
       this.#hardStateChanged = true;
     }
     const { length } = entries;
-    if (length === 0) return;
+    if (length === 0) return this.#flushIfFull();
 
     let before = this.#before;
     const { index } = entries[0];
@@ -74,7 +74,7 @@ export class LogWriter implements LogAtRotation {
       this.#metadata.entry(before);
     }
     this.#before = before;
-    if (this.#writer.length >= this.#recordBytes) this.#flush();
+    this.#flushIfFull();
   }
 
   peer(peer: NodeId, incarnation: Option<Incarnation>): void {
@@ -145,6 +145,10 @@ export class LogWriter implements LogAtRotation {
     this.#metadata.installed(at);
     this.#segments.replaced(at.index);
     writeInstalledPart(this.#writer, at);
+  }
+
+  #flushIfFull(): void {
+    if (this.#writer.length >= this.#recordBytes) this.#flush();
   }
 
   #flush(): void {
