@@ -3,6 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { NO_BYTES } from "../../../core/entry.ts";
 import { systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/error_logger.ts";
+import { ARRIVAL_VERSION } from "../node/cluster_record.ts";
 import type { Status } from "../node/raft_node.ts";
 import type { Codec, StateMachine } from "../node/state_machine.ts";
 import { reasonOf } from "../problem.ts";
@@ -18,7 +19,7 @@ import {
 
 /**
  * Work for the leader. It must stop when `signal` aborts, which happens before another process can take over. `fence` is
- * a 53-bit integer that increases with every new leader, even if the cluster is recreated: a resource that rejects lower
+ * a 53-bit integer that increases with every new leader, even if the cluster is restored or recreated: a resource that rejects lower
  * values is safe even from a paused former leader.
  *
  * @category Start here
@@ -29,15 +30,25 @@ const RESTART_DELAY_MS = 1_000;
 
 const RETRY_DELAY_MS = 20;
 
-/** How long `close` waits for the aborted job to return before another process may start it. */
-const SHUTDOWN_GRACE_MS = 5_000;
+/** How long an aborted job may take to return, before `close` continues or the run counts as stuck. */
+const ABORT_GRACE_MS = 5_000;
+
+/** The cluster version from which every member computes the fence with {@linkcode fenceOf}. */
+const FENCE_VERSION = ARRIVAL_VERSION;
+
+/** How long the job of a restored cluster waits for that version. A member that is down may not support it. */
+const MAX_VERSION_WAIT_MS = 1_000;
+
+/** A higher term is a date, at which a restore or recovery has resumed the terms. */
+const MAX_COUNTED_TERM = 1e12;
 
 /**
  * Runs `job` in exactly one of your processes, as long as a majority of them is up.
  *
  * The job starts each time this process becomes the leader. It may return early and leave timers running until its signal
  * aborts. If it throws, the error is logged and the job restarts a second later in the next process, and this one gives up
- * its `leaderPriority` until it restarts. Rejects with a `StartFailure` if the node cannot start.
+ * its `leaderPriority` until it restarts. A run that has not returned five seconds after its abort is logged, and this
+ * process passes leadership on until it returns. Rejects with a `StartFailure` if the node cannot start.
  *
  * @example
  * ```ts ignore
@@ -72,28 +83,62 @@ export async function runOnLeader(
     }
   }
 
+  /** A backup may predate `FENCE_VERSION`, although the cluster that it replaces has used it. */
+  async function awaitFenceVersion(leading: AbortSignal): Promise<void> {
+    for (let waitedMs = 0; waitedMs < MAX_VERSION_WAIT_MS && !leading.aborted; waitedMs += RETRY_DELAY_MS) {
+      const { clusterVersion = 0, members, term } = node.status();
+      const hasOldMember = members.some(({ version = FENCE_VERSION }) => version < FENCE_VERSION);
+      if (clusterVersion >= FENCE_VERSION || term <= MAX_COUNTED_TERM || hasOldMember) return;
+      await wait(RETRY_DELAY_MS, clock, leading);
+    }
+  }
+
   async function runOnce(leading: AbortSignal, term: number): Promise<void> {
     await storeFenceBase(leading);
+    await awaitFenceVersion(leading);
     if (leading.aborted) return;
-    const run = new AbortController();
-    leading.addEventListener("abort", () => run.abort());
+    const { clusterVersion = 0 } = node.status();
+    const [run, returned] = [new AbortController(), new AbortController()];
+    leading.addEventListener("abort", () => {
+      run.abort();
+      void stepAsideIfStuck(returned.signal);
+    });
     const lost = new Promise((resolve) => leading.addEventListener("abort", resolve));
     try {
-      await job(run.signal, machine.base + term);
+      await job(run.signal, clusterVersion >= FENCE_VERSION ? fenceOf(machine.base, term) : machine.base + term);
+      returned.abort();
       await lost;
     } catch (error) {
+      returned.abort();
       if (leading.aborted) return; // aborted fetches and timers throw
       run.abort();
       logger.log("error", "The leader job failed and will be restarted.", { error: reasonOf(error) });
       node.setLeaderPriority(0); // or leadership, and with it the job, would come straight back
       await wait(RESTART_DELAY_MS, clock, leading);
-      // The cause may be local to this process. If every transfer fails, the job restarts here.
+      // The cause may be local to this process. If the transfer fails, the job restarts here.
       for (const successor of successorsOf(node.status())) {
         if (leading.aborted || E.isRight(await node.transferLeadership(successor, { signal: closing.signal }))) break;
       }
     }
   }
 
+  /** No second run starts beside a stuck one, so this process must not keep the leadership meanwhile. */
+  async function stepAsideIfStuck(returned: AbortSignal): Promise<void> {
+    await wait(ABORT_GRACE_MS, clock, returned);
+    if (returned.aborted) return;
+    logger.log("error", STUCK_RUN, { id: node.id });
+    const { leaderPriority = 0 } = node.status().members.find(({ id }) => id === node.id) ?? {};
+    node.setLeaderPriority(0);
+    while (!returned.aborted && !closing.signal.aborted) {
+      if (node.status().role === "leader") await node.transferLeadership(undefined, { signal: closing.signal });
+      await wait(RESTART_DELAY_MS, clock, closing.signal);
+    }
+    if (!returned.aborted) return;
+    node.setLeaderPriority(leaderPriority);
+    logger.log("info", "The stuck run of the leader job has returned.", { id: node.id });
+  }
+
+  void node.stopped.then(() => closing.abort());
   void (async () => {
     while (E.isRight(await node.whileLeader(runOnce, { signal: closing.signal })));
     finished.abort();
@@ -101,7 +146,7 @@ export async function runOnLeader(
 
   return new Member(node, options, () => {
     closing.abort();
-    return wait(SHUTDOWN_GRACE_MS, clock, finished.signal);
+    return wait(ABORT_GRACE_MS, clock, finished.signal);
   }).handle({});
 }
 
@@ -110,6 +155,18 @@ function successorsOf({ id, members }: Status): readonly number[] {
   const ids = members.filter(({ connected, part }) => connected && part === "voter").map((member) => member.id);
   ids.sort((a, b) => a - b);
   return [...ids.filter((other) => other > id), ...ids.filter((other) => other < id)];
+}
+
+const STUCK_RUN = "The leader job has not returned five seconds after its abort. This process cannot run the job " +
+  "again until it does. Pass `signal` or a timeout to everything that the job awaits, and restart the process.";
+
+/**
+ * Twice the date at which the cluster was last created, restored or recovered, plus the elections since. Each of those
+ * events therefore raises it, in any order. It is doubled to exceed `base + term`, the fence of older releases, in
+ * which both numbers can be dates.
+ */
+function fenceOf(base: number, term: number): number {
+  return term > MAX_COUNTED_TERM ? Math.max(base, term) + term : 2 * base + term;
 }
 
 const FOREIGN_DATA = "runOnLeader found another application's data. Give it its own dataDir and ports.";

@@ -1,9 +1,13 @@
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import * as O from "fp-ts/lib/Option.js";
+import { knownConfiguration } from "../../../effects/kv/operations/known_configuration.ts";
+import { planRecovery, runRecovery } from "../../../effects/kv/operations/recover.ts";
 import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
-import { type LeaderJob, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";
-import { simulatedWorld } from "./world.ts";
+import { type LeaderJob, type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";
+import { right } from "../../either.ts";
+import { asVersion, simulatedWorld } from "./world.ts";
 
 async function started(job: LeaderJob = () => {}, world = simulatedWorld(3)) {
   const runs: { id: number; signal: AbortSignal; fence: number; overlaps: boolean }[] = [];
@@ -72,6 +76,32 @@ describe("runOnLeader", () => {
     assertEquals([steps[0], steps[1] > 0, steps[2]], [1, true, 1]);
   });
 
+  it("raises the fence across an upgrade, and across recoveries and recreations in any order", async () => {
+    const { clock, ids, options, run } = simulatedWorld(3);
+    const fences: number[] = [];
+    const runAll = async (all: readonly MemberOptions[]): Promise<void> => {
+      const members = await run(Promise.all(all.map((one) => runOnLeader(one, (_, fence) => fences.push(fence)))));
+      await clock.advance(5_000);
+      await run(Promise.all(members.map(({ node }) => node.compact())));
+      // Followers first, so that no other process starts the job.
+      for (const member of members.toSorted((a, b) => +a.isLeader - +b.isLeader)) await run(member.close());
+    };
+    const recover = async (id: number): Promise<void> => {
+      const opened = right(await options(id).storage.open());
+      const plan = right(planRecovery(opened, knownConfiguration(opened.found, O.none)));
+      await runRecovery(opened, plan, options(id).random, clock).then(() => opened.close());
+      await runAll([options(id)]);
+    };
+    const recreate = () => runAll(ids.map((id) => ({ ...options(id), storage: memoryStorage() })));
+    await runAll(ids.map((id) => asVersion(4, options(id))));
+    assertLess(fences[0], clock.date(), "while old releases may lead, the fence is the one that they compute");
+    await runAll([options(1), options(2)].map((one) => asVersion(4, one)));
+    for (const step of [recreate, () => recover(3), recreate, () => recover(1), () => recover(1), recreate]) {
+      await step();
+    }
+    assertEquals([fences.length, fences], [8, [...new Set(fences)].sort((a, b) => a - b)]);
+  });
+
   it("lets the job finish its cleanup before another process starts it", async () => {
     const world = simulatedWorld(3);
     const steps: string[] = [];
@@ -84,6 +114,25 @@ describe("runOnLeader", () => {
     await run(members[runs[0].id - 1][Symbol.asyncDispose]());
     await clock.advance(3_000);
     assertEquals(steps, ["start", "end", "start"]);
+  });
+
+  it("reports a stuck run, passes leadership on meanwhile, and runs the job again when it has returned", async () => {
+    const stuck = Promise.withResolvers<void>();
+    let calls = 0;
+    const { clock, errors, members, run, runs } = await started(() => calls++ === 0 && stuck.promise);
+    const [{ id }] = runs;
+    const transfer = async (to: number): Promise<void> => {
+      await run(members[0].node.transferLeadership(to));
+      await clock.advance(10_000);
+    };
+    await transfer(id % 3 + 1);
+    await transfer(id);
+    assertEquals(errors.map((error) => error.includes("has not returned")), [true]);
+    assertEquals(runs.slice(1).map((run) => [run.id === id, run.signal.aborted]), [[false, true], [false, false]]);
+    stuck.resolve();
+    await clock.advance(2_000);
+    await transfer(id);
+    assertEquals([runs.at(-1)?.id, runs.some(({ overlaps }) => overlaps)], [id, false]);
   });
 
   it("closes even if the job ignores its signal", async () => {
