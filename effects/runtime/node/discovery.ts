@@ -289,8 +289,9 @@ async function isTaken(
   let isTaken = false;
   const probes = [...members].filter(([peer]) => peer !== id).map(async ([, name]) => {
     for (const { answer } of await probeAll(transport, name, { incarnation, address: null, claimedId: id })) {
-      if (!answer?.hasId || clusterOf(answer.founders) !== clusterOf(members)) continue;
-      isTaken ||= answer.isIdTaken ?? answer.incarnations.has(id);
+      if (!answer?.hasId || [...answer.founders].some(([id, address]) => members.get(id) !== address)) continue;
+      // With fewer founders, the list has grown since that cluster began, so this node must join it.
+      isTaken ||= answer.founders.size < members.size || (answer.isIdTaken ?? answer.incarnations.has(id));
     }
   });
   void Promise.all(probes).then(() => done.abort());

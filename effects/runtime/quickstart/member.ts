@@ -1,5 +1,7 @@
 // A process's membership, for `runOnLeader` and `replicate`: starts a node with durable defaults, reports outages, and
 // shuts it down.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
 import type { NodeId } from "../../../core/entry.ts";
@@ -16,9 +18,10 @@ import { startNode } from "../node/start_node.ts";
 import type { StateMachine } from "../node/state_machine.ts";
 import { Problem } from "../problem.ts";
 import { fileStorage } from "../storage/file_storage.ts";
-import type { Address } from "../storage/storage.ts";
+import type { Address, Storage } from "../storage/storage.ts";
 import { decodeRefusal } from "../transport/refusal.ts";
 import { tcpTransport, type TcpTransportOptions } from "../transport/tcp/tcp_transport.ts";
+import type { Transport } from "../transport/transport.ts";
 
 /**
  * Options of `runOnLeader` and `replicate`. The other settings of `startNode`, `tls` and `insecure` are passed on.
@@ -34,13 +37,19 @@ export interface MemberOptions
    * directory rejoins with a new `node.id`.
    */
   readonly id: NodeId;
-  /** The `host:port` of every initial member, as an array or by id. It must be the same in every process. */
+  /**
+   * The `host:port` of every initial member, as an array or by id. It must be the same in every process. Processes that
+   * are appended later join the running cluster.
+   */
   readonly cluster: readonly Address[] | Readonly<Record<NodeId, Address>> | ReadonlyMap<NodeId, Address>;
   /** The directory for this node's data. Default: `job-ID-PORT` or `store-ID-PORT` in `raftfold-data`. */
   readonly dataDir?: string;
   /** The `host:port` to bind. Default: this node's address. */
   readonly listen?: Address;
-  /** Whether SIGINT and SIGTERM call `close`. A second signal ends the process at once. Default: false. */
+  /**
+   * Whether SIGINT and SIGTERM call `close` instead of ending the process. Close your servers when `stopped` settles. A
+   * second signal ends the process at once. Default: false.
+   */
   readonly closeOnSignal?: boolean;
 }
 
@@ -86,6 +95,11 @@ export async function startMember<Command, Reply, Query, Answer>(
 ): Promise<RaftNode<Command, Reply, Query, Answer>> {
   const { closeOnSignal: _, dataDir, insecure, listen, tls, ...settings } = options;
   const { id } = options;
+  // Errors quote these options.
+  for (const [name, value] of Object.entries(options)) {
+    if (![value].flat().some((item) => typeof item === "string" && item.includes("PRIVATE KEY"))) continue;
+    throw invalidSetting(`${name} must not be a private key. Pass the key as tls: { ca, cert, key }.`);
+  }
   const cluster = membersById(options.cluster);
   if (options.transport === undefined) checkAddresses([...cluster.values()]);
   const address = options.address ?? (id === undefined ? undefined : cluster.get(id));
@@ -94,18 +108,92 @@ export async function startMember<Command, Reply, Query, Answer>(
     throw invalidSetting(describeMissingAddress(options, cluster));
   }
   if (dataDir === "") throw invalidSetting("dataDir must be a directory path, got an empty string.");
-  // The port separates clusters that share a working directory. It comes from `cluster`, which never changes.
-  const listed = id ?? [...cluster].find(([, member]) => member === address)?.[0];
-  const port = (cluster.get(listed ?? 0) ?? address ?? bound)?.split(":").at(-1);
-  const name = listed === undefined ? `${kind}-${port}` : `${kind}-${listed}-${port}`;
-  const storage = options.storage ?? fileStorage(dataDir ?? `raftfold-data/${name}`);
-  const transport = options.transport ?? tcpTransport({ listen: bound ?? "", advertise: address, tls, insecure });
+  const directory = dataDir ?? (options.storage ? "" : defaultDirectory(kind, id, cluster, address ?? bound));
+  const { storage, transport } = waitingForPredecessor(
+    // Without buffering, a killed process finds the commit index of every state that it has shown.
+    options.storage ?? fileStorage(directory, { recordBytes: 0 }),
+    options.transport ?? tcpTransport({ listen: bound ?? "", advertise: address, tls, insecure }),
+    options,
+  );
   const placement = await placeMember(
     { ...settings, appVersion: options.appVersion ?? 0, storage, transport },
     cluster,
   );
   return await startNode({ ...settings, ...placement, acceptJoins: options.acceptJoins ?? true, stateMachine });
 }
+
+/** The port separates clusters that share a working directory. It comes from `cluster`, so it survives a move. */
+function defaultDirectory(
+  kind: string,
+  id: NodeId | undefined,
+  cluster: ReadonlyMap<NodeId, Address>,
+  address: Address | undefined,
+): string {
+  const listed = id ?? [...cluster].find(([, member]) => member === address)?.[0];
+  const own = cluster.get(listed ?? 0) ?? address;
+  const port = own?.split(":").at(-1);
+  if (listed === undefined) return `raftfold-data/${kind}-${port}`;
+  // After `cluster` was reordered, the data is under another id. Missing it would start a second, empty cluster.
+  const paths = [listed, ...cluster.keys()].map((id) => `raftfold-data/${kind}-${id}-${port}`);
+  const isOwn = (path: string, i: number): boolean => {
+    const stored = O.toNullable(fileStorage(path).peekIdentity?.() ?? O.none);
+    return stored !== null && (i === 0 || stored.members.get(stored.id) === own);
+  };
+  return paths.find(isOwn) ?? paths[0];
+}
+
+/** A program with its own clock may await its start before it advances that clock, so it must not wait. */
+function mayWait({ address, clock = systemClock }: Omit<MemberOptions, "id">): boolean {
+  return clock === systemClock || address !== undefined;
+}
+
+const MAX_PREDECESSOR_MS = 30_000;
+const PREDECESSOR_POLL_MS = 100;
+
+/** How Deno, Node and Bun report a port that is taken. */
+const PORT_IN_USE = /in use|EADDRINUSE|os error 10048/i;
+
+/** Process managers and hot reloads start a process while its predecessor still holds the directory and the port. */
+function waitingForPredecessor(
+  storage: Storage,
+  transport: Transport,
+  options: Omit<MemberOptions, "id">,
+): { readonly storage: Storage; readonly transport: Transport } {
+  const { clock = systemClock, logger = errorLogger } = options;
+  let deadline: number | undefined;
+  async function whenFree<Failure extends { readonly message: string }, A>(
+    open: () => Promise<Either<Failure, A>>,
+    whatIsBusy: (failure: Failure) => string | null,
+  ): Promise<Either<Failure, A>> {
+    for (;; await wait(PREDECESSOR_POLL_MS, clock)) {
+      const opened = await open();
+      const busy = E.isLeft(opened) ? whatIsBusy(opened.left) : null;
+      if (E.isRight(opened) || busy === null || !mayWait(options)) return opened;
+      if (deadline === undefined) logger.log("error", "Waiting up to 30 seconds for a predecessor to stop.", { busy });
+      if (clock.now() >= (deadline ??= clock.now() + MAX_PREDECESSOR_MS)) {
+        return E.left({ ...opened.left, message: `${busy} ${PREDECESSOR_REMEDY}` });
+      }
+    }
+  }
+  return {
+    storage: {
+      peekIdentity: storage.peekIdentity?.bind(storage),
+      open: (repair) =>
+        whenFree(
+          () => storage.open(repair),
+          (error) =>
+            error.type === "Locked" ? `Cannot open ${error.path}: it is locked, by this process or another.` : null,
+        ),
+    },
+    transport: {
+      open: (local, handler) =>
+        whenFree(() => transport.open(local, handler), ({ message }) => PORT_IN_USE.test(message) ? message : null),
+    },
+  };
+}
+
+const PREDECESSOR_REMEDY = "It was not released within 30 seconds. Stop the previous process, or call `close` on the " +
+  "previous handle before a hot reload. Processes that run side by side each need their own id, address and dataDir.";
 
 async function placeMember(
   options: (MemberOptions | DiscoveringMemberOptions) & Pick<DiscoveredSettings, "storage" | "transport">,
@@ -116,12 +204,14 @@ async function placeMember(
     const once = limitRepeats(logger, { clock, everyMs: Infinity });
     return await discoverCluster({ ...options, peers: [...cluster.values()], logger: once });
   }
-  // A program with its own clock may await its start before it advances that clock, so it must not wait for peers.
-  const mayWait = clock === systemClock || address !== undefined;
-  if (!mayWait || options.join || !cluster.has(id) || cluster.size === 1) return { id, cluster, storage, transport };
+  if (!mayWait(options) || options.join || !cluster.has(id) || cluster.size === 1) {
+    return { id, cluster, storage, transport };
+  }
   const found = await claimId({ id, members: cluster }, { ...options, address: address ?? cluster.get(id) });
+  // If `cluster` has only grown, the initial members stay as they were, and the added processes join them.
+  const founders = [...found.cluster].every(([id, at]) => cluster.get(id) === at) ? found.cluster : cluster;
   // Another initial member's id means a wrong data directory, which `startNode` reports.
-  return { id: cluster.has(found.id) ? id : found.id, cluster, storage: found.storage, transport };
+  return { id: founders.has(found.id) ? id : found.id, cluster: founders, storage: found.storage, transport };
 }
 
 function describeMissingAddress(
@@ -255,6 +345,8 @@ export class Member {
     let leaderlessMs = 0;
     let reportedRemedy: string | null = null;
     let changedMs = 0;
+    const { configuration, id, last } = this.#node.status();
+    let founderCheckMs = last === 0 && configuration.voters.includes(id) ? limitMs : Infinity;
     for (;;) {
       await wait(CHECK_INTERVAL_MS, this.#clock, stopping);
       if (stopping.aborted) return;
@@ -263,6 +355,10 @@ export class Member {
       if (leaderlessMs === 0 && reportedRemedy !== null) {
         this.#logger.log("info", "The cluster has a leader again.", { id: status.id });
         reportedRemedy = null;
+      }
+      if (leaderlessMs === 0 && (founderCheckMs -= CHECK_INTERVAL_MS) <= 0) {
+        this.#reportAbsentFounders(status);
+        founderCheckMs = Infinity;
       }
       if (leaderlessMs < limitMs) continue;
       const { cause, isFinal, remedy } = explainOutage(status, this.#refusals(), this.#isJoining);
@@ -275,6 +371,14 @@ export class Member {
     }
   }
 
+  /** A majority cannot know whether an absent initial member holds the data of an earlier cluster. */
+  #reportAbsentFounders({ id, members }: Status): void {
+    const absent = members.filter(({ part, version }) => part === "voter" && version === undefined).map(({ id }) => id);
+    if (absent.length === 0) return;
+    const fields = { id, absent: absent.join(","), remedy: ABSENT_FOUNDER_REMEDY };
+    this.#logger.log("error", "A new cluster was created without some of the listed processes.", fields);
+  }
+
   /** Why handshakes with the members currently fail. */
   #refusals(): readonly string[] {
     return this.#node.journal.observations().flatMap((seen) =>
@@ -282,6 +386,9 @@ export class Member {
     );
   }
 }
+
+const ABSENT_FOUNDER_REMEDY = "Start them. If they have data from before `cluster` was edited, this cluster lacks " +
+  "it: stop the added processes, delete their data directories, and start them while the original processes run.";
 
 const REJOIN_REMEDY =
   "To rejoin, delete this process's data directory and start it while a majority of the others runs. With per-node " +
@@ -307,8 +414,9 @@ function explainOutage(
   if (refusals.length > 0) {
     return {
       cause: `A handshake was refused: ${[...new Set(refusals)].join(" ")}`,
-      remedy: "Check that all processes have the same `cluster` and certificates. If most of them have lost their " +
-        "data, restore a backup, or stop all of them and delete their data directories to start afresh.",
+      remedy: "Check that all processes have the same `cluster` and certificates. If this process was added to " +
+        "`cluster`, delete its data directory and start it while the original processes run. If most processes have " +
+        "lost their data, restore a backup, or stop all of them and delete their data directories to start afresh.",
     };
   }
   const absent = members.filter((member) => member.id !== id && !member.connected);

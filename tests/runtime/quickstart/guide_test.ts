@@ -1,5 +1,5 @@
 /** Runs the programs of the quickstart guide as three processes, and kills one. */
-import { assert, assertEquals, assertGreater } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { freeAddresses } from "../../ports.ts";
@@ -7,9 +7,9 @@ import { longTest } from "../../long.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 
-async function example(block: number) {
+async function example(block: number, edit = (source: string): string => source) {
   const guide = await Deno.readTextFile(new URL("docs/guides/quickstart.md", ROOT));
-  const source = [...guide.matchAll(/```ts.*\n([^]*?)```/g)][block][1];
+  const source = edit([...guide.matchAll(/```ts.*\n([^]*?)```/g)][block][1]);
   const cwd = await Deno.makeTempDir();
   await Deno.writeTextFile(
     `${cwd}/main.ts`,
@@ -19,14 +19,17 @@ async function example(block: number) {
   return {
     start(id: number) {
       const args = ["run", "-A", "--config", fileURLToPath(new URL("deno.json", ROOT)), "main.ts", `${id}`];
-      const child = new Deno.Command(Deno.execPath(), { args, cwd, stdout: "piped", env: { NO_COLOR: "1" } }).spawn();
+      const env = { NO_COLOR: "1" };
+      const child = new Deno.Command(Deno.execPath(), { args, cwd, env, stdout: "piped", stderr: "piped" }).spawn();
       let isRunning = true;
       const exited = child.status.finally(() => isRunning = false);
       const stop = () => (isRunning && child.kill("SIGKILL"), exited);
-      const process = { output: "", child, kill: () => Promise.all([stop(), drained]) };
-      const drained: Promise<void> = child.stdout.pipeThrough(new TextDecoderStream()).pipeTo(
-        new WritableStream({ write: (text) => void (process.output += text) }),
-      );
+      const process = { output: "", errors: "", child, kill: () => Promise.all([stop(), drained]) };
+      const collect = (stream: typeof child.stdout, field: "output" | "errors"): Promise<void> =>
+        stream.pipeThrough(new TextDecoderStream()).pipeTo(
+          new WritableStream({ write: (text) => void (process[field] += text) }),
+        );
+      const drained: Promise<unknown> = Promise.all([collect(child.stdout, "output"), collect(child.stderr, "errors")]);
       kills.push(process.kill);
       return process;
     },
@@ -73,4 +76,26 @@ longTest("the quickstart store keeps its state when every process is killed", as
   const [restarted] = [1, 2].map(program.start);
   await eventually(() => latest(restarted).length === 5);
   assertEquals(latest(restarted).sort(), ["1", "1", "2", "2", "3"]);
+});
+
+longTest("a store that was killed resumes with the last state that it showed, without a quorum", async () => {
+  await using program = await example(1, (source) => source.replace("store.subscribe", "console.log(store.state);$&"));
+  const processes = [1, 2, 3].map(program.start);
+  const count = (text: string): number => new Set(text.match(/from \d/g)).size;
+  await eventually(() => processes.every(({ output }) => count(output) === 3));
+  await Promise.all(processes.map(({ kill }) => kill()));
+  const restarted = program.start(1);
+  assertEquals(count(await eventually(() => /^[^]*?\]/.exec(restarted.output)?.[0])), 3);
+});
+
+longTest("a job refuses a reordered cluster instead of starting with an empty directory", async () => {
+  const swap = "cluster: process.argv[2] === '2' ? cluster.toReversed().slice(1) : cluster.slice(0, 1),";
+  await using program = await example(0, (source) => source.replace("cluster, close", `${swap} close`));
+  const first = program.start(1);
+  await eventually(() => first.output.includes("leading"));
+  await first.kill();
+  const second = program.start(2);
+  assertEquals((await second.child.status).code, 1);
+  await second.kill();
+  assertStringIncludes(second.errors, "belongs to node 1");
 });

@@ -1,7 +1,7 @@
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
-import { replicate, type ReplicateOptions } from "../../../effects/runtime/quickstart/mod.ts";
+import { type MemberOptions, replicate, type ReplicateOptions } from "../../../effects/runtime/quickstart/mod.ts";
 import { simulatedWorld } from "./world.ts";
 
 const add = (sum: number, by: number): number => sum + by;
@@ -148,6 +148,81 @@ describe("a member without a leader", () => {
     await run(stores[0].node.changeMembers({ learners: new Map([[4, "10.0.0.4:1"]]) }));
     await run(assertRejects(() => outdated.stopped, Error, "the cluster requires 2"));
   });
+});
+
+/** One process with the state 7, and a function that starts process `id` with a list of the given length. */
+async function startedAlone() {
+  const world = simulatedWorld(3);
+  const addresses = world.ids.map((n) => `10.0.0.${n}:1`);
+  const start = (id: number, size: number, more: Partial<MemberOptions> = {}) => {
+    const [address, cluster] = [addresses[id - 1], addresses.slice(0, size)];
+    const transport = world.network.transport(address);
+    return replicate({ ...world.options(id), address, cluster, transport, ...more }, add, 0);
+  };
+  const first = await world.run(start(1, 1));
+  await world.run(first.dispatch(7));
+  return { ...world, first, start };
+}
+
+describe("appending processes to cluster", () => {
+  for (const restartsFirst of [true, false]) {
+    it(`makes them join, ${restartsFirst ? "after" : "before"} the original process has the new list`, async () => {
+      const { clock, errors, first, ids, run, start } = await startedAlone();
+      const restart = () => run(first.close().then(() => start(1, 3)));
+      const stores = restartsFirst ? [await restart()] : [];
+      stores.push(...await run(Promise.all([start(3, 3), start(2, 3)])));
+      await clock.advance(20_000);
+      if (!restartsFirst) stores.push(await restart());
+      for (const store of stores) await run(store.close());
+      const restarted = await run(Promise.all(ids.map((id) => start(id, 3))));
+      assertEquals(await run(Promise.all(restarted.map((store) => store.read()))), [7, 7, 7]);
+      assertEquals([restarted[0].node.status().configuration.voters, errors], [ids, []]);
+    });
+  }
+
+  it("does not let them accept writes if the original process starts a moment later", async () => {
+    const { clock, errors, first, run, start } = await startedAlone();
+    await run(first.close());
+    const [second] = await run(Promise.all([start(2, 3), start(3, 3)]));
+    const original = await run(start(1, 3));
+    await run(assertRejects(() => second.dispatch(1)));
+    await clock.advance(1_000);
+    assertEquals(await run(original.read()), 7);
+    assertEquals(new Set(errors), new Set(["This process has no leader and cannot serve."]));
+  });
+
+  it("is reported at each start if they have formed a cluster while the original process was down", async () => {
+    const { clock, errors, first, run, start } = await startedAlone();
+    await run(first.close());
+    for (const [withOriginal, report] of [[false, "created without some"], [true, "a different cluster"]] as const) {
+      const stores = await run(Promise.all([2, 3, ...withOriginal ? [1] : []].map((id) => start(id, 3))));
+      await clock.advance(40_000);
+      assertEquals(errors.splice(0).filter((error) => error.includes(report)).length, 2);
+      for (const store of stores) await run(store.close());
+    }
+  });
+});
+
+describe("a member whose predecessor still runs", () => {
+  for (const resource of ["directory", "port"]) {
+    const more = () => resource === "port" ? { storage: memoryStorage() } : {};
+
+    it(`reports that it waits for the ${resource}, and starts when that is free`, async () => {
+      const { clock, errors, first, run, start } = await startedAlone();
+      const starting = start(1, 1, more());
+      await clock.advance(10_000);
+      await run(first.close());
+      assertEquals(await run((await run(starting)).dispatch(1)), resource === "port" ? 1 : 8);
+      assertEquals(errors, ["Waiting up to 30 seconds for a predecessor to stop."]);
+    });
+
+    it(`gives up on the ${resource} after 30 seconds`, async () => {
+      const { clock, run, start } = await startedAlone();
+      const began = clock.now();
+      await run(assertRejects(() => start(1, 3, more()), StartFailure, "before a hot reload"));
+      assertLess(clock.now() - began, 31_000);
+    });
+  }
 });
 
 it("a member refuses duplicate and padded TCP addresses", async () => {

@@ -1,8 +1,10 @@
 // `replicate` and `runOnLeader` over mutual TLS, on real sockets.
-import { assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { Buffer } from "node:buffer";
 import { certificateName, memoryStorage, silentLogger, StartFailure, tcpTransport } from "../../../effects/mod.ts";
 import { type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";
 import { longTest } from "../../long.ts";
+import { testsThatNeed } from "../../permissions.ts";
 import { freeAddresses } from "../../ports.ts";
 import { makeAuthority, makeCertificate } from "../transport/certificates.ts";
 
@@ -53,4 +55,36 @@ longTest("a new job starts with per-node certificates in its own transport", asy
 longTest("a certificate for another node is refused with the name that it needs", async () => {
   using cluster = tlsCluster(() => certificateName(2));
   await assertRejects(() => replicate(cluster.options(1), add, 0), StartFailure, "DNS:node-1.raftfold");
+});
+
+longTest("tls accepts PEM text, also from a Buffer or with escaped line breaks", async () => {
+  const [authority, cluster] = [makeAuthority("test"), freeAddresses(3)];
+  const forms = [String, (pem: string) => Buffer.from(pem), (pem: string) => pem.replaceAll("\n", "\\n")];
+  await using stack = new AsyncDisposableStack();
+  const stores = await Promise.all(IDS.map(async (id) => {
+    const { cert, key } = makeCertificate(authority, [certificateName(id)]);
+    const form = forms[id - 1] as (pem: string) => string;
+    const tls = { ca: form(authority.pem), cert: form(cert), key: form(key) };
+    return stack.use(await replicate({ id, cluster, tls, storage: memoryStorage() }, add, 0));
+  }));
+  assertEquals((await Promise.all(stores.map((store) => store.dispatch(1)))).sort(), IDS);
+});
+
+testsThatNeed("read")("no error contains a private key, in any form or option", async () => {
+  const authority = makeAuthority("test");
+  const [{ cert, key }, other] = IDS.map(() => makeCertificate(authority, [certificateName(1)]));
+  const tls = { ca: authority.pem, cert, key };
+  const body = key.split("\n").slice(1, -2);
+  const forms = [key.replaceAll("\n", " "), key.slice(0, -40), key.slice(20), body.join(""), btoa(key), { key }];
+  const mistakes: readonly object[] = [
+    ...forms.map((form) => ({ tls: { ...tls, key: form } })),
+    ...["ca", "cert"].map((name) => ({ tls: { ...tls, [name]: key } })),
+    { tls: { ...tls, cert: other.cert } },
+    ...["tls", "dataDir", "listen", "address", "id", "cluster"].map((name) => ({ [name]: key })),
+  ];
+  for (const [i, mistake] of mistakes.entries()) {
+    const options = { id: 1, cluster: ["127.0.0.1:0"], storage: memoryStorage(), ...mistake };
+    const error = Deno.inspect(await assertRejects(() => replicate(options, add, 0), StartFailure));
+    assert(![...body, btoa(key)].some((line) => error.includes(line.slice(0, 40))), `mistake ${i}`);
+  }
 });
