@@ -89,7 +89,7 @@ export const recoverOptions = {
   forceNewCluster: flag("make this node the only member; the other members can never return"),
   skipEntry: optional("<index>", "remove the command at which every node stops; run on every node", positive),
   id: required("<n>", "the surviving node; choose the one with the most up-to-date log", positive),
-  data: required("<folder>", "the node's data directory", text),
+  data: required("<folder>", "the node's data directory, or the dataDir of replicate or runOnLeader", text),
   yes: flag("skip the confirmation prompt"),
   store: withDefault("<kind>", "the node's key-value store: sqlite or memory", oneOf(STORES), "sqlite"),
   json,

@@ -6,6 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { basename } from "node:path";
 import type { NodeId } from "../../../core/entry.ts";
 import { knownConfiguration } from "../../kv/operations/known_configuration.ts";
 import { planRecovery, type RecoveryPlan, runRecovery } from "../../kv/operations/recover.ts";
@@ -37,9 +38,10 @@ export function recover(
 ): TaskEither<Problem, ExitCode> {
   return pipe(
     TE.fromEither(checkOptions(options)),
-    TE.flatMap(() =>
+    TE.flatMapEither(() => findLog(options.data)),
+    TE.flatMap((log) =>
       TE.bracket(
-        pipe(() => storage(`${options.data}/raft`).open(), TE.mapLeft(cannotOpen)),
+        pipe(() => storage(log).open(), TE.mapLeft(cannotOpen)),
         (opened) =>
           (options.skipEntry === undefined ? forceNewClusterIn : skipEntryIn)(opened, options, { output, ask }),
         (opened) => TE.fromTask(() => opened.close()),
@@ -53,7 +55,7 @@ function defaultParts(): RecoverParts {
   return { ask: Deno.stdin.isTerminal() ? O.some(promptOnTerminal) : O.none, storage: (folder) => fileStorage(folder) };
 }
 
-function checkOptions({ data, forceNewCluster, skipEntry }: RecoverOptions): Either<Problem, void> {
+function checkOptions({ forceNewCluster, skipEntry }: RecoverOptions): Either<Problem, void> {
   if (forceNewCluster && skipEntry !== undefined) {
     return E.left(
       new BadInput("Cannot recover with both --force-new-cluster and --skip-entry: do one after the other."),
@@ -67,10 +69,19 @@ function checkOptions({ data, forceNewCluster, skipEntry }: RecoverOptions): Eit
       ),
     );
   }
-  if (isDirectory(`${data}/raft`)) return E.right(undefined);
+  return E.right(undefined);
+}
+
+/** `serve` keeps its log in `raft`. The directory of `replicate`, `runOnLeader` or `fileStorage` is the log itself. */
+function findLog(data: string): Either<Problem, string> {
+  if (isDirectory(`${data}/raft`)) return E.right(`${data}/raft`);
+  // Without its store, the log of `serve` may lack the latest membership.
+  const isPartOfServe = basename(data) === "raft" && isDirectory(`${data}/../kv`);
+  if (!isPartOfServe && O.isSome(fileStorage(data).peekIdentity?.() ?? O.none)) return E.right(data);
   return E.left(
     new BadInput(
-      `Cannot recover: ${data}/raft does not exist. Pass the --data directory that the node was started with.`,
+      `Cannot recover: ${data}/raft does not exist. Pass the --data directory that the node was started with. ` +
+        "For replicate or runOnLeader, pass the dataDir of one process, such as raftfold-data/store-1-7001.",
     ),
   );
 }
@@ -172,6 +183,12 @@ function describePlan({ id, commit, last, lastTerm, removed }: RecoveryPlan): re
 }
 
 function nextSteps({ id, data, store }: RecoverOptions, identity: Option<Identity>): readonly string[] {
+  if (!isDirectory(`${data}/raft`)) {
+    return [
+      "Start this process with its usual options. Then delete the other processes' data directories and start them: " +
+      "with `replicate`, `runOnLeader` or discovery they rejoin under new ids.",
+    ];
+  }
   const first = O.isSome(identity) ? formatMembers(identity.value.members) : "";
   const serve = `deno run -A effects/cli.ts serve --cluster ${first}`;
   return [

@@ -8,6 +8,8 @@ import { recover, type RecoverParts } from "../../../effects/cli/cluster/recover
 import { recoverCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { replicate } from "../../../effects/runtime/quickstart/mod.ts";
+import { longTest } from "../../long.ts";
 import { freeAddresses } from "../../ports.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Storage } from "../../../effects/runtime/storage/storage.ts";
@@ -43,7 +45,11 @@ type RecoverGiven = Parameters<typeof recoverCommand.parse>[0];
 
 type Run = readonly [code: number, out: readonly string[], err: readonly string[]];
 
-async function run(world: World, flags: RecoverGiven = {}, parts: Partial<RecoverParts> = {}): Promise<Run> {
+async function run(
+  world: Pick<World, "path">,
+  flags: RecoverGiven = {},
+  parts: Partial<RecoverParts> = {},
+): Promise<Run> {
   const output = new CapturedOutput();
   const usual: RecoverGiven = { forceNewCluster: true, id: "2", data: world.path("2"), yes: true };
   const code = await pipe(
@@ -275,3 +281,19 @@ Deno.test(withNodes("a store that cannot be opened is refused", async (world) =>
   assertEquals(code, 2, err.join());
   assertEquals(await stateIn(raftIn(world)), [5, 7, 10]);
 }));
+
+longTest("recover revives a replicate cluster from one directory, and the other processes rejoin", async () => {
+  const [directory, cluster] = [Deno.makeTempDirSync(), freeAddresses(3)];
+  await using stack = new AsyncDisposableStack();
+  stack.defer(() => Deno.removeSync(directory, { recursive: true }));
+  const start = async (id: number) =>
+    stack.use(await replicate({ id, cluster, dataDir: `${directory}/${id}` }, (sum, by: number) => sum + by, 0));
+  const stores = await Promise.all([1, 2, 3].map(start));
+  await stores[1].dispatch(7);
+  await Promise.all(stores.map((store) => store.close()));
+  for (const id of [1, 3]) Deno.removeSync(`${directory}/${id}`, { recursive: true });
+  const [code, lines] = await run({ path: (name) => `${directory}/${name}` });
+  assertEquals([code, lines.at(-1)?.startsWith("Start this process with its usual options.")], [0, true]);
+  assertEquals(await (await start(2)).dispatch(1), 8);
+  assertEquals(await Promise.all([1, 3].map(async (id) => (await start(id)).read())), [8, 8]);
+});
