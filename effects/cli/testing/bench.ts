@@ -10,7 +10,7 @@ import { measure, type Stopwatch, WORKLOADS } from "../../testing/bench/workload
 import { isBundled, selfCommand } from "../../testing/processes/self_command.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import type { BenchOptions } from "./bench_options.ts";
+import type { BenchOptions } from "./options.ts";
 
 const NODE_WORKLOAD = "W9";
 

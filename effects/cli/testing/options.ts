@@ -1,4 +1,4 @@
-// The options of the commands that simulate or run a cluster. They load without the commands, for `--help`.
+// The options of the testing commands, except for those of `explore`. They load without the commands.
 import * as E from "fp-ts/lib/Either.js";
 import { STORES } from "../../kv/serve/settings.ts";
 import { LOAD_NAMES } from "../../testing/bench/loads.ts";
@@ -8,7 +8,7 @@ import { PROFILE_NAMES } from "../../testing/sim/plan/profiles.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import { CLUSTER_FAULTS, type ClusterFault } from "../../testing/trials/faults.ts";
 import { decimalNumber, integer, listOf, oneOf, type Parser, positive, text } from "../option_parsers.ts";
-import { flag, json, optional, type Parameter, type ValuesOf, withDefault } from "../parameter.ts";
+import { argument, flag, json, optional, type Parameter, type ValuesOf, withDefault } from "../parameter.ts";
 import { seedList } from "./seed_list.ts";
 
 /** The `--nodes` option, with `min` as its minimum. */
@@ -190,3 +190,16 @@ export const simulateOptions = {
 };
 
 export type SimulateCommandOptions = ValuesOf<typeof simulateOptions>;
+
+export const benchOptions = {
+  workload: argument(
+    "<workload>",
+    "W1 replicate-3, W2 replicate-5, W3 pipeline-3, W4 batch-3, W5 elections-3, W6 heartbeat-5, W7 tick-idle, " +
+      "W8 long-log-3, W9 nodes-3",
+    text,
+  ),
+  operations: argument("<operations>", "number of operations", integer({ min: 64, max: 100_000_000 })),
+  bundled: flag("measure the best case: bundled, with tuned V8 flags and a pre-touched heap"),
+};
+
+export type BenchOptions = ValuesOf<typeof benchOptions>;

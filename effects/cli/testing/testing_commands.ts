@@ -2,8 +2,14 @@
 import type { Command } from "commander";
 import { type AnyCommand, command } from "../command.ts";
 import type { Output } from "../terminal/output.ts";
-import { benchClusterOptions, failoverOptions, incidentsOptions, simulateOptions, tortureOptions } from "./options.ts";
-import { benchOptions } from "./bench_options.ts";
+import {
+  benchClusterOptions,
+  benchOptions,
+  failoverOptions,
+  incidentsOptions,
+  simulateOptions,
+  tortureOptions,
+} from "./options.ts";
 import { exploreOptions } from "./explore_options.ts";
 
 export const tortureCommand = command({

@@ -11,7 +11,7 @@ import { INTERNAL_ERROR } from "../../runtime/http/http_problem.ts";
 import { LargeReplies } from "../../runtime/http/large_replies.ts";
 import { isCaughtUp } from "../../runtime/http/readiness.ts";
 import { problemReply } from "../../runtime/http/reply.ts";
-import { errorLogger } from "../../runtime/logging/error_logger.ts";
+import { errorLogger } from "../../runtime/logging/writers.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import type { StopReason } from "../../runtime/node/raft_node.ts";

@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
 import { rightsOf } from "../../runtime/http/token.ts";
-import { errorLogger } from "../../runtime/logging/error_logger.ts";
+import { errorLogger } from "../../runtime/logging/writers.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import type { Problem } from "../../runtime/problem.ts";

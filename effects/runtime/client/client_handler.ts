@@ -11,7 +11,7 @@ import { LargeReplies } from "../http/large_replies.ts";
 import { REQUEST_LIMITS, type RequestLimits } from "../http/limits.ts";
 import { tokenFile } from "../http/token_file.ts";
 import { BadInput } from "../input/bad_input.ts";
-import { errorLogger } from "../logging/error_logger.ts";
+import { errorLogger } from "../logging/writers.ts";
 import type { Logger } from "../logging/logger.ts";
 import { orThrow } from "../problem.ts";
 import type { ClientCodec } from "./client_codec.ts";

@@ -7,7 +7,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { after, type Clock, now, wait } from "../clock/clock.ts";
 import { bearer } from "../http/bearer.ts";
-import { errorLogger } from "../logging/error_logger.ts";
+import { errorLogger } from "../logging/writers.ts";
 import type { Logger } from "../logging/logger.ts";
 import type { ReadOptions, RequestOptions, WatchOptions } from "../node/raft_node.ts";
 import { wrongOptions } from "../node/requests.ts";

@@ -127,3 +127,6 @@ function addFields(event: Record<string, JsonValue>, fields: LogFields): void {
 function jsonValue(value: JsonValue): JsonValue {
   return typeof value === "number" && !Number.isFinite(value) ? String(value) : value;
 }
+
+/** The default logger. It writes errors to standard error, so that a node never fails silently. */
+export const errorLogger: Logger = textLogger((line) => console.error(line), { level: "error" });

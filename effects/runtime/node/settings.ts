@@ -7,7 +7,7 @@ import type { Node } from "../../../core/node.ts";
 import { NODE_OPTIONS, type Options, options, type OptionsError } from "../../../core/options.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { type Clock, systemClock } from "../clock/clock.ts";
-import { errorLogger } from "../logging/error_logger.ts";
+import { errorLogger } from "../logging/writers.ts";
 import type { Logger } from "../logging/logger.ts";
 import { type Random, systemRandom } from "../random/random.ts";
 import type { SessionLimits } from "../session/sessions.ts";

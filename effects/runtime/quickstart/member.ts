@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
 import type { NodeId } from "../../../core/entry.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
-import { errorLogger } from "../logging/error_logger.ts";
+import { errorLogger } from "../logging/writers.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import { claimId, discoverCluster, type DiscoveredSettings } from "../node/discovery.ts";

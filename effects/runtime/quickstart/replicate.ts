@@ -1,6 +1,6 @@
 // Replicates a `(state, action) => state` reducer, without codec or snapshot code.
 import * as E from "fp-ts/lib/Either.js";
-import { errorLogger } from "../logging/error_logger.ts";
+import { errorLogger } from "../logging/writers.ts";
 import { NodeHandle } from "../node/api.ts";
 import { attemptNow } from "../problem.ts";
 import { type ClusterMember, invalidSetting, Member, startMember } from "./member.ts";

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { NO_BYTES } from "../../../core/entry.ts";
 import { systemClock, wait } from "../clock/clock.ts";
-import { errorLogger } from "../logging/error_logger.ts";
+import { errorLogger } from "../logging/writers.ts";
 import { ARRIVAL_VERSION } from "../node/cluster_record.ts";
 import type { Status } from "../node/raft_node.ts";
 import type { Codec, StateMachine } from "../node/state_machine.ts";

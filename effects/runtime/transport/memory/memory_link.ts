@@ -8,7 +8,7 @@ import type { Cancel } from "../../clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import { decodePeerMessage, writeMessage, Writer } from "../../wire/mod.ts";
 import { checkMessage } from "../check_message.ts";
-import type { LinkState } from "../counters.ts";
+import type { LinkState } from "../peer_state.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import { identity, match, noteDialer } from "../tcp/handshake.ts";
 import { PendingRequests } from "../tcp/link.ts";

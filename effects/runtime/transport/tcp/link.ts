@@ -6,7 +6,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Cancel } from "../../clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
-import type { Count, LinkState } from "../counters.ts";
+import type { Count, LinkState } from "../peer_state.ts";
 import type { WhyUnsent } from "../transport.ts";
 import { Backoff, DialedConnection, type DialFailure } from "./dialed_connection.ts";
 import { type Connection, type ConnectionService, SilenceTimeout } from "./connection.ts";

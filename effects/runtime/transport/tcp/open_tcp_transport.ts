@@ -8,7 +8,7 @@ import type { InstallSnapshot, PeerMessage } from "../../../../core/message.ts";
 import { reasonOf } from "../../problem.ts";
 import type { Address, SnapshotFile } from "../../storage/storage.ts";
 import type { HostAndPort } from "../address.ts";
-import { PerPeerQueue } from "../per_peer_queue.ts";
+import { PerPeerQueue } from "../peer_state.ts";
 import type { CertificateValidity, OpenTransport, PeerCounters, WhyUnsent } from "../transport.ts";
 import { AcceptedConnections } from "./accepted_connections.ts";
 import { FormerAddress } from "./former_address.ts";

@@ -7,9 +7,8 @@ import { limitRepeats } from "../../logging/repeats.ts";
 import { randomName } from "../../random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { FORMATS } from "../../wire/version.ts";
-import { Counters } from "../counters.ts";
+import { Counters, Reachability } from "../peer_state.ts";
 import type { TransportLimits } from "../limits.ts";
-import { Reachability } from "../reachability.ts";
 import type { LocalNode, TransportHandler } from "../transport.ts";
 import type { ConnectionKind, Introduction } from "./handshake.ts";
 
