@@ -1,4 +1,4 @@
-/** RaftKV's data from bbe6f08 and 660a114 opens completely. Each cluster received every kind of write, before and after a snapshot. */
+/** RaftKV's data from bbe6f08 and later releases opens completely. Each cluster received every kind of write, before and after a snapshot. */
 import { assertEquals } from "@std/assert";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
@@ -21,6 +21,8 @@ interface StoredData {
   }[];
   /** The result of each loaded script, by hash. */
   readonly scripts?: Record<string, string>;
+  /** The replicated limits, as `CONFIG GET` returned them. */
+  readonly settings?: readonly (readonly [name: string, value: string])[];
 }
 
 interface StoredCluster extends StoredData {
@@ -39,6 +41,7 @@ interface Member {
 const CLUSTERS = [
   ...["bbe6f08/sqlite-killed", "bbe6f08/memory-killed"],
   ...["660a114/sqlite-killed", "660a114/memory-killed", "660a114/sqlite-discovered"],
+  ...["9c287ce6/sqlite-killed", "9c287ce6/memory-killed", "9c287ce6/sqlite-discovered"],
 ];
 
 for (const name of CLUSTERS) {
@@ -54,23 +57,25 @@ for (const name of CLUSTERS) {
   );
 }
 
-longTest(
-  "a backup of 660a114 restores into both stores",
-  () =>
-    withStored<StoredData>("660a114/backup.tar.br", async (folder, data) => {
-      const members: readonly Member[] = [
-        { id: 1, address: "127.0.0.1:1", store: "sqlite" },
-        { id: 2, address: "127.0.0.1:2", store: "memory" },
-      ];
-      const list = members.map(({ address, id }) => `${id}=${address}`).join(",");
-      for (const { id } of members) {
-        const output = new CapturedOutput();
-        const options = ["--new-cluster", "--id", `${id}`, "--cluster", list, "--data", `${folder}/${id}`];
-        assertEquals(await main(["restore", `${folder}/backup`, ...options], output), 0, output.errors.join("\n"));
-      }
-      await verifyCluster(folder, Object.fromEntries(members.map(({ address, id }) => [id, address])), members, data);
-    }),
-);
+for (const release of ["660a114", "9c287ce6"]) {
+  longTest(
+    `a backup of ${release} restores into both stores`,
+    () =>
+      withStored<StoredData>(`${release}/backup.tar.br`, async (folder, data) => {
+        const members: readonly Member[] = [
+          { id: 1, address: "127.0.0.1:1", store: "sqlite" },
+          { id: 2, address: "127.0.0.1:2", store: "memory" },
+        ];
+        const list = members.map(({ address, id }) => `${id}=${address}`).join(",");
+        for (const { id } of members) {
+          const output = new CapturedOutput();
+          const options = ["--new-cluster", "--id", `${id}`, "--cluster", list, "--data", `${folder}/${id}`];
+          assertEquals(await main(["restore", `${folder}/backup`, ...options], output), 0, output.errors.join("\n"));
+        }
+        await verifyCluster(folder, Object.fromEntries(members.map(({ address, id }) => [id, address])), members, data);
+      }),
+  );
+}
 
 /** Starts the members on an in-memory network, verifies each replica, and returns their identities. */
 async function verifyCluster(
@@ -109,6 +114,9 @@ async function verifyCluster(
       await withRedisClient(resp.address, async (ask) => {
         await ask("READONLY");
         assertEquals(await dumpKeys(http.address, ask), expected.pairs, `node ${node.id}`);
+        for (const [name, value] of expected.settings ?? []) {
+          assertEquals(await ask("CONFIG", "GET", name), [name, value], `node ${node.id}`);
+        }
         for (const [hash, result] of Object.entries(expected.scripts ?? {})) {
           assertEquals(await ask("EVALSHA_RO", hash, "0"), result, `a script on node ${node.id}`);
         }

@@ -1,6 +1,7 @@
-/** The data directories, recordings and message logs that programs wrote with bbe6f08 and 660a114 open completely. */
+/** The data directories, recordings and message logs that programs wrote with bbe6f08 and later open completely. */
 import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import * as t from "io-ts";
+import { createHash } from "node:crypto";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
 import { foldLog } from "../../effects/replay/message_log/mod.ts";
@@ -10,6 +11,7 @@ import {
   memoryNetwork,
   type NodeSettings,
   replicate,
+  type ReplicatedStore,
   runOnLeader,
   seededRandom,
   silentLogger,
@@ -19,11 +21,10 @@ import {
 } from "../../mod.ts";
 import { bytes } from "../bytes.ts";
 import { right } from "../either.ts";
-import { testsThatNeed } from "../permissions.ts";
+import { longTest } from "../long.ts";
 import { whileAdvancing } from "../time.ts";
 import { withStored } from "./archive.ts";
 
-const test = testsThatNeed("read", "write");
 const IDS = [1, 2, 3];
 
 type Line = readonly [text: string, time: number];
@@ -33,37 +34,46 @@ interface StoredDiary {
   readonly keyed: readonly { readonly key: string; readonly reply: number }[];
 }
 
-for (const release of ["bbe6f08", "660a114"]) {
-  test(`a state machine of ${release} gets its commands, their times and its idempotency keys back`, () =>
-    withStored<StoredDiary>(
-      `${release}/library.tar.br`,
-      (folder, { keyed, lines }) =>
-        withNetwork(async (settingsAt, opened) => {
-          const cluster: Record<number, string> = { 1: "one", 2: "two", 3: "three" };
-          const nodes = await Promise.all(IDS.map((id) => {
-            const storage = fileStorage(`${folder}/${id}`);
-            return startNode({ ...settingsAt(cluster[id]), id, cluster, storage, stateMachine: diary() });
-          }));
-          for (const node of nodes) opened.defer(() => node.close());
-          for (const { key, reply } of keyed) {
-            assertEquals(right(await nodes[0].propose("once", { idempotencyKey: key })), reply, key);
-          }
-          for (const node of nodes) assertEquals(right(await node.read(null)), lines, `node ${node.id}`);
-        }),
-    ));
+// In `library-repairing`, two logs were being repaired, and each lacks an entry that the third node does not have.
+for (const name of ["bbe6f08/library", "660a114/library", "9c287ce6/library", "9c287ce6/library-repairing"]) {
+  longTest(
+    `the state machine ${name} gets its commands, their times and its idempotency keys back`,
+    () =>
+      withStored<StoredDiary>(
+        `${name}.tar.br`,
+        (folder, { keyed, lines }) =>
+          withNetwork(async (settingsAt, opened) => {
+            const cluster: Record<number, string> = { 1: "one", 2: "two", 3: "three" };
+            const nodes = await Promise.all(IDS.map((id) => {
+              const storage = fileStorage(`${folder}/${id}`);
+              return startNode({ ...settingsAt(cluster[id]), id, cluster, storage, stateMachine: diary() });
+            }));
+            for (const node of nodes) opened.defer(() => node.close());
+            for (const { key, reply } of keyed) {
+              assertEquals(right(await nodes[0].propose("once", { idempotencyKey: key })), reply, key);
+            }
+            for (const node of nodes) assertEquals(right(await node.read(null)), lines, `node ${node.id}`);
+          }),
+      ),
+  );
+}
 
-  test(`a recording of ${release} replays, and says why a node stopped`, () =>
-    withStored<{ readonly total: Record<string, unknown>; readonly why: string }>(
-      `${release}/recordings-stopped.tar.br`,
-      async (folder, { total, why }) => {
-        for (const form of ["binary", "jsonl"]) {
-          const replayed = JSON.parse(await run("replay", "--json", "--unfinished", `${folder}/${form}`));
-          assertEquals(replayed.differences, 0, form);
-          assertEquals(replayed.total, { ...replayed.total, ...total }, form);
-          assertStringIncludes(await run("explain", `${folder}/${form}`), why);
-        }
-      },
-    ));
+for (const release of ["bbe6f08", "660a114", "9c287ce6"]) {
+  longTest(
+    `a recording of ${release} replays, and says why a node stopped`,
+    () =>
+      withStored<{ readonly total: Record<string, unknown>; readonly why: string }>(
+        `${release}/recordings-stopped.tar.br`,
+        async (folder, { total, why }) => {
+          for (const form of ["binary", "jsonl"]) {
+            const replayed = JSON.parse(await run("replay", "--json", "--unfinished", `${folder}/${form}`));
+            assertEquals(replayed.differences, 0, form);
+            assertEquals(replayed.total, { ...replayed.total, ...total }, form);
+            assertStringIncludes(await run("explain", `${folder}/${form}`), why);
+          }
+        },
+      ),
+  );
 }
 
 interface StoredQuickstart {
@@ -73,47 +83,114 @@ interface StoredQuickstart {
   readonly clusterIds: string[];
 }
 
-test("replicate gets its state of 660a114 back, and the fence of runOnLeader increases", () =>
-  withStored<StoredQuickstart>(
-    "660a114/quickstart.tar.br",
-    (folder, { clusterIds, fence, state }) =>
-      withNetwork(async (settingsAt, opened) => {
-        const options = (kind: string, base: number, id: number) => {
-          const cluster = IDS.map((id) => `127.0.0.1:${base + id}`);
-          const dataDir = `${folder}/raftfold-data/${kind}-${id}-${base + id}`;
-          return { ...settingsAt(cluster[id - 1]), id, cluster, dataDir };
-        };
-        const reducer = (list: readonly unknown[], { add }: { readonly add?: unknown }): readonly unknown[] => {
-          if (add === undefined) throw new Error("nothing to add");
-          return [...list, add];
-        };
-        const newFence = Promise.withResolvers<number>();
-        const stores = await Promise.all(IDS.map((id) => replicate(options("store", 21_400, id), reducer, [])));
-        const jobs = await Promise.all(
-          IDS.map((id) => runOnLeader(options("job", 21_410, id), (_, fence) => newFence.resolve(fence))),
-        );
-        for (const member of [...stores, ...jobs]) opened.use(member);
+// 9c287ce6 continued the directories of 660a114 in `quickstart-upgraded`, so one log has both actions and changes.
+for (const name of ["660a114/quickstart", "9c287ce6/quickstart", "9c287ce6/quickstart-upgraded"]) {
+  longTest(
+    `replicate gets the state of ${name} back, and the fence of runOnLeader increases`,
+    () =>
+      withStored<StoredQuickstart>(
+        `${name}.tar.br`,
+        (folder, { clusterIds, fence, state }) =>
+          withNetwork(async (settingsAt, opened) => {
+            const options = (kind: string, base: number, id: number) => {
+              const cluster = IDS.map((id) => `127.0.0.1:${base + id}`);
+              const dataDir = `${folder}/raftfold-data/${kind}-${id}-${base + id}`;
+              return { ...settingsAt(cluster[id - 1]), id, cluster, dataDir };
+            };
+            const reducer = (list: readonly unknown[], { add }: { readonly add?: unknown }): readonly unknown[] => {
+              if (add === undefined) throw new Error("nothing to add");
+              return [...list, add];
+            };
+            const newFence = Promise.withResolvers<number>();
+            const stores = await Promise.all(IDS.map((id) => replicate(options("store", 21_400, id), reducer, [])));
+            const jobs = await Promise.all(
+              IDS.map((id) => runOnLeader(options("job", 21_410, id), (_, fence) => newFence.resolve(fence))),
+            );
+            for (const member of [...stores, ...jobs]) opened.use(member);
 
-        for (const store of stores) assertEquals(await store.read(), state, `node ${store.node.id}`);
-        assertEquals(await stores[0].dispatch({ add: "new" }), [...state, "new"]);
-        assertGreater(await newFence.promise, fence);
-        assertEquals([...stores, ...jobs].map(({ node }) => node.status().clusterId), clusterIds);
-      }),
-  ));
+            for (const store of stores) assertEquals(await store.read(), state, `node ${store.node.id}`);
+            assertEquals(await stores[0].dispatch({ add: "new" }), [...state, "new"]);
+            assertGreater(await newFence.promise, fence);
+            assertEquals([...stores, ...jobs].map(({ node }) => node.status().clusterId), clusterIds);
+          }),
+      ),
+  );
+}
 
-test("message logs of 660a114 fold to the same nodes", () =>
-  withStored<Record<string, unknown>>("660a114/message-logs.tar.br", async (folder, expected) => {
-    for (const [file, nodes] of Object.entries(expected)) {
-      const folded = [...right(foldLog(await Deno.readTextFile(`${folder}/${file}`)))];
-      const found = folded.map(([id, { commit, configuration, log, role, term }]) => {
-        const { index, term: lastTerm } = log.last;
-        const data = index < log.first ? "" : log.at(index).data.toHex();
-        return [id, { role, term, commit, last: [index, lastTerm], voters: [...configuration.voters], data }];
+interface Shop {
+  readonly items: readonly unknown[];
+  readonly migrations: readonly string[];
+  readonly text?: string;
+  readonly picked?: unknown;
+  readonly twins?: readonly [unknown, { readonly again: unknown }];
+}
+
+interface StoredShop {
+  readonly appVersion: number;
+  /** The state without `text` as JSON, which shows the order of its keys; the SHA-256 of `text`. */
+  readonly state: { readonly json: string; readonly digest: string };
+  readonly keyed: readonly { readonly key: string; readonly action: unknown; readonly result: unknown }[];
+}
+
+longTest(
+  "a store of 9c287ce6 gets its patched state and the results of its keys back, and migrates again",
+  () =>
+    withStored<StoredShop>("9c287ce6/store.tar.br", async (folder, { appVersion, keyed, state }) => {
+      const cluster = IDS.map((id) => `127.0.0.1:${21_400 + id}`);
+      const withStores = (appVersion: number, work: (stores: ReplicatedStore<Shop, unknown>[]) => Promise<void>) =>
+        withNetwork(async (settingsAt, opened) => {
+          const migrate = (old: Shop, from: number): Shop => ({ ...old, migrations: [`from ${from}`] });
+          const reducer = (shop: Shop, item: unknown): Shop => ({ ...shop, items: [...shop.items, item] });
+          await work(
+            await Promise.all(cluster.map(async (address, i) => {
+              const dataDir = `${folder}/raftfold-data/store-${i + 1}-${21_401 + i}`;
+              const options = { ...settingsAt(address), cluster, address, dataDir, appVersion, migrate };
+              return opened.use(await replicate(options, reducer, { items: [], migrations: [] }));
+            })),
+          );
+        });
+      await withStores(appVersion, async (stores) => {
+        for (const { action, key, result } of keyed) {
+          assertEquals(
+            await stores[0].dispatch<unknown>(action, { idempotencyKey: key, result: () => null }),
+            result,
+            key,
+          );
+        }
+        for (const store of stores) {
+          const { text = "", ...shop } = await store.read();
+          assertEquals([JSON.stringify(shop), createHash("sha256").update(text).digest("hex")], [
+            state.json,
+            state.digest,
+          ]);
+          assertEquals([shop.items.includes(shop.picked), shop.twins?.[0] === shop.twins?.[1].again], [true, true]);
+        }
       });
-      assertEquals(Object.fromEntries(found), nodes, file);
-      await run("replay", `${folder}/${file}`);
-    }
-  }));
+      await withStores(appVersion + 1, async (stores) => {
+        const { items, migrations } = await stores[1].dispatch("new");
+        assertEquals([items, migrations], [[...JSON.parse(state.json).items, "new"], [`from ${appVersion}`]]);
+      });
+    }),
+);
+
+for (const release of ["660a114", "9c287ce6"]) {
+  longTest(
+    `message logs of ${release} fold to the same nodes`,
+    () =>
+      withStored<Record<string, unknown>>(`${release}/message-logs.tar.br`, async (folder, expected) => {
+        for (const [file, nodes] of Object.entries(expected)) {
+          const folded = [...right(foldLog(await Deno.readTextFile(`${folder}/${file}`)))];
+          const found = folded.map(([id, { commit, configuration, log, role, term }]) => {
+            const { index, term: lastTerm } = log.last;
+            const data = index < log.first ? "" : log.at(index).data.toHex();
+            return [id, { role, term, commit, last: [index, lastTerm], voters: [...configuration.voters], data }];
+          });
+          assertEquals(Object.fromEntries(found), nodes, file);
+          await run("replay", `${folder}/${file}`);
+        }
+      }),
+  );
+}
 
 /** Runs `work` on simulated time with an in-memory network, and closes what it has added to `opened`. */
 async function withNetwork(
