@@ -22,6 +22,8 @@ import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
+import type { ConformOptions } from "./options.ts";
+import { allRecordings, shippedRecordings } from "./recordings.ts";
 
 /** The results for all files. */
 export interface ConformanceResult {
@@ -151,4 +153,16 @@ function summaryToJson(summary: Summary): unknown {
     campaigns: Object.fromEntries(summary.campaigns),
     followings: Object.fromEntries(summary.followings),
   };
+}
+
+/**
+ * Checks the files, by default all available recordings. Exits 0 on agreement, 1 on a difference and 2 on bad input.
+ */
+export function conform({ conformance, files, json }: ConformOptions, output: Output): TaskEither<Problem, ExitCode> {
+  return pipe(
+    attempt(async (): Promise<readonly string[]> =>
+      files.length > 0 ? files : [...await shippedRecordings(), ...await allRecordings(conformance)]
+    ),
+    TE.flatMap((named) => checkConformance(named, { json }, output)),
+  );
 }

@@ -10,10 +10,12 @@ import type { Timeline } from "../../replay/timeline/timeline.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { recordDemo } from "./demo_run.ts";
-import { hasDisplay } from "./open_browser.ts";
 import type { DemoOptions } from "./options.ts";
-import { view } from "./view.ts";
+import { hasDisplay, view } from "./view.ts";
+import { CALM } from "../../testing/trials/faults.ts";
+import { subject } from "../../testing/sim/batch/kv_subject.ts";
+import { RunRecording } from "../../testing/sim/batch/recording.ts";
+import type { Plan } from "../../testing/sim/plan/plan.ts";
 
 /** Prints the explanation. If there is a display, serves the viewer until Ctrl-C or `interrupt`. */
 export function demo(options: DemoOptions, output: Output, interrupt?: AbortSignal): TaskEither<Problem, ExitCode> {
@@ -54,4 +56,26 @@ function explainDemo(timeline: Timeline): readonly string[] {
   const leadership = linesOfSentences(explainLeadership(timeline));
   const write = linesOfSentences(explainIndex(timeline, EXAMPLE_WRITE_INDEX));
   return [...leadership, "The path of one write", ...write.map((line) => `  ${line}`)];
+}
+
+/** The scripted events. The seed determines everything else. */
+const PLAN: Plan = {
+  seed: 9,
+  nodes: 3,
+  clients: 2,
+  ms: 4_000,
+  electionMs: 500,
+  heartbeatMs: 100,
+  leaseReads: false,
+  compaction: { entries: 1_000, keep: 100 },
+  faults: { ...CALM, delayMs: [1, 8] },
+  events: [{ type: "crashes", node: "leader", at: 1_800, forMs: 1_400 }],
+};
+
+/** Simulates the run and writes one recording directory per node into `folder`. */
+export async function recordDemo(folder: string): Promise<void> {
+  const recording = new RunRecording();
+  const { outcome: { failure } } = await subject.run(PLAN, recording);
+  if (failure !== null) throw new Error(`${failure.check}: ${failure.sentence}`);
+  await recording.copyTo(folder);
 }

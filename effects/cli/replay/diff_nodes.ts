@@ -1,23 +1,18 @@
 // Compares a cluster node by node, against other recordings or against another reducer.
-import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { type FirstDifference, firstDifference, reducersDiffer } from "../../replay/edit/first_difference.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import type { Place, SegmentRecord } from "../../replay/recording/record.ts";
 import type { Reducer, Run } from "../../replay/recording/run.ts";
+import { runsOfNode } from "../../replay/timeline/index/runs.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
-import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { BadInput } from "../../runtime/input/bad_input.ts";
+import { attempt, orThrow } from "../../runtime/problem.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
-import { readTimeline } from "./open_nodes.ts";
-import { countingReducer, type LoadedRecording, readRuns } from "./runs.ts";
+import { CommandInput, countingReducer, type LoadedRecording, readRuns } from "./input.ts";
 
 /**
  * The first difference in a node's recordings. A run is identified by its first segment, or by name in an etcd
@@ -29,13 +24,6 @@ export interface NodeDifference<Name extends number | string = number> {
   readonly difference: FirstDifference;
   /** The step's file position, if known. */
   readonly place: Place | null;
-}
-
-/** A node's recording on each side of a comparison. */
-export interface RecordingPair {
-  readonly node: NodeId;
-  /** Null if a side lacks the node. Both are the same when comparing reducers. */
-  readonly sides: readonly [OpenRecording | null, OpenRecording | null];
 }
 
 /** The result of comparing one node. */
@@ -51,47 +39,44 @@ export interface NodeComparison {
   readonly number: number | null;
 }
 
-/** Another version of the reducer. */
-export interface ReducerVersion {
-  readonly name: string;
-  readonly step: Reducer;
-}
-
-/** One side of a comparison: a path and its recordings. */
-export interface Side {
-  readonly path: string;
-  readonly recordings: readonly OpenRecording[];
-}
-
-/** Pairs the recordings of both sides by node. Without a second side, pairs each recording with itself. */
-export function pairRecordings(
-  path: string,
-  recordings: readonly OpenRecording[],
-  other: Side | null,
-): TaskEither<Problem, readonly RecordingPair[]> {
-  return pipe(
-    indexByNode({ path, recordings }),
-    TE.map((one) => ({ one })),
-    TE.bindW("two", ({ one }) => other === null ? TE.right(one) : indexByNode(other)),
-    TE.flatMapEither(({ one, two }) => pairByNode(path, one, other, two)),
-  );
-}
-
-function pairByNode(
-  path: string,
-  one: RecordingsByNode,
-  other: Side | null,
-  two: RecordingsByNode,
-): Either<Problem, readonly RecordingPair[]> {
-  const nodes = [...new Set([...one.nodes.keys(), ...two.nodes.keys()])].sort((a, b) => a - b);
-  if (other !== null && one.nodes.size === 1 && two.nodes.size === 1 && nodes.length > 1) {
-    const [[left], [right]] = [[...one.nodes.keys()], [...two.nodes.keys()]];
-    return refused(`${path} is a recording of node ${left}, and ${other.path} of node ${right}.`);
+/**
+ * Compares each node of `first` with its recording in `other`, or the core's reducer with `other`. Returns the differing
+ * nodes in timeline order, then those on one side only, then the identical ones. Throws a `Problem`.
+ */
+export async function compareNodes(
+  [firstName, otherName]: readonly [string, string],
+  first: CommandInput,
+  other: CommandInput | Reducer,
+  output: Output,
+): Promise<readonly NodeComparison[]> {
+  const [second, reducer] = other instanceof CommandInput ? [other, null] : [first, other];
+  const left = await indexByNode(firstName, first);
+  const right = reducer === null ? await indexByNode(otherName, second) : left;
+  const nodes = [...new Set([...left.nodes.keys(), ...right.nodes.keys()])].sort((a, b) => a - b);
+  if (left.nodes.size === 1 && right.nodes.size === 1 && nodes.length > 1) {
+    const [[one], [two]] = [left.nodes.keys(), right.nodes.keys()];
+    throw new BadInput(`${firstName} is a recording of node ${one}, and ${otherName} of node ${two}.`);
   }
-  if (other !== null && one.cluster !== null && two.cluster !== null && one.cluster !== two.cluster) {
-    return refused(`${path} belongs to cluster "${one.cluster}", but ${other.path} belongs to "${two.cluster}".`);
+  if (left.cluster !== null && right.cluster !== null && left.cluster !== right.cluster) {
+    throw new BadInput(
+      `${firstName} belongs to cluster "${left.cluster}", but ${otherName} belongs to "${right.cluster}".`,
+    );
   }
-  return E.right(nodes.map((node) => ({ node, sides: [one.nodes.get(node) ?? null, two.nodes.get(node) ?? null] })));
+  const pairs = nodes.map((node) => ({ node, a: left.nodes.get(node), b: right.nodes.get(node) }));
+  const work = pairs.reduce((sum, { a, b }) => sum + (a && b ? 2 * a.bytes + (reducer === null ? b.bytes : 0) : 0), 0);
+  const compared: NodeComparison[] = [];
+  const compareAll = async (bar: Progress): Promise<void> => {
+    await bar.ready(); // comparing never yields to the event loop, so load the bar first
+    const comparer = new NodeComparer(bar);
+    for (const { a, b, node } of pairs) {
+      const names = [a?.name ?? null, reducer === null ? b?.name ?? null : otherName] as const;
+      const found = a && b ? await comparer.compare(a, reducer ?? b) : null;
+      compared.push({ node, names, only: !b ? "first" : !a ? "second" : null, found, number: null });
+    }
+  };
+  orThrow(await withProgress(output, work, (bar) => attempt(() => compareAll(bar)))());
+  first.warn(second);
+  return compared.length === 1 ? compared : sortComparisons(compared, first);
 }
 
 interface RecordingsByNode {
@@ -99,125 +84,59 @@ interface RecordingsByNode {
   readonly nodes: ReadonlyMap<NodeId, OpenRecording>;
 }
 
-function indexByNode({ path, recordings }: Side): TaskEither<Problem, RecordingsByNode> {
-  return pipe(
-    recordings,
-    TE.traverseSeqArray((recording) =>
-      pipe(
-        firstSegment(recording),
-        TE.map(({ cluster, node }) => ({ cluster: O.toNullable(cluster), node, recording })),
-      )
-    ),
-    TE.flatMapEither((all) => {
-      const nodes = new Map<NodeId, OpenRecording>();
-      for (const { node, recording } of all) {
-        const before = nodes.get(node);
-        if (before !== undefined) {
-          return refused(
-            `${path}: ${before.name} and ${recording.name} are both recordings of node ${node}. Pass one recording per node.`,
-          );
-        }
-        nodes.set(node, recording);
-      }
-      const [cluster = null, another] = new Set(all.flatMap(({ cluster }) => cluster === null ? [] : [cluster]));
-      if (another === undefined) return E.right({ cluster, nodes });
-      return refused(
-        `${path}: found recordings of two clusters, "${cluster}" and "${another}". Pass the recordings of one cluster.`,
+async function indexByNode(path: string, { recordings }: CommandInput): Promise<RecordingsByNode> {
+  const nodes = new Map<NodeId, OpenRecording>();
+  const clusters = new Set<string>();
+  for (const recording of recordings) {
+    const { cluster, node } = await firstSegment(recording);
+    const before = nodes.get(node);
+    if (before !== undefined) {
+      throw new BadInput(
+        `${path}: ${before.name} and ${recording.name} are both recordings of node ${node}. Pass one recording per node.`,
       );
-    }),
+    }
+    nodes.set(node, recording);
+    if (O.isSome(cluster)) clusters.add(cluster.value);
+  }
+  const [cluster = null, another] = clusters;
+  if (another === undefined) return { cluster, nodes };
+  throw new BadInput(
+    `${path}: found recordings of two clusters, "${cluster}" and "${another}". Pass the recordings of one cluster.`,
   );
 }
 
-function firstSegment({ name, records }: OpenRecording): TaskEither<Problem, SegmentRecord> {
-  return pipe(
-    attempt(async () => {
-      for await (const some of records()) {
-        for (const { record } of some) if (record.type === "Segment") return record;
-      }
-      return null;
-    }),
-    TE.flatMap(TE.fromNullable(new BadInput(`${name}: this recording has no segment record, so its node is unknown.`))),
-  );
-}
-
-/** Compares each pair, or the core's reducer with `other`, under one progress bar. */
-export function compareNodes(
-  pairs: readonly RecordingPair[],
-  other: ReducerVersion | null,
-  output: Output,
-): TaskEither<Problem, readonly NodeComparison[]> {
-  const work = ({ sides: [a, b] }: RecordingPair) =>
-    a === null || b === null ? 0 : other === null ? 2 * a.bytes + b.bytes : 2 * a.bytes;
-  return withProgress(output, pairs.reduce((sum, pair) => sum + work(pair), 0), (bar) => {
-    const comparing = new NodeComparer(other?.step ?? null, bar);
-    return pipe(
-      TE.fromTask(() => bar.ready()), // comparing never yields to the event loop, so load the bar first
-      TE.flatMap(() => pipe(pairs, TE.traverseSeqArray((pair) => comparePair(pair, other, comparing)))),
-    );
-  });
-}
-
-function comparePair(
-  { node, sides: [a, b] }: RecordingPair,
-  other: ReducerVersion | null,
-  comparing: NodeComparer,
-): TaskEither<Problem, NodeComparison> {
-  const only = b === null ? "first" : a === null ? "second" : null;
-  const names = [a?.name ?? null, other?.name ?? b?.name ?? null] as const;
-  return pipe(
-    a === null || b === null ? TE.right(null) : comparing.compare(a, b),
-    TE.map((found) => ({ node, names, only, found, number: null })),
-  );
+async function firstSegment({ name, records }: OpenRecording): Promise<SegmentRecord> {
+  for await (const some of records()) {
+    for (const { record } of some) if (record.type === "Segment") return record;
+  }
+  throw new BadInput(`${name}: this recording has no segment record, so its node is unknown.`);
 }
 
 /** Progress counts each byte when it is read, and the first side's bytes again when they are compared. */
 class NodeComparer {
-  readonly #other: Reducer | null;
   readonly #bar: Progress;
   #bytes = 0;
   #steps = 0;
 
-  constructor(other: Reducer | null, bar: Progress) {
-    this.#other = other;
+  constructor(bar: Progress) {
     this.#bar = bar;
   }
 
-  compare(a: OpenRecording, b: OpenRecording): TaskEither<Problem, NodeDifference | null> {
-    return pipe(
-      this.#read(a),
-      TE.map((left) => ({ left })),
-      TE.bindW("right", () => this.#other === null ? this.#read(b) : TE.right(null)),
-      TE.map(({ left, right }) => {
-        const total = countSteps(left);
-        const progress = (steps: number) => this.#show(a.bytes * Math.min(steps / total, 1), steps);
-        const found = right === null
-          ? this.#reducers(left, progress)
-          : diffRuns(left, right, countingReducer(coreStep, progress));
-        this.#add(a.bytes, total);
-        return found;
-      }),
-    );
+  async compare(first: OpenRecording, other: OpenRecording | Reducer): Promise<NodeDifference | null> {
+    const left = await this.#read(first, typeof other !== "function");
+    const total = countSteps(left);
+    const progress = (steps: number): void => this.#show(first.bytes * Math.min(steps / total, 1), steps);
+    const found = typeof other === "function"
+      ? diffReducer(left, countingReducer(other, progress))
+      : diffRuns(left, await this.#read(other, true), countingReducer(coreStep, progress));
+    this.#add(first.bytes, total);
+    return found;
   }
 
-  #read(recording: OpenRecording): TaskEither<Problem, LoadedRecording> {
-    const verify = this.#other === null;
-    return pipe(
-      readRuns(recording, { verify, progress: (bytes, steps) => this.#show(bytes, steps) }),
-      TE.map((read) => {
-        this.#add(recording.bytes, countSteps(read));
-        return read;
-      }),
-    );
-  }
-
-  #reducers({ runs }: LoadedRecording, progress: (steps: number) => void): NodeDifference | null {
-    if (this.#other === null) return null;
-    const other = countingReducer(this.#other, progress);
-    for (const run of runs) {
-      const difference = reducersDiffer(run, other);
-      if (difference !== null) return toNodeDifference(run, difference);
-    }
-    return null;
+  async #read(recording: OpenRecording, verify: boolean): Promise<LoadedRecording> {
+    const read = await readRuns(recording, verify, (bytes, steps) => this.#show(bytes, steps));
+    this.#add(recording.bytes, countSteps(read));
+    return read;
   }
 
   #show(bytes: number, steps: number): void {
@@ -228,6 +147,14 @@ class NodeComparer {
     this.#bytes += bytes;
     this.#steps += steps;
   }
+}
+
+function diffReducer({ runs }: LoadedRecording, other: Reducer): NodeDifference | null {
+  for (const run of runs) {
+    const difference = reducersDiffer(run, other);
+    if (difference !== null) return toNodeDifference(run, difference);
+  }
+  return null;
 }
 
 function diffRuns(one: LoadedRecording, other: LoadedRecording, step: Reducer): NodeDifference | null {
@@ -249,31 +176,20 @@ function countSteps({ runs }: LoadedRecording): number {
   return runs.reduce((sum, { inputs }) => sum + inputs.length, 0);
 }
 
-/** Sorts the nodes: differing ones in timeline order, then those on one side only, then identical ones. */
-export function sortComparisons(
-  compared: readonly NodeComparison[],
-  pairs: readonly RecordingPair[],
-  output: Output,
-): TaskEither<Problem, readonly NodeComparison[]> {
+async function sortComparisons(compared: readonly NodeComparison[], first: CommandInput): Promise<NodeComparison[]> {
   const same = compared.filter(({ found }) => found === null).sort((a, b) =>
     Number(b.only !== null) - Number(a.only !== null)
   );
-  if (same.length === compared.length) return TE.right(same);
-  const first = pairs.flatMap(({ sides: [recording] }) => recording === null ? [] : [recording]);
-  return pipe(
-    // Notes about the recordings were already printed during the comparison.
-    readTimeline(first, { verify: false }, { ...output, err: () => {} }),
-    TE.map((timeline) => {
-      const placed = compared.flatMap((one) => one.found === null ? [] : [{ one, at: sortKey(one.found, timeline) }]);
-      placed.sort((a, b) => a.at - b.at);
-      return [...placed.map(({ at, one }) => ({ ...one, number: Number.isInteger(at) ? at : null })), ...same];
-    }),
-  );
+  if (same.length === compared.length) return same;
+  const timeline = orThrow(await first.timeline({ verify: false })());
+  const placed = compared.flatMap((one) => one.found === null ? [] : [{ one, at: sortKey(one.found, timeline) }]);
+  placed.sort((a, b) => a.at - b.at);
+  return [...placed.map(({ at, one }) => ({ ...one, number: Number.isInteger(at) ? at : null })), ...same];
 }
 
 /** A sort key: the step's timeline number, or just after the node's last step if the first side lacks it. */
 function sortKey({ difference, node, run }: NodeDifference, timeline: Timeline): number {
-  const runs = timeline.runs.filter((one) => one.node === node && one.run <= run && one.first > 0);
+  const runs = runsOfNode(timeline, node).filter((one) => one.run <= run);
   if (difference.what === "start") return runs.find((one) => one.run === run)?.first ?? 0.5;
   return timeline.find(node, run, difference.step) ?? (runs.at(-1)?.last ?? 0) + 0.5;
 }

@@ -8,34 +8,30 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { DescribeOptions, Describer } from "../../replay/explain/describe_entry.ts";
 import { describeKvData } from "../../replay/explain/kv_data.ts";
-import { linesOfSentences } from "../../replay/common/sentence.ts";
-import { findingsInRanges } from "../../replay/explain/findings.ts";
-import type { TimeRange } from "../../replay/explain/format_time.ts";
+import { linesOfSentences, type Sentence } from "../../replay/common/sentence.ts";
+import { explainOddities } from "../../replay/explain/anomalies.ts";
+import { explainFindings, findingsInRanges } from "../../replay/explain/findings.ts";
+import { formatExtent, timeRangeOf } from "../../replay/explain/format_time.ts";
+import { explainLeadership } from "../../replay/explain/leadership.ts";
+import { explainRange } from "../../replay/explain/time_range.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
+import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
 import { foreignLogOf, reportsOf } from "../../replay/open/read_recordings.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";
 import { clustersBelow } from "../../replay/open/search_folder.ts";
-import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
+import { attempt, attemptNow, orThrow, type Problem, reasonOf } from "../../runtime/problem.ts";
+import { nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { hasTimeOption, resolveTimeRange } from "./time_options.ts";
-import {
-  answerQuery,
-  buildOverview,
-  type Chapter,
-  combineClusters,
-  type Explanation,
-  withSafetyReport,
-} from "./explain_chapters.ts";
+import { formatTimeRange, hasTimeOption, resolveTimeRange } from "./time_options.ts";
+import { answerQuery, type Chapter, type Explanation, MAX_TERMS } from "./explain_chapters.ts";
 import { explainForeignLog } from "./explain_log.ts";
-import { ReplayDiverged } from "./failures.ts";
+import { type CommandInput, openInput, remainingBytes, ReplayDiverged } from "./input.ts";
 import { loadModule, loadReducer } from "./load_module.ts";
-import { openNodes, readTimelines, remainingBytes } from "./open_nodes.ts";
 import type { ExplainOptions } from "./options.ts";
-import { explainLogsOnly, type LogReport, readLogs } from "./read_logs.ts";
+import { explainLogsOnly, readLogs } from "./read_logs.ts";
 
 /** The timeline of each cluster, with the chapters to print before their explanation. */
 interface PrefacedTimelines {
@@ -53,17 +49,17 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
   return pipe(
     TE.fromEither(checkOptions(options)),
     TE.flatMapTask(() => () => withoutEmptyDirectories(files, output)),
-    TE.flatMap((paths) => openNodes(paths, output, { run })),
-    TE.map((recordings) => ({ recordings })),
+    TE.flatMap((paths) => openInput(paths, output, { run })),
+    TE.map((input) => ({ input })),
     TE.bindW("words", () => data === undefined ? TE.right({}) : loadDescriber(data)),
-    TE.bindW("log", ({ recordings }) => TE.fromEither(attemptNow(() => foreignLogOf(recordings)))),
-    TE.bindW("explained", ({ log, recordings, words }) =>
+    TE.bindW("log", ({ input }) => TE.fromEither(attemptNow(() => foreignLogOf(input.recordings)))),
+    TE.bindW("explained", ({ input, log, words }) =>
       // With another reducer, the question is what that reducer does.
       log === null || options.with !== undefined
-        ? explainRecordings(recordings, options, words, output)
+        ? explainRecordings(input, options, words)
         : TE.fromEither(explainForeignLog(log, options, words))),
-    TE.map(({ explained: { chapters, timelines }, recordings }): ExitCode => {
-      const reports = reportsOf(recordings);
+    TE.map(({ explained: { chapters, timelines }, input }): ExitCode => {
+      const reports = reportsOf(input.recordings);
       const [violations, hints] = [reports.flatMap((one) => one.violations), reports.flatMap((one) => one.hints)];
       if (json) {
         const nodes = [...new Set(timelines.flatMap(({ nodes }) => nodes))].sort((a, b) => a - b);
@@ -76,14 +72,13 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
 }
 
 function explainRecordings(
-  recordings: readonly OpenRecording[],
+  input: CommandInput,
   options: ExplainOptions,
   words: DescribeOptions,
-  output: Output,
 ): TaskEither<Problem, Explanation> {
   const isOverview = !needsPayloads(options) && options.term === undefined;
   return pipe(
-    loadTimelines(recordings, options, output),
+    loadTimelines(input, options),
     TE.flatMap(({ preface, timelines }) =>
       pipe(
         timelines,
@@ -91,7 +86,7 @@ function explainRecordings(
         T.map((answers) => combineClusters(timelines, answers)),
         TE.map((chapters) => ({
           timelines,
-          chapters: [...preface, ...withSafetyReport(chapters, reportsOf(recordings), isOverview)],
+          chapters: [...preface, ...withSafetyReport(chapters, reportsOf(input.recordings), isOverview)],
         })),
       )
     ),
@@ -130,30 +125,86 @@ function explainWithoutRecording(options: ExplainOptions, output: Output): TaskE
   );
 }
 
+/** Answers the query. Without one, gives an overview of the timeline or time range, starting with the findings. */
 function buildChapters(
   timeline: Timeline,
   options: ExplainOptions,
   words: DescribeOptions,
 ): TaskEither<Problem, readonly Chapter[]> {
-  // The user's `--data` module may throw.
-  const answer = attemptNow(() => answerQuery(timeline, options, words));
-  if (E.isLeft(answer)) return TE.left(answer.left);
-  if (answer.right !== null) return TE.fromEither(answer.right);
-  const asked: Either<Problem, TimeRange | null> = hasTimeOption(options)
-    ? resolveTimeRange(timeline, options)
-    : E.right(null);
-  return pipe(
-    TE.fromEither(asked),
-    TE.flatMap((range) => {
-      const findings = range === null ? findingsOf(timeline) : findingsInRanges(timeline, [range]);
-      const logs: TaskEither<Problem, LogReport | null> = options.logs.length === 0
-        ? TE.right(null)
-        : readLogs(timeline, options.logs, { findings, range });
-      const withLogs = (logs: LogReport | null): Either<Problem, readonly Chapter[]> =>
-        attemptNow(() => buildOverview(timeline, { findings, logs, range }, words));
-      return pipe(logs, TE.flatMapEither(withLogs));
+  return attempt(async () => {
+    const answer = answerQuery(timeline, options, words);
+    if (answer !== null) return orThrow(answer);
+    const range = orThrow(resolveTimeRange(timeline, options));
+    const findings = range === null ? findingsOf(timeline) : findingsInRanges(timeline, [range]);
+    const logs = options.logs.length === 0
+      ? null
+      : orThrow(await readLogs(timeline, options.logs, { findings, range })());
+    const elsewhere = logs?.elsewhere;
+    const chapters = range === null
+      ? [
+        { title: "", sentences: explainFindings(timeline, findings, elsewhere) },
+        { title: "Leadership", sentences: explainLeadership(timeline, MAX_TERMS) },
+        { title: "Other anomalies", sentences: explainOddities(timeline) },
+      ]
+      : [{
+        title: formatTimeRange(range, timeline),
+        sentences: explainRange(timeline, range, words, { findings, elsewhere }),
+      }];
+    return [...chapters, { title: "Logs", sentences: logs?.rest ?? [] }].filter(({ sentences }) =>
+      sentences.length > 0
+    );
+  });
+}
+
+/**
+ * Adds the safety check of message logs to an explanation. Findings and anomalies assume that correct reducers sent the
+ * messages, so the overview omits them for a log that is foreign or violates Raft.
+ */
+function withSafetyReport(
+  chapters: readonly Chapter[],
+  reports: readonly LogReport[],
+  isOverview: boolean,
+): readonly Chapter[] {
+  const safety = { title: "Safety", sentences: reports.flatMap(describeReport) };
+  const isIllustration = reports.some((report) => report.isIllustration);
+  if (!isIllustration && reports.every(({ violations }) => violations.length === 0)) {
+    return isOverview && reports.length > 0 ? [...chapters, safety] : chapters;
+  }
+  const caveat = isIllustration
+    ? "Timeouts are inferred, and the logged nodes may have acted differently."
+    : "A message that is not in the log counts as undelivered.";
+  const text = `The rest shows what the reducer does with these messages. ${caveat}`;
+  return [
+    safety,
+    { title: "Illustration", sentences: [{ depth: 0, text, steps: [] }] },
+    ...chapters.filter(({ title }) => !isOverview || title === "Leadership" || title === "Logs"),
+  ];
+}
+
+/** Joins the answers about each cluster. A query fails only if it fails for every cluster. */
+function combineClusters(
+  timelines: readonly Timeline[],
+  answers: readonly Either<Problem, readonly Chapter[]>[],
+): Either<Problem, readonly Chapter[]> {
+  if (answers.length === 1 || answers.every(E.isLeft)) return answers[0];
+  const say = (text: string): Sentence => ({ depth: 0, text, steps: [] });
+  const intro =
+    `The recordings belong to ${timelines.length} different clusters. Each has its own terms, indexes and step numbers.`;
+  return E.right([
+    { title: "", sentences: [say(intro)] },
+    ...timelines.flatMap((timeline, i): readonly Chapter[] => {
+      const [answer, extent, name] = [answers[i], timeRangeOf(timeline), `Cluster ${i + 1}`];
+      const scope = say(
+        `Recorded on ${nodesInWords(timeline.nodes)}${extent === null ? "" : `, ${formatExtent(extent)}`}.`,
+      );
+      const chapters = E.isLeft(answer) ? [{ title: "", sentences: [say(answer.left.message)] }] : answer.right;
+      const untitled = chapters.filter(({ title }) => title === "").flatMap(({ sentences }) => sentences);
+      return [
+        { title: name, sentences: [scope, ...untitled] },
+        ...chapters.filter(({ title }) => title !== "").map((one) => ({ ...one, title: `${name}: ${one.title}` })),
+      ];
     }),
-  );
+  ]);
 }
 
 function checkOptions(
@@ -185,35 +236,23 @@ function needsPayloads(options: ExplainOptions): boolean {
 }
 
 /** Builds the timelines with the reducer given by `--with`, and adds a preface if that diverges from the recording. */
-function loadTimelines(
-  recordings: readonly OpenRecording[],
-  options: ExplainOptions,
-  output: Output,
-): TaskEither<Problem, PrefacedTimelines> {
-  const { with: other } = options;
+function loadTimelines(input: CommandInput, options: ExplainOptions): TaskEither<Problem, PrefacedTimelines> {
   // For small recordings, hashing the payloads costs more than keeping them.
-  const withoutPayloads = !needsPayloads(options) && remainingBytes(recordings) > LARGE_RECORDING_BYTES;
-  const plain = (timelines: readonly Timeline[]): PrefacedTimelines => ({ timelines, preface: [] });
-  if (other === undefined) return pipe(readTimelines(recordings, { withoutPayloads }, output), TE.map(plain));
-  return pipe(
-    loadReducer(other),
-    TE.flatMap((step) =>
-      pipe(
-        readTimelines(recordings, { step, withoutPayloads }, output),
-        TE.map(plain),
-        TE.orElse((problem) => {
-          if (!(problem instanceof ReplayDiverged)) return TE.left(problem);
-          const [why] = problem.message.split("\n");
-          const text = `Replayed with ${other}, which diverges from the recording: ${why}`;
-          const preface = [{ title: "Another version", sentences: [{ depth: 0, text, steps: [] }] }];
-          return pipe(
-            readTimelines(recordings, { step, verify: false, withoutPayloads }, output),
-            TE.map((timelines) => ({ timelines, preface })),
-          );
-        }),
-      )
-    ),
-  );
+  const withoutPayloads = !needsPayloads(options) && remainingBytes(input.recordings) > LARGE_RECORDING_BYTES;
+  return attempt(async () => {
+    const step = options.with === undefined ? undefined : orThrow(await loadReducer(options.with)());
+    const read = await input.timelines({ step, withoutPayloads })();
+    if (E.isRight(read) || step === undefined || !(read.left instanceof ReplayDiverged)) {
+      return { timelines: orThrow(read), preface: [] };
+    }
+    const text = `Replayed with ${options.with}, which diverges from the recording: ${
+      read.left.message.split("\n")[0]
+    }`;
+    return {
+      timelines: orThrow(await input.timelines({ step, verify: false, withoutPayloads })()),
+      preface: [{ title: "Another version", sentences: [{ depth: 0, text, steps: [] }] }],
+    };
+  });
 }
 
 /** Loads the `--data` module. Its default export is tried before the RaftKV describer. */

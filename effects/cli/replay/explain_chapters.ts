@@ -1,4 +1,4 @@
-// Builds the output of `explain` for each kind of query.
+// Answers the queries of `explain`: for a key, a client error, an index, a term, a step or a ticket.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -7,25 +7,19 @@ import { explainClientError } from "../../replay/explain/client_error.ts";
 import { explainIndex, knowsIndex } from "../../replay/explain/entry.ts";
 import { explainKey } from "../../replay/explain/key.ts";
 import { findKeyWrites, type KeyWrites, similarKeys } from "../../replay/explain/key_writes.ts";
-import { activeTerms, explainLeadership, explainTerm } from "../../replay/explain/leadership.ts";
-import { explainFindings } from "../../replay/explain/findings.ts";
-import { explainOddities } from "../../replay/explain/anomalies.ts";
+import { activeTerms, explainTerm } from "../../replay/explain/leadership.ts";
 import type { Sentence } from "../../replay/common/sentence.ts";
 import { explainStep, explainTicket, stepsWithTicket } from "../../replay/explain/step.ts";
-import { explainRange } from "../../replay/explain/time_range.ts";
 import { many } from "../../replay/common/describe.ts";
-import { describeReport, type LogReport as SafetyReport } from "../../replay/message_log/report.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
-import { formatExtent, type TimeRange, timeRangeOf } from "../../replay/explain/format_time.ts";
+import { formatExtent, timeRangeOf } from "../../replay/explain/format_time.ts";
 import { findNodeStep } from "../../replay/timeline/index/runs.ts";
-import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
-import { formatTimeRange, hasTimeOption, resolveTimeRange, type TimeOptions } from "./time_options.ts";
-import { NotFound } from "./failures.ts";
-import type { LogReport } from "./read_logs.ts";
+import { formatTimeRange, resolveTimeRange, type TimeOptions } from "./time_options.ts";
 import type { ExplainOptions } from "./options.ts";
 import { listInWords, nodesInWords } from "../../runtime/words.ts";
+import { NotFound } from "./input.ts";
 
 /** A titled section of an explanation. */
 export interface Chapter {
@@ -37,32 +31,6 @@ export interface Explanation {
   /** One per cluster. */
   readonly timelines: readonly Timeline[];
   readonly chapters: readonly Chapter[];
-}
-
-/** Joins the answers about each cluster. A query fails only if it fails for every cluster. */
-export function combineClusters(
-  timelines: readonly Timeline[],
-  answers: readonly Either<Problem, readonly Chapter[]>[],
-): Either<Problem, readonly Chapter[]> {
-  if (answers.length === 1 || answers.every(E.isLeft)) return answers[0];
-  const say = (text: string): Sentence => ({ depth: 0, text, steps: [] });
-  const intro =
-    `The recordings belong to ${timelines.length} different clusters. Each has its own terms, indexes and step numbers.`;
-  return E.right([
-    { title: "", sentences: [say(intro)] },
-    ...timelines.flatMap((timeline, i): readonly Chapter[] => {
-      const [answer, extent, name] = [answers[i], timeRangeOf(timeline), `Cluster ${i + 1}`];
-      const scope = say(
-        `Recorded on ${nodesInWords(timeline.nodes)}${extent === null ? "" : `, ${formatExtent(extent)}`}.`,
-      );
-      const chapters = E.isLeft(answer) ? [{ title: "", sentences: [say(answer.left.message)] }] : answer.right;
-      const untitled = chapters.filter(({ title }) => title === "").flatMap(({ sentences }) => sentences);
-      return [
-        { title: name, sentences: [scope, ...untitled] },
-        ...chapters.filter(({ title }) => title !== "").map((one) => ({ ...one, title: `${name}: ${one.title}` })),
-      ];
-    }),
-  ]);
 }
 
 /** Answers a query for a key, error, index, term, step or ticket. Returns null if there is no such query. */
@@ -108,66 +76,13 @@ export function answerQuery(
 /** The overview explains this many of the latest terms in full. */
 export const MAX_TERMS = 6;
 
-/** The overview of a timeline or time range, starting with the findings and related log messages. */
-export function buildOverview(
-  timeline: Timeline,
-  { findings, logs, range }: {
-    readonly findings: readonly Finding[];
-    readonly logs: LogReport | null;
-    readonly range: TimeRange | null;
-  },
-  words: DescribeOptions,
-): readonly Chapter[] {
-  const rest = { title: "Logs", sentences: logs?.rest ?? [] };
-  const chapters = range === null
-    ? [
-      { title: "", sentences: explainFindings(timeline, findings, logs?.elsewhere) },
-      { title: "Leadership", sentences: explainLeadership(timeline, MAX_TERMS) },
-      { title: "Other anomalies", sentences: explainOddities(timeline) },
-      rest,
-    ]
-    : [
-      {
-        title: formatTimeRange(range, timeline),
-        sentences: explainRange(timeline, range, words, { findings, elsewhere: logs?.elsewhere }),
-      },
-      rest,
-    ];
-  return chapters.filter(({ sentences }) => sentences.length > 0);
-}
-
-/**
- * Adds the safety check of message logs to an explanation. Findings and anomalies assume that correct reducers sent the
- * messages, so the overview omits them for a log that is foreign or violates Raft.
- */
-export function withSafetyReport(
-  chapters: readonly Chapter[],
-  reports: readonly SafetyReport[],
-  isOverview: boolean,
-): readonly Chapter[] {
-  const safety = { title: "Safety", sentences: reports.flatMap(describeReport) };
-  const isIllustration = reports.some((report) => report.isIllustration);
-  if (!isIllustration && reports.every(({ violations }) => violations.length === 0)) {
-    return isOverview && reports.length > 0 ? [...chapters, safety] : chapters;
-  }
-  const caveat = isIllustration
-    ? "Timeouts are inferred, and the logged nodes may have acted differently."
-    : "A message that is not in the log counts as undelivered.";
-  const text = `The rest shows what the reducer does with these messages. ${caveat}`;
-  return [
-    safety,
-    { title: "Illustration", sentences: [{ depth: 0, text, steps: [] }] },
-    ...chapters.filter(({ title }) => !isOverview || title === "Leadership" || title === "Logs"),
-  ];
-}
-
 /** The writes to a key, optionally filtered by index or time. */
 function keyChapters(
   timeline: Timeline,
   { index, key, ...options }: Pick<ExplainOptions, "index"> & TimeOptions & { readonly key: string },
   words: DescribeOptions,
 ): Either<Problem, KeyWrites> {
-  const range = hasTimeOption(options) ? resolveTimeRange(timeline, options) : E.right(null);
+  const range = resolveTimeRange(timeline, options);
   if (E.isLeft(range)) return range;
   const found = findKeyWrites(timeline, key, words);
   const { leftOut, writes } = found;

@@ -4,7 +4,6 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Entry } from "../../../core/entry.ts";
 import { describeEntry, type DescribeOptions } from "../../replay/explain/describe_entry.ts";
-import type { TimeRange } from "../../replay/explain/format_time.ts";
 import {
   describeGroup,
   explainLoggedEntry,
@@ -20,9 +19,9 @@ import { buildLoggedTimeline, type LoggedTimeline } from "../../replay/timeline/
 import { refused } from "../../runtime/input/bad_input.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
 import { type Chapter, type Explanation, MAX_TERMS, resolveStep } from "./explain_chapters.ts";
-import { NotFound } from "./failures.ts";
+import { NotFound } from "./input.ts";
 import type { ExplainOptions } from "./options.ts";
-import { hasTimeOption, resolveTimeRange } from "./time_options.ts";
+import { resolveTimeRange } from "./time_options.ts";
 
 interface ForeignLog {
   readonly report: LogReport;
@@ -84,11 +83,8 @@ function answer(
       : `--key: no logged entry contains ${key}`;
     return chapters.length > 0 ? E.right(chapters) : E.left(new NotFound(`${what}.`));
   }
-  const asked: Either<Problem, TimeRange | null> = hasTimeOption(options)
-    ? resolveTimeRange(timeline, options)
-    : E.right(null);
   return pipe(
-    asked,
+    resolveTimeRange(timeline, options),
     E.map((range) =>
       chaptersOf(story, "Leadership", (group) => {
         const terms = new Map([...loggedTerms(group, range)].filter(([one]) => one === (term ?? one)));

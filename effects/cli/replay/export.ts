@@ -7,52 +7,45 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { sequenceDiagram } from "../../replay/explain/mermaid.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { exportAsLines, exportAsLog } from "./export_lines.ts";
-import { openNodes, readTimeline } from "./open_nodes.ts";
 import type { ExportOptions } from "./options.ts";
-import { writeFile } from "./output_files.ts";
+import { cannotWrite, prepareOutputPath, writeFile } from "./output_files.ts";
+import { exportLines } from "../../replay/recording/export_jsonl.ts";
+import { timelineToLog } from "../../replay/timeline/export_log.ts";
+import type { Progress } from "../terminal/progress.ts";
+import { type CommandInput, openInput } from "./input.ts";
 
 /** The number of steps drawn without `--to-step`. */
 const DEFAULT_DIAGRAM_STEPS = 200;
 
 /** Runs `export`. Exits with 2 if reading or writing fails. */
 export function exportRecordings(options: ExportOptions, output: Output): TaskEither<Problem, ExitCode> {
-  const { from, to, toStep } = options;
-  if (to === "mermaid") return exportAsDiagram(options, output);
-  if (from === undefined && toStep === undefined) return (to === "log" ? exportAsLog : exportAsLines)(options, output);
-  return TE.left(
-    new BadInput("--from and --to-step require --to mermaid. The other formats always contain all steps."),
-  );
+  const { from, paths, run, to, toStep } = options;
+  if (to !== "mermaid" && (from ?? toStep) !== undefined) {
+    return TE.left(
+      new BadInput("--from and --to-step require --to mermaid. The other formats always contain all steps."),
+    );
+  }
+  const write = to === "mermaid" ? exportAsDiagram : to === "log" ? exportAsLog : exportAsLines;
+  return pipe(openInput(paths, output, { run }), TE.flatMap((input) => write(input, options, output)), TE.map(() => 0));
 }
 
-function exportAsDiagram(options: ExportOptions, output: Output): TaskEither<Problem, ExitCode> {
-  const { json, out, paths, run } = options;
-  return pipe(
-    openNodes(paths, output, { run }),
-    TE.flatMap((recordings) =>
-      pipe(
-        readTimeline(recordings, {}, output),
-        TE.flatMapEither((timeline) => buildDiagram(timeline, options)),
-        TE.tap((lines) =>
-          out === undefined ? TE.right(undefined) : writeFile(out, `${lines.join("\n")}\n`, recordings)
-        ),
-      )
-    ),
-    TE.map((lines): ExitCode => {
-      if (out !== undefined) {
-        output.out(json ? diagramToJson(out, lines.length) : `${out}: ${lines.length} lines`);
-      } else if (json) output.out(JSON.stringify({ diagram: lines.join("\n") }));
-      else for (const line of lines) output.out(line);
-      return 0;
-    }),
-  );
+function exportAsDiagram(input: CommandInput, options: ExportOptions, output: Output): TaskEither<Problem, void> {
+  const { json, out } = options;
+  return attempt(async () => {
+    const lines = orThrow(buildDiagram(orThrow(await input.timeline()()), options));
+    if (out !== undefined) {
+      orThrow(await writeFile(out, lines, input.recordings)());
+      output.out(describeFile(out, lines.length, json));
+    } else if (json) output.out(JSON.stringify({ diagram: lines.join("\n") }));
+    else for (const line of lines) output.out(line);
+  });
 }
 
-function diagramToJson(file: string, lines: number): string {
-  return JSON.stringify({ exported: [{ file, lines }] });
+function describeFile(file: string, lines: number, json: boolean): string {
+  return json ? JSON.stringify({ exported: [{ file, lines }] }) : `${file}: ${lines} lines`;
 }
 
 function buildDiagram(timeline: Timeline, { from = 1, toStep }: ExportOptions): Either<Problem, readonly string[]> {
@@ -65,4 +58,147 @@ function buildDiagram(timeline: Timeline, { from = 1, toStep }: ExportOptions): 
     return E.left(new BadInput(`Steps ${from} to ${to} are out of range: ${there}.`));
   }
   return E.right(sequenceDiagram(timeline, { from, to }));
+}
+
+/** One exported file. */
+interface ExportedFile {
+  readonly name: string;
+  readonly file: string;
+  readonly lines: number;
+}
+
+/** Writes recordings as JSON Lines: one to the output or a file, several to a folder. */
+function exportAsLines(input: CommandInput, { json, out }: ExportOptions, output: Output): TaskEither<Problem, void> {
+  if (out === undefined) return print(input, output);
+  return pipe(
+    exportAll(input, out),
+    TE.map((exported) => {
+      if (json) output.out(JSON.stringify({ exported }));
+      else for (const { name, file, lines } of exported) output.out(`${name}: ${lines} lines in ${file}`);
+    }),
+  );
+}
+
+/** Writes recordings as one message log in timeline order. */
+function exportAsLog(input: CommandInput, { json, out }: ExportOptions, output: Output): TaskEither<Problem, void> {
+  return attempt(async () => {
+    orThrow(await input.requireOnlyMessages()());
+    const lines = timelineToLog(
+      orThrow(await input.timeline()()),
+      !input.recordings.some(({ sequenced }) => sequenced),
+    );
+    if (out === undefined) return printLines(lines, output);
+    orThrow(await prepareOutputPath(out, input.recordings)());
+    output.out(describeFile(out, orThrow(await writeLines(lines, out, () => Promise.resolve())()), json));
+  });
+}
+
+/** Writes the lines of the only recording to the output. */
+function print(input: CommandInput, output: Output): TaskEither<Problem, void> {
+  const { recordings } = input;
+  if (recordings.length > 1) {
+    return TE.left(
+      new BadInput(`Exporting ${recordings.length} recordings requires an output directory. Pass one with --out.`),
+    );
+  }
+  const watching = { ...output, terminal: output.terminal && output.prints !== true };
+  const count = { bytes: 0 };
+  const lines = exportLines(recordings[0].records(count));
+  return input.read((bar) => attempt(() => printLines(lines, output, progressCallback(bar, count))), watching);
+}
+
+/** Lines in batches. */
+type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
+
+async function printLines(lines: LineBatches, output: Output, progress?: OnLinesWritten): Promise<void> {
+  for await (const some of lines) {
+    some.forEach(output.out);
+    await progress?.(some.length);
+  }
+}
+
+function exportAll(input: CommandInput, out: string): TaskEither<Problem, readonly ExportedFile[]> {
+  const { recordings } = input;
+  const files: string[] = [];
+  for (const { name } of recordings) files.push(recordings.length === 1 ? out : uniqueOutputPath(out, name, files));
+  return input.read((bar) => {
+    const count = { bytes: 0 };
+    const progress = progressCallback(bar, count);
+    return pipe(
+      recordings,
+      TE.traverseSeqArrayWithIndex((i, { name, records }) =>
+        pipe(
+          prepareOutputPath(files[i], recordings),
+          TE.flatMap(() => writeLines(exportLines(records(count)), files[i], progress)),
+          TE.map((lines) => ({ name, file: files[i], lines })),
+        )
+      ),
+    );
+  });
+}
+
+/** Called with the number of lines just written. */
+type OnLinesWritten = (lines: number) => Promise<void>;
+
+function progressCallback(bar: Progress, count: { readonly bytes: number }): OnLinesWritten {
+  let written = 0;
+  return (lines) => bar.update(count.bytes, written += lines);
+}
+
+/** Writes lines to a file, gzipped if its name ends in `.gz`. Returns the line count. */
+function writeLines(
+  lines: LineBatches,
+  path: string,
+  progress: OnLinesWritten,
+): TaskEither<Problem, number> {
+  return pipe(
+    TE.tryCatch(() => Deno.create(path), cannotWrite(path)),
+    TE.flatMap((file) =>
+      pipe(
+        TE.tryCatch(
+          () => writeTo(file, lines, path.endsWith(".gz"), progress),
+          (error) => error instanceof Problem ? error : cannotWrite(path)(error),
+        ),
+        // Remove the partial file, which would look like a corrupt recording.
+        TE.orElseFirstTaskK(() => () => Deno.remove(path).catch(() => {})),
+      )
+    ),
+  );
+}
+
+async function writeTo(
+  file: Deno.FsFile,
+  lines: LineBatches,
+  isCompressed: boolean,
+  progress: OnLinesWritten,
+): Promise<number> {
+  const text = new TransformStream<string, string>();
+  const encoded = text.readable.pipeThrough(new TextEncoderStream());
+  const bytes = isCompressed ? encoded.pipeThrough(new CompressionStream("gzip")) : encoded;
+  const written = bytes.pipeTo(file.writable);
+  const writer = text.writable.getWriter();
+  let count = 0;
+  try {
+    for await (const some of lines) {
+      count += some.length;
+      await writer.write(some.map((line) => `${line}\n`).join(""));
+      await progress(some.length);
+    }
+    await writer.close();
+    await written;
+    return count;
+  } catch (error) {
+    await writer.abort(error).catch(() => {});
+    await written.catch(() => {});
+    throw error;
+  }
+}
+
+/** A path in `folder` named after the recording, with a numeric suffix if that name is taken. */
+function uniqueOutputPath(folder: string, name: string, taken: readonly string[]): string {
+  const base = name.replace(/^.*[/\\]/, "").replace(/\.jsonl(\.gz)?$/, "");
+  for (let number = 1;; number++) {
+    const file = `${folder}/${base}${number === 1 ? "" : `-${number}`}.jsonl`;
+    if (!taken.includes(file)) return file;
+  }
 }

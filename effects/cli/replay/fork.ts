@@ -5,37 +5,33 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
+import { step as coreStep } from "../../../core/step.ts";
 import type { Message } from "../../../core/message.ts";
 import { describeNode } from "../../replay/explain/step.ts";
 import { EditError, forkRun } from "../../replay/edit/fork.ts";
 import { runsOfFork } from "../../replay/edit/fork_runs.ts";
 import { type ForkedTimeline, forkTimeline } from "../../replay/edit/fork_timeline.ts";
 import { decodeAnyMessage } from "../../replay/message_log/native/any_message.ts";
-import type { OpenRecording } from "../../replay/open/open_recordings.ts";
-import type { Reducer, Run } from "../../replay/recording/run.ts";
+import type { Reducer } from "../../replay/recording/run.ts";
 import { linesOfRuns } from "../../replay/recording/write_run.ts";
 import { many } from "../../replay/common/describe.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import { attempt, orThrow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { checkInputs } from "./inputs_only.ts";
-import { openNodes, readTimeline } from "./open_nodes.ts";
+import { withProgress } from "../terminal/progress.ts";
+import { type CommandInput, countingReducer, openInput, runOption, selectRun } from "./input.ts";
 import type { ForkOptions } from "./options.ts";
 import { makeDirectory, writeFile } from "./output_files.ts";
-import { readNode, runOption, selectRun, withStepProgress } from "./runs.ts";
 
 /** Runs `fork`. Exits with 1 if the recordings do not replay, and with 2 for invalid input. */
 export function fork(options: ForkOptions, output: Output): TaskEither<Problem, ExitCode> {
   const run = runOption(options.run);
   return pipe(
-    openNodes(options.files, output, run),
-    TE.flatMap((recordings) =>
-      recordings.length === 1
-        ? forkNode(recordings[0], run.segment, options, output)
-        : forkCluster(recordings, run.segment, options, output)
+    openInput(options.files, output, run),
+    TE.flatMap((input) =>
+      (input.recordings.length === 1 ? forkNode : forkCluster)(input, run.segment, options, output)
     ),
     TE.map((lines): ExitCode => {
       lines.forEach(output.out);
@@ -46,91 +42,74 @@ export function fork(options: ForkOptions, output: Output): TaskEither<Problem, 
 
 /** Forks one node's run and returns the output lines. */
 function forkNode(
-  recording: OpenRecording,
+  input: CommandInput,
   segment: number | undefined,
   options: ForkOptions,
   output: Output,
 ): TaskEither<Problem, readonly string[]> {
   const { at, json, out } = options;
-  return pipe(
-    TE.fromEither(parseNodeEdits(options)),
-    TE.map((edits) => ({ edits })),
-    TE.bindW("read", () => readNode(recording, output)),
-    TE.bindW("run", ({ read }) => TE.fromEither(selectRun(read, segment, at))),
-    TE.bindW("forked", ({ edits, run }) => TE.fromEither(attemptEdit(() => forkRun(run, edits)))),
-    TE.bindW("lines", ({ forked }) => serializeRun(forked, output)),
-    TE.flatMap(({ forked: { before, inputs }, lines, read: { name } }) => {
-      if (out === undefined) return TE.right(lines);
-      const steps = before + inputs.length;
-      const said = json
+  return attempt(async () => {
+    const edits = orThrow(parseEdits(options, (json) => readMessage("--insert", json)));
+    const read = orThrow(await input.runs()());
+    const run = orThrow(selectRun(read, segment, at));
+    const forked = orThrow(attemptEdit(() => forkRun(run, edits)));
+    const serialize = (step: Reducer) => TE.fromIO(() => linesOfRuns([forked], step));
+    const lines = orThrow(await withStepProgress(forked.inputs.length, output, serialize)());
+    if (out === undefined) return lines;
+    orThrow(await writeFile(out, lines, input.recordings)());
+    const steps = forked.before + forked.inputs.length;
+    return [
+      json
         ? JSON.stringify({ file: out, steps, at })
-        : `${out}: ${steps} steps, identical to ${name} up to step ${at}`;
-      return pipe(writeFile(out, joinLines(lines), [recording]), TE.map(() => [said]));
-    }),
-  );
+        : `${out}: ${steps} steps, identical to ${read.name} up to step ${at}`,
+    ];
+  });
 }
 
-function serializeRun(run: Run, output: Output): TaskEither<Problem, readonly string[]> {
-  return withStepProgress(run.inputs.length, output, (step) => TE.fromIO(() => linesOfRuns([run], step)));
+/** Runs `work` with a reducer that advances a progress bar of about `total` steps. */
+function withStepProgress<A>(
+  total: number,
+  output: Output,
+  work: (step: Reducer) => TaskEither<Problem, A>,
+): TaskEither<Problem, A> {
+  return withProgress(output, total, (bar) =>
+    pipe(
+      TE.fromTask(() => bar.ready()),
+      TE.flatMap(() => work(countingReducer(coreStep, (steps) => bar.show(steps, steps)))),
+    ));
 }
 
 /** Forks a cluster and returns the output lines. */
 function forkCluster(
-  recordings: readonly OpenRecording[],
+  input: CommandInput,
   segment: number | undefined,
   options: ForkOptions,
   output: Output,
 ): TaskEither<Problem, readonly string[]> {
   const { at, json, out } = options;
-  if (segment !== undefined) return badInput("--run requires a single recording, but several were given.");
-  if (out === undefined) {
-    return badInput("Forking several recordings requires an output directory. Pass one with --out.");
-  }
-  return pipe(
-    TE.fromEither(parseClusterEdits(options)),
-    TE.map((edits) => ({ edits })),
-    TE.tap(() => checkInputs(recordings)),
-    TE.bindW("timeline", () => readTimeline(recordings, {}, output)),
-    // Steps after the fork are simulated, and then all steps are replayed for writing.
-    TE.flatMap(({ edits, timeline }) =>
-      withStepProgress(
-        2 * timeline.length - at,
-        output,
-        (step) => writeFork({ timeline, edits, step, out, recordings }),
-      )
-    ),
-    TE.map(({ files, forked }) => json ? [JSON.stringify(toJson(forked, files, at))] : describe(forked, files, at)),
-  );
-}
-
-interface ForkParts {
-  readonly timeline: Timeline;
-  readonly edits: ClusterEdits;
-  readonly step: Reducer;
-  readonly out: string;
-  readonly recordings: readonly OpenRecording[];
-}
-
-interface WrittenFork {
-  readonly forked: ForkedTimeline;
-  readonly files: readonly string[];
-}
-
-function writeFork({ edits, out, recordings, step, timeline }: ForkParts): TaskEither<Problem, WrittenFork> {
-  return pipe(
-    TE.fromEither(attemptEdit(() => forkTimeline(timeline, edits, { step }))),
-    TE.tap(() => makeDirectory(out)),
-    TE.flatMap((forked) =>
-      pipe(
-        [...runsOfFork(timeline, forked)].sort(([a], [b]) => a - b),
-        TE.traverseSeqArray(([node, runs]) => {
+  return attempt(async () => {
+    if (segment !== undefined) throw new BadInput("--run requires a single recording, but several were given.");
+    if (out === undefined) {
+      throw new BadInput("Forking several recordings requires an output directory. Pass one with --out.");
+    }
+    const edits = orThrow(parseEdits(options, readAddressedMessage));
+    orThrow(await input.requireOnlyMessages()());
+    const timeline = orThrow(await input.timeline()());
+    const write = (step: Reducer): TaskEither<Problem, readonly string[]> =>
+      attempt(async () => {
+        const forked = orThrow(attemptEdit(() => forkTimeline(timeline, edits, { step })));
+        orThrow(await makeDirectory(out)());
+        const files: string[] = [];
+        for (const [node, runs] of [...runsOfFork(timeline, forked)].sort(([a], [b]) => a - b)) {
           const file = `${out}/${node}.jsonl`;
-          return pipe(writeFile(file, joinLines(linesOfRuns(runs, step)), recordings), TE.map(() => file));
-        }),
-        TE.map((files) => ({ files, forked })),
-      )
-    ),
-  );
+          orThrow(await writeFile(file, linesOfRuns(runs, step), input.recordings)());
+          files.push(file);
+        }
+        return json ? [JSON.stringify(toJson(forked, files, at))] : describe(forked, files, at);
+      });
+    // Steps after the fork are simulated, and then all steps are replayed for writing.
+    return orThrow(await withStepProgress(2 * timeline.length - at, output, write)());
+  });
 }
 
 function toJson({ diverged, nodes, steps, vanished }: ForkedTimeline, files: readonly string[], at: number): unknown {
@@ -161,19 +140,11 @@ function describe(
   ];
 }
 
-function joinLines(lines: readonly string[]): string {
-  return `${lines.join("\n")}\n`;
-}
-
 function attemptEdit<A>(work: () => A): Either<Problem, A> {
   return E.tryCatch(work, (error) => {
     if (error instanceof EditError) return new BadInput(error.message);
     throw error;
   });
-}
-
-function badInput(why: string): TaskEither<Problem, never> {
-  return TE.left(new BadInput(why));
 }
 
 // ---- Fork edits ----
@@ -187,23 +158,13 @@ interface Edits<Insert> {
   readonly edit: ReadonlyMap<number, Message>;
 }
 
-type NodeEdits = Edits<Message>;
-
-type ClusterEdits = Edits<{ readonly node: NodeId; readonly message: Message }>;
-
-function parseNodeEdits(options: ForkOptions): Either<Problem, NodeEdits> {
-  return parseEdits(options, (json) => readMessage("--insert", json));
-}
-
 /** For a cluster, an inserted message is prefixed with its receiver: `2:{…}`. */
-function parseClusterEdits(options: ForkOptions): Either<Problem, ClusterEdits> {
-  return parseEdits(options, (text) => {
-    const [, node, json] = /^(\d+):(.*)$/s.exec(text) ?? [];
-    if (json === undefined) {
-      return refused(`--insert: for several recordings, write the node and the message, as in 2:{…}: ${text}`);
-    }
-    return pipe(readMessage("--insert", json), E.map((message) => ({ node: Number(node), message })));
-  });
+function readAddressedMessage(text: string): Either<Problem, { readonly node: NodeId; readonly message: Message }> {
+  const [, node, json] = /^(\d+):(.*)$/s.exec(text) ?? [];
+  if (json === undefined) {
+    return refused(`--insert: for several recordings, write the node and the message, as in 2:{…}: ${text}`);
+  }
+  return pipe(readMessage("--insert", json), E.map((message) => ({ node: Number(node), message })));
 }
 
 function parseEdits<Insert>(

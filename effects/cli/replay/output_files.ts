@@ -51,12 +51,12 @@ async function isOneOf(path: string, files: readonly string[]): Promise<boolean>
 /** Writes a text file, creating its directory. Never overwrites the input `recordings`. */
 export function writeFile(
   path: string,
-  text: string,
+  lines: readonly string[],
   recordings: readonly OpenRecording[] = [],
 ): TaskEither<Problem, void> {
   return pipe(
     prepareOutputPath(path, recordings),
-    TE.flatMap(() => TE.tryCatch(() => Deno.writeTextFile(path, text), cannotWrite(path))),
+    TE.flatMap(() => TE.tryCatch(() => Deno.writeTextFile(path, `${lines.join("\n")}\n`), cannotWrite(path))),
   );
 }
 

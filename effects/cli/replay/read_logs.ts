@@ -17,7 +17,7 @@ import { attempt, type Problem } from "../../runtime/problem.ts";
 import { hasTimeOption, resolveTimeRangeIn, type TimeOptions } from "./time_options.ts";
 
 /** The evidence found in node logs. */
-export interface LogReport {
+export interface LogEvidence {
   readonly elsewhere: KnownElsewhere;
   /** Errors that match no finding, and the line counts. */
   readonly rest: readonly Sentence[];
@@ -33,7 +33,7 @@ export function readLogs(
   timeline: Timeline,
   paths: readonly string[],
   { findings, range }: { readonly findings: readonly Finding[]; readonly range: TimeRange | null },
-): TaskEither<Problem, LogReport> {
+): TaskEither<Problem, LogEvidence> {
   const extent = timeRangeOf(timeline);
   if (extent === null || !isDated(extent)) {
     return TE.left(new BadInput("--logs: these recordings have no dates, so log lines cannot be matched to them."));
@@ -41,7 +41,7 @@ export function readLogs(
   const whole = range ?? { from: extent.from - MARGIN_MS, to: extent.to + MARGIN_MS };
   return pipe(
     collectNotes(paths, new LogNotes(findings.map((finding) => toIncident(finding, extent)), whole)),
-    TE.map(({ files, notes }) => buildLogReport(notes, files.length, extent)),
+    TE.map(({ files, notes }) => buildLogEvidence(notes, files.length, extent)),
   );
 }
 
@@ -92,7 +92,7 @@ function collectNotes(
   });
 }
 
-function buildLogReport(notes: LogNotes, files: number, extent: TimeRange): LogReport {
+function buildLogEvidence(notes: LogNotes, files: number, extent: TimeRange): LogEvidence {
   const { elsewhere, foreign, known } = notes;
   const incidents = elsewhere.filter(({ finding }) => finding !== null);
   const errors = elsewhere.filter(({ finding, level }) => finding === null && level === "error");

@@ -24,7 +24,7 @@ export const conformCommand = command({
     "deno task conform --json run.jsonl",
   ],
   parameters: conformOptions,
-  load: async () => (await import("./conform.ts")).conform,
+  load: async () => (await import("./check_conformance.ts")).conform,
 });
 
 export const replayCommand = command({

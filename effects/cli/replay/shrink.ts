@@ -20,12 +20,10 @@ import type { Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { NotFound } from "./failures.ts";
+import { type CommandInput, NotFound, openInput, runOption, selectRun } from "./input.ts";
 import { isModuleSpecifier, loadModule, loadReducer } from "./load_module.ts";
-import { openNodes, readTimeline } from "./open_nodes.ts";
 import type { ShrinkOptions } from "./options.ts";
 import { prepareOutputPath, writeFile } from "./output_files.ts";
-import { readNode, runOption, selectRun } from "./runs.ts";
 
 /** The property to violate, and how the generated test imports it. */
 interface ShrinkTarget {
@@ -41,12 +39,12 @@ export function shrinkRecordings(options: ShrinkOptions, output: Output): TaskEi
   return pipe(
     loadTarget(options),
     TE.map((goal) => ({ goal })),
-    TE.bindW("recordings", () => openNodes(files, output, { ...run, verify: false })),
+    TE.bindW("input", () => openInput(files, output, { ...run, verify: false })),
     // Validate the output path first, so that a long search is not wasted.
-    TE.tap(({ recordings }) =>
+    TE.tap(({ input: { recordings } }) =>
       pipe(TE.fromEither(checkOutputPath(out, recordings)), TE.flatMap(() => prepareOutputPath(`${out}_test.ts`)))
     ),
-    TE.bindW("scripts", ({ recordings }) => readScripts(recordings, run.segment, output)),
+    TE.bindW("scripts", ({ input }) => readScripts(input, run.segment)),
     TE.flatMap(({ goal, scripts }) =>
       pipe(
         shrinkFirstViolation(scripts, goal, options, output),
@@ -100,23 +98,15 @@ function toProperty(name: string, value: unknown): Either<Problem, Pick<ShrinkTa
   return E.left(new BadInput(`${name}: its default export is neither a function nor a check.`));
 }
 
-function readScripts(
-  recordings: readonly OpenRecording[],
-  segment: number | undefined,
-  output: Output,
-): TaskEither<Problem, readonly Script[]> {
-  const [recording, ...more] = recordings;
-  if (more.length > 0) {
+function readScripts(input: CommandInput, segment: number | undefined): TaskEither<Problem, readonly Script[]> {
+  if (input.recordings.length > 1) {
     if (segment !== undefined) {
       return TE.left(new BadInput("--run requires a single recording, but several were given."));
     }
-    return pipe(
-      readTimeline(recordings, { verify: false }, output),
-      TE.map((timeline) => [scriptOfTimeline(timeline)]),
-    );
+    return pipe(input.timeline({ verify: false }), TE.map((timeline) => [scriptOfTimeline(timeline)]));
   }
   return pipe(
-    readNode(recording, output, { verify: false }),
+    input.runs(false),
     TE.flatMapEither((read) =>
       segment === undefined ? E.right(read.runs) : pipe(selectRun(read, segment), E.map((run) => [run]))
     ),
@@ -172,9 +162,9 @@ function writeResult(
     [...runs],
     TE.traverseSeqArray(([id, some]) => {
       const file = runs.size === 1 ? `${out}.jsonl` : `${out}-${id}.jsonl`;
-      return pipe(writeFile(file, `${linesOfRuns(some, reducer).join("\n")}\n`), TE.map(() => file));
+      return pipe(writeFile(file, linesOfRuns(some, reducer)), TE.map(() => file));
     }),
-    TE.tap(() => writeFile(test, text)),
+    TE.tap(() => writeFile(test, [text.trimEnd()])),
     TE.map((recordings) => {
       const inputs = script.lines.map((line) => [line.node, describeLine(line)] as const);
       if (json) return [JSON.stringify({ inputs, sentence, tries, recordings, test })];

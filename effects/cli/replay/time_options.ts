@@ -14,7 +14,7 @@ import { matchingRanges, overlap, parseTimes, rangesAround } from "../../replay/
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
-import { NotFound } from "./failures.ts";
+import { NotFound } from "./input.ts";
 import type { ExplainOptions } from "./options.ts";
 
 export type TimeOptions = Pick<ExplainOptions, "at" | "from" | "to">;
@@ -28,9 +28,9 @@ export function hasTimeOption({ at, from, to }: TimeOptions): boolean {
   return (at ?? from ?? to) !== undefined;
 }
 
-/** Resolves the options to a range. `--at a..b` equals `--from a --to b`. */
-export function resolveTimeRange(timeline: Timeline, options: TimeOptions): Either<Problem, TimeRange> {
-  return resolveTimeRangeIn(timeRangeOf(timeline), options);
+/** Resolves the options to a range, or to null if none is given. `--at a..b` equals `--from a --to b`. */
+export function resolveTimeRange(timeline: Timeline, options: TimeOptions): Either<Problem, TimeRange | null> {
+  return hasTimeOption(options) ? resolveTimeRangeIn(timeRangeOf(timeline), options) : E.right(null);
 }
 
 /** Like {@linkcode resolveTimeRange}, for input that covers `extent`. */

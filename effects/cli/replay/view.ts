@@ -14,12 +14,10 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, attemptNow, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { type Progress, withProgress } from "../terminal/progress.ts";
+import type { Progress } from "../terminal/progress.ts";
 import { listenForSignals } from "../terminal/signals.ts";
-import { openBrowser } from "./open_browser.ts";
-import { openAll, remainingBytes } from "./open_nodes.ts";
+import { type CommandInput, openInput } from "./input.ts";
 import type { ViewOptions } from "./options.ts";
-import { UnfinishedRuns } from "./unfinished.ts";
 
 /** Serves the viewer for recordings until `interrupt` aborts, or until Ctrl-C or SIGTERM. */
 export function view(
@@ -32,8 +30,11 @@ export function view(
 ): TaskEither<Problem, ExitCode> {
   const { files, follow, run } = options;
   return pipe(
-    findRecordings(files, run),
-    TE.tap((found) => follow ? checkSegments(files) : checkRecordings(found, output)),
+    follow ? pipe(findRecordings(files, run), TE.tap(() => checkSegments(files))) : pipe(
+      openInput(files, output, { run }),
+      TE.tap((input) => checkInput(input, output)),
+      TE.map(({ found }) => found),
+    ),
     TE.flatMap((found) =>
       TE.bracket(
         serve(found, options),
@@ -80,20 +81,14 @@ async function show(
 // Validates recordings before the viewer serves them, so that errors and violations appear in the terminal.
 
 /** Reads all recordings and returns the first error. */
-function checkRecordings(found: readonly FoundRecording[], output: Output): TaskEither<Problem, void> {
-  const unfinished = new UnfinishedRuns();
+function checkInput(input: CommandInput, output: Output): TaskEither<Problem, void> {
   return pipe(
-    openAll(found, output),
-    TE.tapEither((recordings) => attemptNow(() => foreignLogOf(recordings))),
-    TE.map((recordings) => {
-      const faulty = reportsOf(recordings).filter(({ violations }) => violations.length > 0);
+    TE.fromEither(attemptNow(() => foreignLogOf(input.recordings))),
+    TE.flatMap(() => {
+      const faulty = reportsOf(input.recordings).filter(({ violations }) => violations.length > 0);
       for (const line of linesOfSentences(faulty.flatMap(describeReport))) output.err(line);
-      return unfinished.in(recordings);
+      return input.read((bar) => attempt(() => readAll(input.recordings, bar)));
     }),
-    TE.flatMap((recordings) =>
-      withProgress(output, remainingBytes(recordings), (bar) => attempt(() => readAll(recordings, bar)))
-    ),
-    TE.map(() => unfinished.warn(output)),
   );
 }
 
@@ -119,4 +114,33 @@ function checkSegments(paths: readonly string[]): TaskEither<Problem, void> {
       }
     }
   });
+}
+
+/** Whether a graphical display is available. */
+export function hasDisplay(): boolean {
+  if (Deno.build.os === "darwin" || Deno.build.os === "windows") return true;
+  return ["DISPLAY", "WAYLAND_DISPLAY"].some((name) => (Deno.env.get(name) ?? "") !== "");
+}
+
+/** Opens `url`, and returns whether that succeeded. */
+async function openBrowser(url: string): Promise<boolean> {
+  const [program, ...args] = browserCommand(url);
+  try {
+    const { success } = await new Deno.Command(program, { args, stdin: "null", stdout: "null", stderr: "null" })
+      .output();
+    return success;
+  } catch {
+    return false;
+  }
+}
+
+function browserCommand(url: string): readonly string[] {
+  switch (Deno.build.os) {
+    case "darwin":
+      return ["open", url];
+    case "windows":
+      return ["cmd", "/c", "start", "", url];
+    default:
+      return ["xdg-open", url];
+  }
 }

@@ -6,10 +6,9 @@ import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
-import { demo } from "../../../effects/cli/replay/demo.ts";
+import { demo, recordDemo } from "../../../effects/cli/replay/demo.ts";
 import { demoCommand, viewCommand } from "../../../effects/cli/replay/replay_commands.ts";
 import { view } from "../../../effects/cli/replay/view.ts";
-import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 

@@ -1,7 +1,7 @@
 /** Messages whose outcome is unknown because the receiver's recording is short or missing. */
 import { assertEquals } from "@std/assert";
+import { recordDemo } from "../../../effects/cli/replay/demo.ts";
 import { MARKS } from "../../../effects/replay/timeline/timeline.ts";
-import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { waitForStep } from "./demo_page.ts";

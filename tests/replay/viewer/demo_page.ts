@@ -1,7 +1,7 @@
 // Opens and operates the viewer with the demo run.
 import type { Page } from "playwright-core";
+import { recordDemo } from "../../../effects/cli/replay/demo.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
-import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { serving } from "./browser.ts";
 import { timelineAt } from "./timelines.ts";
 

@@ -2,8 +2,8 @@
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import type { Page } from "playwright-core";
 import { fileURLToPath } from "node:url";
+import { recordDemo } from "../../../effects/cli/replay/demo.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
-import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { openDemoPage, press, search, toggleDetails, until, waitForStep } from "./demo_page.ts";

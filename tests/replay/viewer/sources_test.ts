@@ -2,10 +2,10 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { Page } from "playwright-core";
 import { fileURLToPath } from "node:url";
+import { recordDemo } from "../../../effects/cli/replay/demo.ts";
 import { exportCommand } from "../../../effects/cli/replay/replay_commands.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { buildPage } from "../../../effects/replay/viewer/build.ts";
-import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { longTest } from "../../long.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { inBrowser, serving } from "./browser.ts";

@@ -1,7 +1,7 @@
 // Timelines for the tests of the viewer.
+import { recordDemo } from "../../../effects/cli/replay/demo.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts";
-import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { right } from "../../either.ts";
 
 /** The timeline of the demo run. */
