@@ -51,7 +51,6 @@ export * from "./edit/script.ts";
 export * from "./edit/shrink.ts";
 export * from "./timeline/timeline.ts";
 export * from "./timeline/build_timeline.ts";
-export { buildEtcdTimeline } from "./timeline/etcd_timeline.ts";
 export { describeConfChange, describeEntry, type DescribeOptions, type Describer } from "./explain/describe_entry.ts";
 export type { ReadCount } from "../runtime/input/read_count.ts";
 export { describeKvData, kvRequestIn } from "./explain/kv_data.ts";
@@ -78,6 +77,7 @@ export {
 export { listInWords, nodesInWords } from "../runtime/words.ts";
 export * from "./recording/write_run.ts";
 export * from "./edit/wrong_step.ts";
+export { buildEtcdTimeline } from "./timeline/build_timeline.ts";
 
 /** @deprecated Use {@linkcode UnknownOutcome}. */
 export interface Riddle extends UnknownOutcome {}

@@ -7,15 +7,15 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { sequenceDiagram } from "../../replay/explain/mermaid.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
+import { attempt, orThrow, Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import type { ExportOptions } from "./options.ts";
 import { cannotWrite, prepareOutputPath, writeFile } from "./output_files.ts";
 import { exportLines } from "../../replay/recording/export_jsonl.ts";
-import { timelineToLog } from "../../replay/timeline/export_log.ts";
 import type { Progress } from "../terminal/progress.ts";
 import { type CommandInput, openInput } from "./input.ts";
+import { LogWriter } from "../../replay/message_log/native/log_writer.ts";
 
 /** The number of steps drawn without `--to-step`. */
 const DEFAULT_DIAGRAM_STEPS = 200;
@@ -200,5 +200,20 @@ function uniqueOutputPath(folder: string, name: string, taken: readonly string[]
   for (let number = 1;; number++) {
     const file = `${folder}/${base}${number === 1 ? "" : `-${number}`}.jsonl`;
     if (!taken.includes(file)) return file;
+  }
+}
+
+/**
+ * Yields the lines of a log with all steps of `timeline`, in batches. With `late`, each node starts just before its
+ * first step instead of at the header.
+ */
+function* timelineToLog(timeline: Timeline, late: boolean): Generator<readonly string[]> {
+  const writer = new LogWriter();
+  const begins = new Set(timeline.runs.map(({ first }) => first));
+  for (let number = 1; number <= timeline.length; number++) {
+    const { at: about, message, node } = timeline.step(number);
+    const at = about === null ? null : Math.round(about);
+    const begun = begins.has(number) ? writer.begin(timeline.before(number), at, late) : [];
+    yield [...begun, writer.message(node, message, at)];
   }
 }

@@ -1,8 +1,8 @@
 // The input of a replay command. Every command opens its files here, and reads them under a progress bar.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
+import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { Failure } from "../exit_code.ts";
 import { pipe } from "fp-ts/lib/function.js";
 import { many } from "../../replay/common/describe.ts";
 import { describeWrongStep, DetailedReplay } from "../../replay/edit/wrong_step.ts";
@@ -16,6 +16,7 @@ import type { Timeline, TimelineOptions } from "../../replay/timeline/timeline.t
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { attempt, describePlace, type Problem } from "../../runtime/problem.ts";
+import { Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 

@@ -15,12 +15,13 @@ import { isLongerThan, KeyframeWriter } from "./keyframe_writer.ts";
 import { PayloadStripper } from "./payload.ts";
 import { VERSION } from "../../runtime/version.ts";
 import type { KeyframeCause } from "./record.ts";
-import { writeEnd, writeFramed, writeGap, writeSegment } from "./record_codec.ts";
+import { beginSteps, endSteps, writeEnd, writeFramed, writeGap, writeSegment } from "./record_codec.ts";
 import { SegmentFiles } from "./segment_files.ts";
 import { StepChecks } from "./step_checks.ts";
-import { StepsWriter } from "./steps_writer.ts";
-import { WriteSchedule } from "./write_schedule.ts";
 import { type FileRecorderOptions, type RecorderSettings, recorderSettings } from "./recorder_options.ts";
+import { beginFrame, endFrame } from "../../runtime/wire/frame.ts";
+import { writeMessage } from "../../runtime/wire/message.ts";
+import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
 
 /** At this size, a frame is closed and a flush is scheduled. */
 const FLUSH_THRESHOLD_BYTES = 1 << 16;
@@ -355,4 +356,131 @@ class FileRecorder implements Recorder {
 function startupAppliedIndex(outbox: Outbox): number {
   for (const effect of outbox) if (effect.type === "Apply") return effect.entries[effect.entries.length - 1].index;
   return 0;
+}
+
+/** Marks that no frame is open. */
+const NO_FRAME = -1;
+
+/** Appends steps to an open frame at the end of the buffer. */
+class StepsWriter {
+  readonly #out: Writer;
+  readonly #checks: StepChecks;
+  readonly #notes: PayloadStripper;
+  #frame = NO_FRAME;
+  #countAt = 0; // the offset of the step count
+  /** The milliseconds between each step and the previous one. */
+  #waits: number[] = [];
+  /** The time of the last step. */
+  #ms = 0;
+
+  constructor(out: Writer, checks: StepChecks, notes: PayloadStripper) {
+    this.#out = out;
+    this.#checks = checks;
+    this.#notes = notes;
+  }
+
+  get isOpen(): boolean {
+    return this.#frame !== NO_FRAME;
+  }
+
+  /** The number of steps in the frame. */
+  get count(): number {
+    return this.#waits.length;
+  }
+
+  /** The size of the frame. */
+  get bytes(): number {
+    return this.#out.length - this.#frame;
+  }
+
+  /** Opens a frame after `before` steps, `ms` milliseconds into the run. */
+  open(before: number, ms: number): void {
+    this.#frame = beginFrame(this.#out);
+    this.#countAt = beginSteps(this.#out, before, ms);
+    this.#waits = [];
+    this.#ms = ms;
+  }
+
+  /**
+   * Adds a step taken `ms` milliseconds into the run. Throws if the message cannot be encoded; the frame must then be
+   * dropped.
+   */
+  add(message: Message, after: Node, outbox: Outbox, ms: number): void {
+    writeMessage(this.#out, this.#notes.message(message));
+    this.#out.u32(this.#checks.step(after, outbox));
+    this.#waits.push(Math.max(0, ms - this.#ms));
+    this.#ms = Math.max(ms, this.#ms);
+  }
+
+  /** Closes the open frame, if any. `node` is the state after its last step. */
+  end(node: Node): void {
+    if (!this.isOpen) return;
+    const at = this.#frame;
+    this.#frame = NO_FRAME;
+    if (this.#waits.length === 0) return this.#out.reset(at);
+    endSteps(this.#out, this.#countAt, this.#checks.hashes(node), this.#waits);
+    endFrame(this.#out, at);
+  }
+
+  /** Discards the open frame and its steps. */
+  drop(): void {
+    if (this.isOpen) this.#out.reset(this.#frame);
+    this.#frame = NO_FRAME;
+  }
+}
+
+/** Calls a recorder when it is time to write. */
+class WriteSchedule {
+  readonly #clock: Clock;
+  readonly #write: () => void;
+  #notBefore = 0;
+  #timer: Cancel | null = null;
+  #soon = false;
+
+  /** `write` is always called in a later event loop iteration. */
+  constructor(clock: Clock, write: () => void) {
+    this.#clock = clock;
+    this.#write = write;
+  }
+
+  /** Whether flushing is paused at time `now`. */
+  isPaused(now: number): boolean {
+    return now < this.#notBefore;
+  }
+
+  /** Pauses flushing for `ms` milliseconds. */
+  pause(ms: number): void {
+    this.#notBefore = Math.max(this.#notBefore, this.#clock.now() + ms);
+  }
+
+  /** Ends the pause. */
+  resume(): void {
+    this.#notBefore = 0;
+  }
+
+  /** Flushes in the next event loop iteration, or when the pause ends. */
+  soon(): void {
+    if (this.#soon) return;
+    const wait = this.#notBefore - this.#clock.now();
+    if (wait > 0) return this.after(wait);
+    this.#soon = true;
+    this.#clock.soon(() => {
+      this.#soon = false;
+      this.#write();
+    });
+  }
+
+  /** Flushes after `ms` milliseconds, unless a timer is already set. */
+  after(ms: number): void {
+    this.#timer ??= this.#clock.after(ms, () => {
+      this.#timer = null;
+      this.#write();
+    });
+  }
+
+  /** Cancels the timer set by {@linkcode WriteSchedule.after}. */
+  cancel(): void {
+    this.#timer?.();
+    this.#timer = null;
+  }
 }

@@ -4,7 +4,8 @@
 // that differ in a single word never collide.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Bytes } from "../../../core/entry.ts";
+import type { Bytes, EntryId } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
 
 /** A 64-bit hash as two unsigned 32-bit halves. */
 export interface Hash {
@@ -174,4 +175,18 @@ export function avalanche(lane: number): number {
   let h = Math.imul(lane ^ (lane >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
   return h ^ (h >>> 16);
+}
+
+/** Feeds the tag and the header of a message to `hasher`. */
+export function hashHeader(hasher: Hasher, kind: number, { from, to, term }: PeerMessage): void {
+  hasher.word(kind);
+  hasher.number(from);
+  hasher.number(to);
+  hasher.number(term);
+}
+
+/** Feeds a position to `hasher`. */
+export function hashPosition(hasher: Hasher, { index, term }: EntryId): void {
+  hasher.number(index);
+  hasher.number(term);
 }

@@ -7,7 +7,7 @@ import { RECORDING_CODECS } from "./json_message.ts";
 import { node } from "./json_node.ts";
 import { checksumCodec, hash, type JsonCodec, nonNegativeInteger, option } from "./json_values.ts";
 import type { CutRecord, EndRecord, EntriesRecord, GapRecord, KeyframeRecord, SegmentRecord } from "./record.ts";
-import type { Hash } from "./hash.ts";
+import { avalanche, type Hash, HIGH_SEED } from "./hash.ts";
 import type { Version } from "../../runtime/wire/version.ts";
 
 /** The version that is written. 1.1 added text checksums and the final line, and 1.3 the optional election rules. */
@@ -137,3 +137,31 @@ export const LINE_CODECS: {
   }),
   complete: t.type({ complete: t.literal(true), skippable: t.literal(true) }),
 };
+
+/** The initial checksum. */
+export const INITIAL_CHECKSUM: number = HIGH_SEED;
+
+const ENCODER = new TextEncoder();
+
+/** Adds the UTF-8 bytes of `text` to a running checksum, with the arithmetic of a `Hasher`'s upper lane. */
+export function addToChecksum(sum: number, text: string): number {
+  const bytes = ENCODER.encode(text);
+  let [lane, at] = [mixWord(sum, bytes.length), 0];
+  for (; at + 4 <= bytes.length; at += 4) {
+    lane = mixWord(lane, bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
+  }
+  if (at === bytes.length) return lane;
+  let rest = 0;
+  for (; at < bytes.length; at++) rest = (rest << 8) | bytes[at];
+  return mixWord(lane, rest);
+}
+
+/** Finalizes a running checksum. */
+export function finalizeChecksum(sum: number): number {
+  return avalanche(sum) >>> 0;
+}
+
+function mixWord(lane: number, word: number): number {
+  const mixed = lane ^ Math.imul(word, 0xcc9e2d51);
+  return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe6546b64) | 0;
+}

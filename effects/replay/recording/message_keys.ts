@@ -5,8 +5,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
-import { hashHeader, hashPosition } from "./hash_parts.ts";
-import { Hasher } from "./hash.ts";
+import { Hasher, hashHeader, hashPosition } from "./hash.ts";
 import { PayloadStripper } from "./payload.ts";
 import { typeCode } from "../../runtime/wire/entry.ts";
 import { writeMessage } from "../../runtime/wire/message.ts";

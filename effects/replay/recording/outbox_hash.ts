@@ -8,8 +8,7 @@ import { writeEffect } from "../../runtime/wire/outbox.ts";
 import { writeSnapshot } from "../../runtime/wire/snapshot.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 import { EntryHasher } from "./entry_hash.ts";
-import { hashHeader, hashPosition } from "./hash_parts.ts";
-import { Hasher } from "./hash.ts";
+import { Hasher, hashHeader, hashPosition } from "./hash.ts";
 import type { LogHash } from "./log_hash.ts";
 import { type Payloads, PayloadStripper } from "./payload.ts";
 

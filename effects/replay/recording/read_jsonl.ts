@@ -2,9 +2,17 @@
 import * as E from "fp-ts/lib/Either.js";
 import { Continuity } from "./continuity.ts";
 import { describeErrors } from "./json_errors.ts";
-import { type HashesLine, JSON_VERSION, LINE_CODECS, type SegmentLine, type StepLine } from "./json_record.ts";
+import {
+  addToChecksum,
+  finalizeChecksum,
+  type HashesLine,
+  INITIAL_CHECKSUM,
+  JSON_VERSION,
+  LINE_CODECS,
+  type SegmentLine,
+  type StepLine,
+} from "./json_record.ts";
 import type { JsonCodec } from "./json_values.ts";
-import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM } from "./line_checksum.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
 import { FORMATS } from "../../runtime/wire/version.ts";
 import { type Place, type PlacedRecord, RecordingError, type RecordingRecord } from "./record.ts";

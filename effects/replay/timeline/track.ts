@@ -12,14 +12,6 @@ import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { forEachSent } from "../common/message_origin.ts";
 import { MARKS, type RunEnd } from "./timeline.ts";
 import { type Block, BlockWriter } from "./block.ts";
-import {
-  type GrowableBytes,
-  growableBytes,
-  type GrowableNumbers,
-  growableNumbers,
-  type GrowableWords,
-  growableWords,
-} from "./growable_array.ts";
 import type { MessageKeys } from "../recording/message_keys.ts";
 
 /** The message key of a step whose input came from the host. */
@@ -281,4 +273,56 @@ function markOf(effect: Effect): number {
 /** The size of a leader's unapplied proposals in KiB. Other nodes do not track it. */
 export function unappliedKibOf(node: Node): number {
   return node.role === "leader" ? Math.floor(node.own.uncommittedSize / 1_024) : 0;
+}
+
+type NumericArray = Uint8Array<ArrayBuffer> | Int32Array<ArrayBuffer> | Float64Array<ArrayBuffer>;
+
+/** A typed array that doubles its capacity when full. */
+class GrowableArray<A extends NumericArray> {
+  length = 0;
+  #array: A;
+  readonly #make: (length: number) => A;
+
+  /** `make` allocates a zero-filled array. */
+  constructor(make: (length: number) => A) {
+    this.#make = make;
+    this.#array = make(1024);
+  }
+
+  push(value: number): void {
+    if (this.length === this.#array.length) {
+      const grown = this.#make(2 * this.length);
+      grown.set(this.#array);
+      this.#array = grown;
+    }
+    this.#array[this.length++] = value;
+  }
+
+  /** Returns a copy without spare capacity. */
+  finish(): A {
+    const exact = this.#make(this.length);
+    for (let i = 0; i < this.length; i++) exact[i] = this.#array[i];
+    return exact;
+  }
+
+  at(index: number): number {
+    return this.#array[index];
+  }
+}
+
+type GrowableBytes = GrowableArray<Uint8Array<ArrayBuffer>>;
+/** 32-bit integers. */
+type GrowableWords = GrowableArray<Int32Array<ArrayBuffer>>;
+type GrowableNumbers = GrowableArray<Float64Array<ArrayBuffer>>;
+
+function growableBytes(): GrowableBytes {
+  return new GrowableArray((length) => new Uint8Array(length));
+}
+
+function growableWords(): GrowableWords {
+  return new GrowableArray((length) => new Int32Array(length));
+}
+
+function growableNumbers(): GrowableNumbers {
+  return new GrowableArray((length) => new Float64Array(length));
 }

@@ -145,21 +145,19 @@ longTest("a long recording supports random access, and every message has a sende
 });
 
 testsThatNeed("read")("what a timeline is made of runs in browsers: nothing of it needs Deno or Node", async () => {
-  for (const name of ["build_timeline.ts", "etcd_timeline.ts"]) {
-    const root = new URL(`../../../effects/replay/timeline/${name}`, import.meta.url);
-    const found = new Map<string, string>();
-    const todo = [root.href];
-    while (todo.length > 0) {
-      const file = todo.pop() ?? "";
-      if (found.has(file)) continue;
-      const text = await Deno.readTextFile(new URL(file));
-      found.set(file, text);
-      todo.push(...importsOf(text.replaceAll(/^import type [^;]*;/gm, ""), file));
-    }
-    assertGreater(found.size, 60);
-    for (const [file, text] of found) {
-      assert(!/^(?! \*).*(\bDeno\.|\bfrom "node:)/m.test(text), `${file} uses Deno or Node`);
-    }
+  const root = new URL("../../../effects/replay/timeline/build_timeline.ts", import.meta.url);
+  const found = new Map<string, string>();
+  const todo = [root.href];
+  while (todo.length > 0) {
+    const file = todo.pop() ?? "";
+    if (found.has(file)) continue;
+    const text = await Deno.readTextFile(new URL(file));
+    found.set(file, text);
+    todo.push(...importsOf(text.replaceAll(/^import type [^;]*;/gm, ""), file));
+  }
+  assertGreater(found.size, 60);
+  for (const [file, text] of found) {
+    assert(!/^(?! \*).*(\bDeno\.|\bfrom "node:)/m.test(text), `${file} uses Deno or Node`);
   }
 });
 

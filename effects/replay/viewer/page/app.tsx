@@ -4,7 +4,6 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { hasTimestamps } from "./axis.ts";
 import { Toolbar } from "./toolbar.tsx";
 import { Events } from "./events.tsx";
-import { Findings } from "./findings.tsx";
 import { formatTimeRange } from "./format_time.ts";
 import { ForkForm } from "./fork_form.tsx";
 import { Icon, IconButton } from "./icon.tsx";
@@ -16,7 +15,6 @@ import { Nodes } from "./nodes.tsx";
 import { open } from "./open.ts";
 import { Playground } from "./playground/playground.tsx";
 import { IllustrationNote, Violations } from "./violations.tsx";
-import { SearchBox } from "./search_box.tsx";
 import { LanesView } from "./stage.tsx";
 import {
   branch,
@@ -27,12 +25,16 @@ import {
   playbackPosition,
   progress,
   selectedDetails,
+  selectedFinding,
   status,
   tab,
   themeVersion,
   waitReason,
 } from "./store.ts";
 import { StepPanel } from "./step_panel.tsx";
+import { describeFinding } from "../../../runtime/findings/describe_finding.ts";
+import { selectFinding } from "./navigation.ts";
+import { find } from "./requests.ts";
 
 export function App(): JSX.Element {
   const hasTimeline = tab.value === "replay" && branch.value !== null;
@@ -223,4 +225,58 @@ function toggleTheme(): void {
     : dataset.theme === "dark";
   dataset.theme = dark ? "light" : "dark";
   themeVersion.value++;
+}
+
+export function Findings(): JSX.Element | null {
+  const { allClear, findings } = branch.value ?? { allClear: "", findings: [] };
+  if (allClear === "" && findings.length === 0) return null;
+  return (
+    <section class="findings" aria-labelledby="findings">
+      <h2 id="findings">What happened</h2>
+      {allClear === "" ? null : <p>{allClear}</p>}
+      <ol>
+        {findings.map((finding, i) => (
+          <li key={i}>
+            <button
+              type="button"
+              aria-pressed={finding === selectedFinding.value}
+              onClick={() => selectFinding(finding)}
+            >
+              {describeFinding(finding)}
+            </button>
+          </li>
+        ))}
+      </ol>
+    </section>
+  );
+}
+
+function SearchBox(): JSX.Element {
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const form = event.currentTarget;
+    if (!(form instanceof HTMLFormElement)) return;
+    const backwards = event.submitter?.getAttribute("value") === "back";
+    void find(String(new FormData(form).get("query") ?? ""), backwards);
+  };
+  return (
+    <form class="search" role="search" onSubmit={submit}>
+      <input
+        id="search"
+        name="query"
+        type="search"
+        placeholder="key a, 00:46:16, term 3"
+        aria-label="Search: key, time of day, term, index, node, ticket, step, message, election, commit, lost, late"
+        onKeyDown={(event) => {
+          if (event.key === "Escape") event.currentTarget.blur();
+        }}
+      />
+      <button type="submit" value="on" aria-label="Search forwards" title="Search forwards">
+        <Icon name="down" />
+      </button>
+      <button type="submit" value="back" aria-label="Search backwards" title="Search backwards">
+        <Icon name="up" />
+      </button>
+    </form>
+  );
 }

@@ -1,20 +1,25 @@
 // The overview of the whole timeline, which doubles as a slider.
 import type { JSX } from "preact";
-import { stepAt, stepPosition } from "./axis.ts";
+import { type Axis, stepAt, stepPosition } from "./axis.ts";
 import { useCanvas } from "./canvas.ts";
-import { drawMinimap, drawViewport } from "./minimap.ts";
 import {
   axis,
   branch,
   length,
+  nodeName,
   palette,
   playbackPosition,
   roleSpans,
   selected,
   selectedDetails,
+  shortName,
   view,
 } from "./store.ts";
 import { jumpToStep } from "./navigation.ts";
+import { MARKS } from "../../timeline/timeline.ts";
+import type { Palette } from "./palette.ts";
+import { isLate, type Lanes, MARGIN_LEFT, MARGIN_RIGHT, type Size } from "./lane_canvas.ts";
+import type { View } from "./view.ts";
 
 export function MinimapView(): JSX.Element {
   const strip = useCanvas((context, size) => {
@@ -45,4 +50,96 @@ export function MinimapView(): JSX.Element {
       />
     </div>
   );
+}
+
+type MinimapData = Omit<Lanes, "view">;
+
+/** Line thickness as a fraction of the row height, by role. */
+const THICKNESS_BY_ROLE = [0.25, 0.45, 0.65, 0.9, 0];
+/** The height in pixels of the strip that marks lost and late messages. */
+const MARK_STRIP_HEIGHT = 8;
+
+/** Draws the static layer, which changes only with the size, timeline or theme. */
+function drawMinimap(
+  context: CanvasRenderingContext2D,
+  mapped: MinimapData,
+  size: Size,
+  colours: Palette,
+): void {
+  const { width, height } = size;
+  context.clearRect(0, 0, width, height);
+  const { axis, length, nodes, pieces } = mapped;
+  const x = (number: number): number => positionToX(stepPosition(axis, number), axis, width);
+  const row = (height - MARK_STRIP_HEIGHT) / Math.max(1, nodes.length);
+  nodes.forEach((_, lane) => {
+    const [starts, roles] = [pieces.starts[lane], pieces.roles[lane]];
+    const middle = 1 + (lane + 0.5) * row;
+    // Draw thicker lines last, so that a short campaign stays visible.
+    for (const role of [0, 1, 2, 3]) {
+      context.fillStyle = colours.roles[role];
+      const thick = Math.max(1, THICKNESS_BY_ROLE[role] * row);
+      roles.forEach((is, i) => {
+        if (is !== role) return;
+        const [from, to] = [x(starts[i]), x(starts[i + 1] ?? length)];
+        context.fillRect(from, middle - thick / 2, Math.max(1, to - from), thick);
+      });
+    }
+    context.fillStyle = colours.raised;
+    for (const [before, after] of pieces.silences[lane]) {
+      context.fillRect(x(before) + 1, middle - row / 4, x(after) - x(before) - 1, row / 2);
+    }
+  });
+  drawDeliveryMarks(context, mapped, size, colours);
+  drawLabels(context, nodes, row, colours);
+}
+
+function drawDeliveryMarks(context: CanvasRenderingContext2D, mapped: MinimapData, size: Size, colours: Palette): void {
+  const { axis, columns, length } = mapped;
+  const fates = new Uint8Array(Math.ceil(size.width) + 1);
+  const interesting = MARKS.fault | MARKS.lost | MARKS.late;
+  for (let number = 1; number <= length; number++) {
+    const marks = columns.marks[number - 1];
+    if ((marks & interesting) === 0) continue;
+    const at = Math.floor(positionToX(stepPosition(axis, number), axis, size.width));
+    const fate = (marks & MARKS.fault) !== 0 ? 3 : (marks & MARKS.lost) !== 0 ? 2 : isLate(columns, number) ? 1 : 0;
+    if (fate > fates[at]) fates[at] = fate;
+  }
+  fates.forEach((fate, x) => {
+    if (fate === 0) return;
+    context.fillStyle = fate === 1 ? colours.late : colours.bad;
+    context.fillRect(x, size.height - (fate === 3 ? 7 : 5), 1, fate === 3 ? 6 : 3);
+  });
+}
+
+function drawLabels(context: CanvasRenderingContext2D, nodes: readonly number[], row: number, colours: Palette): void {
+  context.font = `${Math.min(11, Math.max(7, row))}px system-ui, sans-serif`;
+  context.fillStyle = colours.faint;
+  context.textAlign = "right";
+  context.textBaseline = "middle";
+  nodes.forEach((node, lane) => context.fillText(shortName(nodeName(node)), MARGIN_LEFT - 8, 1.5 + (lane + 0.5) * row));
+}
+
+/** Draws the visible range and the selected step. */
+function drawViewport(
+  context: CanvasRenderingContext2D,
+  { axis, place, view }: { readonly axis: Axis; readonly place: number; readonly view: View },
+  { width, height }: Size,
+  colours: Palette,
+): void {
+  context.clearRect(0, 0, width, height);
+  const [from, to] = [positionToX(view.from, axis, width), positionToX(view.to, axis, width)];
+  context.fillStyle = colours.ink;
+  context.globalAlpha = 0.07;
+  context.fillRect(from, 1, Math.max(3, to - from), height - 2);
+  context.globalAlpha = 1;
+  context.strokeStyle = colours.ink;
+  context.lineWidth = 1;
+  context.strokeRect(from + 0.5, 1.5, Math.max(3, to - from - 1), height - 3);
+  context.fillStyle = colours.mark;
+  context.fillRect(positionToX(place, axis, width) - 1, 0, 2, height);
+}
+
+/** Converts an axis position to an x coordinate. */
+function positionToX(place: number, { from, to }: Axis, width: number): number {
+  return MARGIN_LEFT + (place - from) / (to - from) * (width - MARGIN_LEFT - MARGIN_RIGHT);
 }

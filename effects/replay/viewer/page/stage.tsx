@@ -5,8 +5,6 @@ import { signal } from "@preact/signals";
 import { nodesOf } from "../../../runtime/findings/affected_nodes.ts";
 import { type Axis, stepAt, stepPosition } from "./axis.ts";
 import { useCanvas } from "./canvas.ts";
-import { Gestures } from "./gestures.ts";
-import { type Tooltip, tooltipAt, TooltipBox } from "./tooltip.tsx";
 import type { Span } from "./lane_spans.ts";
 import { drawLanes, drawSelected } from "./lanes.ts";
 import { laneAt, type Lanes, xToPosition } from "./lane_canvas.ts";
@@ -23,6 +21,10 @@ import {
 } from "./store.ts";
 import { goToStep, timeToPosition } from "./navigation.ts";
 import { panView, zoomView } from "./view.ts";
+import { MARKS } from "../../timeline/timeline.ts";
+import { MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
+import type { Branch } from "../protocol.ts";
+import { formatTime } from "./format_time.ts";
 
 const tooltip = signal<Tooltip | null>(null);
 /** The hit radius for steps, in pixels. */
@@ -131,4 +133,100 @@ function nearestMatchingStep(axis: Axis, place: number, reach: number, isMeant: 
     if (away < distance && isMeant(number)) [best, distance] = [number, away];
   }
   return best;
+}
+
+/** The movement in pixels that turns a click into a drag. */
+const DRAG_THRESHOLD = 4;
+
+/** Tracks the pressed pointers. */
+class Gestures {
+  readonly #at = new Map<number, number>();
+  /** Whether the current gesture has panned or zoomed. */
+  #acted = false;
+
+  /** Whether a pointer is down. */
+  get isActive(): boolean {
+    return this.#at.size > 0;
+  }
+
+  down({ offsetX, pointerId }: PointerEvent): void {
+    this.#at.set(pointerId, offsetX);
+    this.#acted = this.#at.size > 1;
+  }
+
+  /** Handles a pointer move, and returns whether the view changed. */
+  move({ offsetX, pointerId }: PointerEvent, width: number): boolean {
+    const was = this.#at.get(pointerId);
+    if (was === undefined) return false;
+    if (!this.#acted && Math.abs(offsetX - was) < DRAG_THRESHOLD) return false;
+    this.#acted = true;
+    const other = [...this.#at].find(([id]) => id !== pointerId)?.[1];
+    if (other === undefined) view.value = panView(view.value, -this.#places(offsetX - was, width), axis.value);
+    else pinch(was, offsetX, other, width);
+    this.#at.set(pointerId, offsetX);
+    return true;
+  }
+
+  /** Handles a pointer release, and returns whether it was a click. */
+  up({ pointerId }: PointerEvent): boolean {
+    return this.#at.delete(pointerId) && !this.#acted;
+  }
+
+  #places(pixels: number, width: number): number {
+    return pixels * (view.value.to - view.value.from) / width;
+  }
+}
+
+/** A lower bound on the finger distance in pixels, which keeps the zoom factor finite. */
+const MIN_PINCH_DISTANCE = 10;
+
+/** Zooms around the finger that did not move. */
+function pinch(was: number, is: number, other: number, width: number): void {
+  const factor = Math.max(MIN_PINCH_DISTANCE, Math.abs(was - other)) /
+    Math.max(MIN_PINCH_DISTANCE, Math.abs(is - other));
+  view.value = zoomView(view.value, factor, xToPosition(other, view.value, width), axis.value);
+}
+
+/** A tooltip's text and position. */
+interface Tooltip {
+  readonly text: string;
+  /** The offset from the nearer horizontal edge. */
+  readonly side: Readonly<{ left: string } | { right: string }>;
+  readonly top: number;
+}
+
+const MARK_LABELS: readonly (readonly [mark: number, word: string])[] = [
+  [MARKS.role, "role, term or leader changes"],
+  [MARKS.commit, "commits"],
+  [MARKS.snapshot, "snapshot"],
+  [MARKS.configuration, "configuration"],
+  [MARKS.rejected, "rejected"],
+  [MARKS.fault, "refused"],
+  [MARKS.lost, "something it sent was lost"],
+];
+
+/** The tooltip for a step, or null if there is no step. */
+function tooltipAt(branch: Branch | null, number: number, event: PointerEvent, width: number): Tooltip | null {
+  if (branch === null || number === 0) return null;
+  const { columns, names } = branch;
+  const at = number - 1;
+  const [cause, time] = [columns.cause[at], columns.at[at]];
+  const type = MESSAGE_TYPES.name(columns.message[at]) ?? "";
+  const parts = [
+    `Step ${number.toLocaleString("en")}`,
+    `node ${names[columns.node[at]]}`,
+    cause > 0 && columns.node[cause - 1] !== columns.node[at] ? `${type} from ${names[columns.node[cause - 1]]}` : type,
+    ...Number.isNaN(time) ? [] : [formatTime(time, columns.at[0])],
+    ...MARK_LABELS.flatMap(([mark, word]) => (columns.marks[at] & mark) === 0 ? [] : [word]),
+  ];
+  const side = event.offsetX < width / 2
+    ? { left: `${event.offsetX + 12}px` }
+    : { right: `${width - event.offsetX + 12}px` };
+  return { text: parts.join(" · "), side, top: event.offsetY + 14 };
+}
+
+/** Hidden from screen readers, because the step panel has the same information. */
+function TooltipBox({ hint }: { hint: Tooltip | null }): JSX.Element | null {
+  if (hint === null) return null;
+  return <div class="hint" aria-hidden="true" style={{ ...hint.side, top: `${hint.top}px` }}>{hint.text}</div>;
 }
