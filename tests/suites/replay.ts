@@ -73,6 +73,7 @@ import "../replay/viewer/commands_test.ts";
 import "../replay/viewer/events_test.ts";
 import "../replay/viewer/fork_test.ts";
 import "../replay/viewer/forked_deliveries_test.ts";
+import "../replay/viewer/go_tests_test.ts";
 import "../replay/viewer/presets_test.ts";
 import "../replay/viewer/remote_test.ts";
 import "../replay/viewer/server_test.ts";

@@ -12,10 +12,10 @@ import {
   loggedEntries,
   loggedTerms,
 } from "../../replay/explain/logged.ts";
-import { type CheckedGroup, hasFailed, type LogStory } from "../../replay/message_log/check_log.ts";
+import type { CheckedGroup, LogStory } from "../../replay/message_log/check_log.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
 import { many } from "../../replay/common/describe.ts";
-import { buildLoggedTimeline, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";
+import { buildLoggedTimeline, groupsByRelevance, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";
 import { refused } from "../../runtime/input/bad_input.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
 import { type Chapter, type Explanation, MAX_TERMS, resolveStep } from "./explain_chapters.ts";
@@ -104,9 +104,7 @@ function chaptersOf(
   title: string,
   explain: (group: CheckedGroup) => Chapter["sentences"],
 ): readonly Chapter[] {
-  const rank = ({ result, test }: CheckedGroup): number =>
-    (test === null || hasFailed(test) ? 0 : 2) + (result.violations.length > 0 ? 0 : 1);
-  const chapters = story.groups.toSorted((a, b) => rank(a) - rank(b))
+  const chapters = groupsByRelevance(story)
     .map((group) => ({
       title: story.groups.length === 1 ? title : `${title} of ${describeGroup(group)}`,
       sentences: explain(group),

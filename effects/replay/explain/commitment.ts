@@ -8,6 +8,7 @@ import type { EntryCopy, EntryHistory, IndexHistory } from "../timeline/index/en
 import { voteResult } from "../../../core/quorum.ts";
 import type { Narrator } from "../common/sentence.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
+import { finalLeaders } from "../timeline/index/leaders.ts";
 import { unrecordedMembers } from "../timeline/index/runs.ts";
 import { formatStepTime } from "./format_time.ts";
 
@@ -75,7 +76,7 @@ function narrateUncommitted(timeline: Timeline, history: EntryHistory, all: Inde
       `An entry from term ${replacedBy.entry.term} was committed at index ${index} instead, so this entry will never be applied.`,
     );
   }
-  const leader = [...states.values()].filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term)[0];
+  const [leader] = finalLeaders(timeline);
   const unrecorded = unrecordedMembers(timeline);
   const isLatestLeader = leader !== undefined && [...states.values()].every((node) => node.term <= leader.term);
   if (unrecorded.length > 0 && !isLatestLeader) {

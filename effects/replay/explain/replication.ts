@@ -6,6 +6,7 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { whyNoneReceived } from "./describe_delivery.ts";
 import type { EntryCopy, EntryHistory } from "../timeline/index/entry_history.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
+import { finalLeaders } from "../timeline/index/leaders.ts";
 import type { SentDelivery } from "../timeline/index/steps.ts";
 
 export function narrateReplication(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {
@@ -38,8 +39,8 @@ export function narrateReplication(timeline: Timeline, history: EntryHistory, na
  */
 function whyNotSent(timeline: Timeline, id: NodeId, { leader, step }: NonNullable<EntryHistory["appended"]>): string {
   const then = timeline.after(step);
-  const now = timeline.state(timeline.length).get(leader);
-  const stillLeads = now !== undefined && now.role === "leader" && now.term === then.term;
+  const now = finalLeaders(timeline).find(({ id, term }) => id === leader && term === then.term);
+  const stillLeads = now !== undefined;
   if (!then.configuration.members.includes(id)) return ": it is not a member of the leader's configuration";
   const state = stillLeads && now.configuration.members.includes(id) ? now : then;
   const peer = state.role === "leader" ? state.own.progress[state.configuration.members.indexOf(id)] : undefined;

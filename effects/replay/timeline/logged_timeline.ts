@@ -13,7 +13,7 @@ import { becomeCandidate, becomeLeader } from "../../../core/roles.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { follower } from "../message_log/foreign/illustration.ts";
 import type { LogEvent, NodeStatus } from "../message_log/log_event.ts";
-import type { LogStory } from "../message_log/check_log.ts";
+import { type CheckedGroup, hasFailed, type LogStory } from "../message_log/check_log.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import { lastEntry, type TracedStep } from "../checks/safety/figure_2.ts";
 import { isNewer } from "../checks/safety/leader_logs.ts";
@@ -80,7 +80,7 @@ const TRIGGERS: Readonly<Partial<Record<MessageType, readonly MessageType[]>>> =
 
 export function buildLoggedTimeline(story: LogStory): LoggedTimeline {
   const builder = new StepBuilder();
-  const events = story.groups.flatMap((group, i) => group.events.map((event) => ({ event, group: i })));
+  const events = story.groups.flatMap((group) => group.events.map((event) => ({ event, group })));
   // Groups can run side by side. Lines give their order unless the events were merged.
   const isInLineOrder = story.groups.every(({ events }) =>
     events.every(({ line }, i) => line >= (events[i - 1]?.line ?? 0))
@@ -90,21 +90,47 @@ export function buildLoggedTimeline(story: LogStory): LoggedTimeline {
   return timelineOf(builder, story);
 }
 
+/** The groups of a log, with failed tests and violations first. */
+export function groupsByRelevance({ groups }: LogStory): readonly CheckedGroup[] {
+  const rank = ({ result, test }: CheckedGroup): number =>
+    (test === null || hasFailed(test) ? 0 : 2) + (result.violations.length > 0 ? 0 : 1);
+  return groups.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** The part of a log that belongs to one Go test, or to none. */
+export interface TestStory extends LogStory {
+  readonly test: CheckedGroup["test"];
+}
+
+/** Splits a log by test, the most relevant first. Each test has its own nodes, so it needs its own timeline. */
+export function storiesByTest(story: LogStory): readonly TestStory[] {
+  const tests = new Set(
+    groupsByRelevance(story).filter(({ events }) => events.some(({ node }) => node !== 0)).map(({ test }) => test),
+  );
+  return [...tests].map((test) => ({ ...story, test, groups: story.groups.filter((group) => group.test === test) }));
+}
+
+/** Id 0 marks a remark about the whole log. A TinyKV test that leaves out a message's sender has no node "0" either. */
+function isNode(id: NodeId, { format, nameOf }: CheckedGroup): boolean {
+  return id !== 0 && (format !== "tinykv" || nameOf(id) !== "0");
+}
+
 class StepBuilder {
   readonly steps: LoggedStep[] = [];
   readonly byNode = new Map<NodeId, LoggedStep[]>();
   readonly byLine = new Map<number, number>();
   /** Each node's steps in its current group. The next test starts with new nodes. */
-  readonly #recent = new Map<NodeId, { readonly group: number; readonly steps: LoggedStep[] }>();
-  #group = 0;
+  readonly #recent = new Map<NodeId, { readonly group: CheckedGroup | null; readonly steps: LoggedStep[] }>();
+  #group: CheckedGroup | null = null;
   #at = NaN;
 
-  take({ at, happened, line, node }: LogEvent, group: number): void {
+  take({ at, happened, line, node }: LogEvent, group: CheckedGroup): void {
+    if (!isNode(node, group)) return;
     this.#group = group;
     if (at !== null && !(at < this.#at)) this.#at = at;
     if ("message" in happened) {
       const { message } = happened;
-      const sender = isFromPeer(message) ? this.#senderOf(message, line) : null;
+      const sender = isFromPeer(message) && isNode(message.from, group) ? this.#senderOf(message, line) : null;
       const { number } = this.#add(node, line, message, null, sender?.number ?? null);
       if (isFromPeer(message)) {
         sender?.deliveries.push({ message, to: node, fate: "received", received: number, duplicates: [] });
@@ -118,7 +144,7 @@ class StepBuilder {
       const { status } = happened;
       const step = this.#add(node, line, TICK, `The node reports: ${describeStatus(status)}`);
       step.shown = reportedBy(status, status.isStart ? NOTHING_SHOWN : step.shown, node);
-    } else if ("violation" in happened && node !== 0) this.#add(node, line, TICK, "The node reports a fault");
+    } else if ("violation" in happened) this.#add(node, line, TICK, "The node reports a fault");
   }
 
   #addTrace(traced: TracedStep): void {

@@ -1,6 +1,9 @@
-// Extracts a timeline's notable events: elections, crashes, leadership transfers, refusals and membership changes.
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+// Lists a timeline's notable events: elections, crashes, leadership transfers, refusals and membership changes.
+import type { NodeId } from "../../../core/entry.ts";
 import { describeConfiguration, many } from "../common/describe.ts";
+import { leadersOf, roleChangesOf, takeoverRequestAt } from "../timeline/index/leaders.ts";
+import { isOver, laterRun } from "../timeline/index/runs.ts";
+import { nodeAt, stepsWhere } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 
 /** The category by which events can be filtered. */
@@ -16,12 +19,10 @@ export interface TimelineEvent {
   readonly times: number;
 }
 
-const FOLLOWER = 0;
-const LEADER = 3;
-
-/** All events in order. It reads the columns and replays only configuration changes. */
+/** All events in order. */
 export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
-  const all = [...eventsOfSteps(timeline), ...eventsOfRuns(timeline)].sort((a, b) => a.number - b.number);
+  const all = [...eventsOfLeaders(timeline), ...eventsOfMarks(timeline), ...eventsOfRuns(timeline)]
+    .sort((a, b) => a.number - b.number);
   const events: TimelineEvent[] = [];
   for (const event of all) {
     const last = events[events.length - 1];
@@ -31,44 +32,59 @@ export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
   return events;
 }
 
-function* eventsOfRuns({ runs }: Timeline): Generator<TimelineEvent> {
-  const seen = new Set<number>();
-  for (const [i, { end, first, last, leftOut, node }] of runs.entries()) {
-    if (first === 0) continue;
-    const isLast = !runs.some((run, j) => j > i && run.node === node && run.first > 0);
-    if (seen.has(node)) yield singleEvent("stops", first, `Node ${node} restarts`);
-    seen.add(node);
-    if (end === "closed") yield singleEvent("stops", last, `Node ${node} is shut down`);
-    else if (end === "gap") yield singleEvent("stops", last, `${many(leftOut, "step")} of node ${node} not recorded`);
-    else if (!isLast) yield singleEvent("stops", last, `Node ${node} crashes`);
+function* eventsOfLeaders(timeline: Timeline): Generator<TimelineEvent> {
+  for (const number of stepsWhere(timeline, { types: ["TimeoutNow"] })) {
+    const { message, node } = timeline.step(number);
+    const purpose = takeoverRequestAt(timeline, number)?.purpose;
+    const what = purpose === "transfer"
+      ? `transfers leadership to node ${node}`
+      : purpose === "nomination"
+      ? `lost its quorum and nominates node ${node}`
+      : `asks node ${node} to take over`;
+    if ("from" in message) yield singleEvent("handovers", number, `Leader ${message.from} ${what}`);
+  }
+  for (const { from, node, step, to } of roleChangesOf(timeline)) {
+    if (from === to || to === "leader") continue;
+    // The later phases of a campaign are not listed.
+    if (from === "follower") yield singleEvent("elections", step, `Node ${node} asks for votes`);
+    if (from === "leader") yield singleEvent("elections", step, `Node ${node} steps down`);
+  }
+  const { inferred, leaderships } = leadersOf(timeline);
+  const elected = leaderships.map(({ from, node, run, term }) => ({ node, term, step: from ?? run.first }));
+  for (const { node, step, term } of [...elected, ...inferred.map((one) => ({ ...one, step: one.followed.first }))]) {
+    if (step > 0) yield singleEvent("elections", step, `Node ${node} leads term ${term}`);
   }
 }
 
-function* eventsOfSteps(timeline: Timeline): Generator<TimelineEvent> {
-  const { columns, length, nodes, runs } = timeline;
-  const roles = nodes.map(() => FOLLOWER);
-  const starts = new Set(runs.map(({ first }) => first));
-  for (let number = 1; number <= length; number++) {
-    const marks = columns.marks[number - 1];
-    const lane = columns.node[number - 1];
-    const [node, role] = [nodes[lane], columns.role[number - 1]];
-    if (columns.message[number - 1] === TIMEOUT_NOW) {
-      const cause = columns.cause[number - 1];
-      const by = cause === 0 ? "The leader" : `Leader ${nodes[columns.node[cause - 1]]}`;
-      yield singleEvent("handovers", number, `${by} transfers leadership to node ${node}`);
+function* eventsOfMarks(timeline: Timeline): Generator<TimelineEvent> {
+  for (const [mark, kind, describe] of MARKED_EVENTS) {
+    for (const number of stepsWhere(timeline, { marks: mark })) {
+      if (kind === "members" && !changesMembers(timeline, number)) continue;
+      yield singleEvent(kind, number, describe(nodeAt(timeline, number)));
     }
-    if (role !== roles[lane]) {
-      const from = starts.has(number) ? FOLLOWER : roles[lane];
-      const text = describeRoleEvent(from, role, columns.term[number - 1]);
-      if (text !== null) yield singleEvent("elections", number, `Node ${node} ${text}`);
-      roles[lane] = role;
+  }
+}
+
+const MARKED_EVENTS: readonly (readonly [mark: number, kind: EventKind, describe: (node: NodeId) => string])[] = [
+  [MARKS.fault, "refusals", (node) => `Node ${node} refuses an input`],
+  [MARKS.rejected, "refusals", (node) => `Node ${node} rejects a request`],
+  [MARKS.configuration, "members", (node) => `Members change on node ${node}`],
+  [MARKS.snapshot, "snapshots", (node) => `Snapshot on node ${node}`],
+];
+
+function* eventsOfRuns(timeline: Timeline): Generator<TimelineEvent> {
+  for (const run of timeline.runs) {
+    const { end, first, last, leftOut, node, why } = run;
+    if (first === 0) continue;
+    const next = laterRun(timeline, run);
+    if (end === "gap") yield singleEvent("stops", last, `${many(leftOut, "step")} of node ${node} not recorded`);
+    else if (why !== undefined) yield singleEvent("stops", last, `Node ${node} stops with an error`);
+    else if (end === "closed") yield singleEvent("stops", last, `Node ${node} is shut down`);
+    else if (isOver(timeline, run)) {
+      yield singleEvent("stops", last, `Node ${node} ${next ? "crashes" : "stops abruptly"}`);
     }
-    if ((marks & MARKS.fault) !== 0) yield singleEvent("refusals", number, `Node ${node} refuses an input`);
-    if ((marks & MARKS.rejected) !== 0) yield singleEvent("refusals", number, `Node ${node} rejects a request`);
-    if ((marks & MARKS.configuration) !== 0 && changesMembers(timeline, number)) {
-      yield singleEvent("members", number, `Members change on node ${node}`);
-    }
-    if ((marks & MARKS.snapshot) !== 0) yield singleEvent("snapshots", number, `Snapshot on node ${node}`);
+    // After a gap, the same run continues.
+    if (next !== undefined && next.run !== run.run) yield singleEvent("stops", next.first, `Node ${node} restarts`);
   }
 }
 
@@ -78,15 +94,6 @@ function changesMembers(timeline: Timeline, number: number): boolean {
   return describeConfiguration(before) !== describeConfiguration(after);
 }
 
-const TIMEOUT_NOW = MESSAGE_TYPES.code("TimeoutNow");
-
 function singleEvent(kind: EventKind, number: number, text: string): TimelineEvent {
   return { kind, number, text, times: 1 };
-}
-
-/** Describes a role change. Returns null for later phases of a campaign that is already listed. */
-function describeRoleEvent(from: number, to: number, term: number): string | null {
-  if (to === LEADER) return `leads term ${term}`;
-  if (to === FOLLOWER) return from === LEADER ? "steps down" : null;
-  return from === FOLLOWER ? "asks for votes" : null;
 }

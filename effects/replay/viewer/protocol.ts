@@ -1,10 +1,11 @@
 // The messages between the page, which draws, and its worker, which holds the recordings and runs the reducer.
 import type { NodeId } from "../../../core/entry.ts";
-import type { RunEnd, TimelineColumns } from "../timeline/timeline.ts";
+import type { TimelineColumns } from "../timeline/timeline.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
 import type { TimelineEvent } from "./events.ts";
 import type { StepDetails } from "./step_details.ts";
 import type { Diagnosis, LinkedSafetyReport } from "./diagnosis.ts";
+import type { RoleSpans } from "./page/role_spans.ts";
 
 /** A recording that the server provides. */
 export interface SourceInfo extends Omit<FoundRecording, "files"> {
@@ -35,6 +36,8 @@ export interface ForkRequest {
 export type Request =
   /** Opens `files`, or the server's recordings if there are none. `whole` skips the preview. */
   | { readonly type: "open"; readonly files: readonly File[]; readonly whole: boolean }
+  /** Replaces all branches with the timeline of another Go test. */
+  | { readonly type: "test"; readonly test: number }
   | { readonly type: "moment"; readonly branch: number; readonly number: number; readonly entries: number }
   | {
     readonly type: "search";
@@ -52,17 +55,6 @@ export type Request =
   }
   | { readonly type: "fork"; readonly branch: number; readonly fork: ForkRequest };
 
-/** A period during which a node ran without interruption. */
-export interface RunSpan {
-  /** The node's index in the branch's node list. */
-  readonly lane: number;
-  /** The number of its first step. */
-  readonly first: number;
-  /** The number of its last step. */
-  readonly last: number;
-  readonly end: RunEnd;
-}
-
 /** The recorded timeline or a fork of it, as the page displays it. */
 export interface Branch extends Diagnosis {
   /** The branch number. 0 is the recorded timeline. */
@@ -73,12 +65,15 @@ export interface Branch extends Diagnosis {
   readonly length: number;
   /** The per-step data for drawing. */
   readonly columns: TimelineColumns;
-  readonly runs: readonly RunSpan[];
+  readonly roleSpans: RoleSpans;
   readonly events: readonly TimelineEvent[];
   /** The first step that differs from the parent branch, or 0 without a parent. */
   readonly differsFrom: number;
   /** Null except for the recorded branch of a message log. */
   readonly safety: LinkedSafetyReport | null;
+  /** The Go tests of a log, which are shown one at a time, and the position of the one that is shown. */
+  readonly tests: readonly string[];
+  readonly test: number;
   /** The names of `nodes`, as a log writes them. */
   readonly names: readonly string[];
   /** Whether the states are what another implementation's log shows, or what the reducer would do in its place. */

@@ -9,7 +9,7 @@ import { formatExtent, isDated, timeRangeOf } from "../explain/format_time.ts";
 import { findKeyWrites, similarKeys } from "../explain/key_writes.ts";
 import { matchingRanges, parseTimes } from "../explain/parse_time.ts";
 import { findNodeStep } from "../timeline/index/runs.ts";
-import { stepsDuring, typeAt } from "../timeline/index/steps.ts";
+import { stepsDuring, TICKETED_TYPES, typeAt } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 
 /** The starting step and direction of a search. */
@@ -115,8 +115,7 @@ function matches(timeline: Timeline, query: Query, number: number): boolean {
 /** Whether the step received a request with this ticket, or rejected one. */
 function involvesTicket(timeline: Timeline, number: number, ticket: number): boolean {
   const { columns } = timeline;
-  const type = typeAt(timeline, number);
-  const asks = type === "Propose" || type === "ReadIndex" || type === "TransferLeader";
+  const asks = TICKETED_TYPES.some((type) => type === typeAt(timeline, number));
   // Skip other steps, because inspecting one requires a replay.
   if (!asks && (columns.marks[number - 1] & MARKS.rejected) === 0) return false;
   const { message, outbox } = timeline.step(number);

@@ -1,9 +1,14 @@
 /** `explain` says nothing untrue about lost volumes, second clusters, crashes, full disks and unusual elections. */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
+import { readRecording } from "../../../effects/replay/recording/reader.ts";
+import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
+import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
+import { orThrow } from "../../../effects/runtime/problem.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { explained, RecordedCluster } from "./recorded.ts";
@@ -136,7 +141,15 @@ test("a leader that loses its quorum nominates a successor, which is no transfer
   for (const id of [1, 2, 3]) if (id !== leader) cluster.network.cut(id, leader);
   await cluster.clock.advance(5_000);
   const findings = diagnoseReports([...cluster.nodes.values()].map(reportOf)).map(describeFinding);
-  const text = await explained([await cluster.finish()]);
+  const recorded = await cluster.finish();
+  const text = await explained([recorded]);
   assertMatch(text, new RegExp(`leader ${leader} lost its quorum and nominated it`));
+  const sources = [...recorded.recordings].map(([name, disk]) => ({
+    name,
+    records: () => readRecording(diskFiles(disk)),
+  }));
+  const timeline = orThrow(await buildTimeline(sources));
+  const requests = eventsOf(timeline).filter(({ kind }) => kind === "handovers").map(({ text }) => text).join("\n");
+  assertMatch(requests, new RegExp(`^Leader ${leader} lost its quorum and nominates node \\d$`));
   assertNotMatch([text, ...findings].join("\n"), /transfer/);
 });

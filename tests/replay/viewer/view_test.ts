@@ -1,5 +1,9 @@
 /** The axis, the visible range and the role spans of lanes. */
 import { assert, assertEquals } from "@std/assert";
+import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
+import type { TimelineRun } from "../../../effects/replay/timeline/timeline.ts";
+import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
+import { right } from "../../either.ts";
 import { type Axis, type AxisUnit, buildAxis, stepAt, stepPosition } from "../../../effects/replay/viewer/page/axis.ts";
 import { ABSENT, buildRoleSpans, roleAt } from "../../../effects/replay/viewer/page/role_spans.ts";
 import {
@@ -99,13 +103,31 @@ Deno.test("a finding is shown with padding", () => {
   assertEquals(paddedView({ from: 990, to: 1_000 }, STEPS).to, 1_001);
 });
 
+/** The role spans of two nodes whose steps are all ticks. */
 function roleSpans(
   lanes: readonly number[],
   roles: readonly number[],
-  runs: Parameters<typeof buildRoleSpans>[0]["runs"],
+  spans: readonly (Pick<TimelineRun, "end" | "first" | "last"> & { readonly lane: number })[],
   times: readonly number[] = [],
 ) {
-  return buildRoleSpans({ columns: columnsOf(lanes, roles, times), length: lanes.length, nodes: [1, 2], runs });
+  const columns = columnsOf(lanes, roles, times);
+  columns.message.fill(MESSAGE_TYPES.code("Tick"));
+  const [state, place] = [right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2])), {
+    file: "test",
+    at: 1,
+    unit: "line",
+  }] as const;
+  const runs = spans.map((span, run) => ({
+    ...span,
+    node: span.lane + 1,
+    run,
+    before: 0,
+    leftOut: 0,
+    state,
+    outbox: [],
+    place,
+  }));
+  return buildRoleSpans({ columns, length: lanes.length, nodes: [1, 2], runs });
 }
 
 Deno.test("a lane has one span per role, and a node is absent between two runs", () => {
@@ -129,10 +151,15 @@ Deno.test("a node whose recording just ends is shown to the end", () => {
 
 Deno.test("a gap counts as a stall only while the node is running", () => {
   const runs = [
-    { lane: 0, first: 1, last: 4, end: "cut" },
+    { lane: 0, first: 1, last: 6, end: "cut" },
     { lane: 1, first: 2, last: 3, end: "cut" },
-    { lane: 1, first: 5, last: 5, end: "cut" },
+    { lane: 1, first: 7, last: 7, end: "cut" },
   ] as const;
-  const { silences } = roleSpans([0, 1, 1, 0, 1], [], runs, [0, 0, 900, 4_000, 5_000]);
-  assertEquals(silences, [[[1, 4]], []]);
+  const { silences } = roleSpans([0, 1, 1, 0, 0, 0, 1], [], runs, [0, 0, 100, 100, 200, 4_000, 5_000]);
+  assertEquals(silences, [[[5, 6]], []]);
+});
+
+Deno.test("a node that never returns is absent after its last step", () => {
+  const runs = [{ lane: 0, first: 1, last: 1, end: "cut" }, { lane: 1, first: 2, last: 3, end: "cut" }] as const;
+  assertEquals(roleSpans([0, 1, 1], [3, 0, 0], runs, [0, 0, 5_000]).roles, [[0, 3, ABSENT], [0]]);
 });

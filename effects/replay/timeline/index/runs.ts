@@ -90,7 +90,7 @@ export function hasStopped(timeline: TimelineOutline, run: TimelineRun): boolean
 
 /** Whether the node is known to be absent after the last step of `run`, even if the whole cluster shuts down then. */
 export function isOver(timeline: TimelineOutline, run: TimelineRun): boolean {
-  return run.end === "closed" || laterRun(timeline, run) !== undefined;
+  return run.end === "closed" || hasStopped(timeline, run);
 }
 
 /** One run of a node's process. */

@@ -2,6 +2,7 @@
 import { formatFragment, parseFragment, type StepFragment } from "./url_fragment.ts";
 import { client } from "./client.ts";
 import {
+  branch,
   branches,
   branchIndex,
   errorMessage,
@@ -50,7 +51,8 @@ export function syncUrl(): void {
   const known = selectedDetails.value;
   const step = selected.value;
   clearTimeout(syncTimer);
-  if (tab.value !== "replay") return;
+  // A link opens the first test of a log, so it cannot name a step of another.
+  if (tab.value !== "replay" || branch.value?.test !== 0) return;
   // The step's details lag behind the selection until the worker responds.
   if (playbackPosition.value !== null || branchIndex.value !== 0 || known === null || known.number !== step) return;
   const hash = formatFragment({ step, at: step === 0 ? null : { node: known.node, run: known.run, step: known.step } });

@@ -47,6 +47,16 @@ export async function open(files: readonly File[] = []): Promise<void> {
   await showFirstBranch(answer.branch);
 }
 
+/** Shows another Go test of the open log, and discards the forks. */
+export async function openTest(test: number): Promise<void> {
+  const answer = await client.ask({ type: "test", test });
+  if (answer.type === "failed") errorMessage.value = answer.message;
+  if (answer.type !== "opened") return;
+  reset();
+  progress.value = 1;
+  await showFirstBranch(answer.branch);
+}
+
 function showPlayground(): void {
   status.value = "";
   tab.value = "playground";

@@ -1,6 +1,9 @@
 // Splits each node's lane into spans of constant role, and finds the periods in which it stalled.
+import { lengthOf } from "../../../runtime/diagnosis/span.ts";
+import { ROLE_NAMES } from "../../../runtime/wire/names.ts";
 import { lastUpTo } from "../../common/binary_search.ts";
-import type { Branch } from "../protocol.ts";
+import { isOver, uptimesOf } from "../../timeline/index/runs.ts";
+import { hasTicks, stepsWhere, timeAt, type TimelineOutline } from "../../timeline/index/steps.ts";
 
 /** The role spans and stalls of all lanes. */
 export interface RoleSpans {
@@ -15,47 +18,35 @@ export interface RoleSpans {
 /** The pseudo-role of a node that is down, or whose recording has a gap. */
 export const ABSENT = 4;
 
-/** A longer interval without any step, even a tick, counts as a stall. */
-const STALL_MS = 1_000;
+/** Shorter stalls and delayed starts are not drawn. */
+const MIN_DRAWN_MS = 1_000;
 
 /**
  * Computes the role spans. A node counts as a follower before its first step, unless it started later than the others.
  */
-export function buildRoleSpans(
-  { columns, length, nodes, runs, source }:
-    & Pick<Branch, "columns" | "length" | "nodes" | "runs">
-    & Partial<Pick<Branch, "source">>,
-): RoleSpans {
-  const { at: times } = columns;
-  // A log has no ticks, so a node without lines may just be idle.
-  const stallMs = source === "log" ? Infinity : STALL_MS;
-  const starts = nodes.map(() => [0]);
-  const roles = nodes.map(() => [0]);
-  const silences = nodes.map((): [number, number][] => []);
-  const own = nodes.map((_, lane) => runs.filter((run) => run.lane === lane && run.first > 0));
-  own.forEach(([run], lane) => {
-    if (run !== undefined && times[run.first - 1] - times[0] > stallMs) roles[lane][0] = ABSENT;
+export function buildRoleSpans(timeline: TimelineOutline): RoleSpans {
+  const lanes = timeline.nodes.map((node) => {
+    const uptimes = uptimesOf(timeline).get(node) ?? [];
+    // Without ticks, a node that takes no step may just be idle.
+    const isLate = hasTicks(timeline) && uptimes[0]?.from - timeAt(timeline, 1) > MIN_DRAWN_MS;
+    const [starts, roles] = [[0], [isLate ? ABSENT : ROLE_NAMES.code("follower")]];
+    const begin = (step: number, role: number): void => {
+      if (roles.at(-1) === role) return;
+      starts.push(step);
+      roles.push(role);
+    };
+    for (const { run } of uptimes) {
+      for (const step of stepsWhere(timeline, run)) begin(step, timeline.columns.role[step - 1]);
+      if (isOver(timeline, run)) begin(run.last, ABSENT);
+    }
+    const stalls = uptimes.flatMap(({ stalls }) => stalls).filter((stall) => lengthOf(stall) > MIN_DRAWN_MS);
+    return { starts, roles, silences: stalls.map(({ first, last }) => [first, last] as const) };
   });
-  const begin = (lane: number, step: number, role: number): void => {
-    if (roles[lane][roles[lane].length - 1] === role) return;
-    starts[lane].push(step);
-    roles[lane].push(role);
+  return {
+    starts: lanes.map(({ starts }) => starts),
+    roles: lanes.map(({ roles }) => roles),
+    silences: lanes.map(({ silences }) => silences),
   };
-  const at = nodes.map(() => 0);
-  const before = nodes.map(() => 0);
-  for (let number = 1; number <= length; number++) {
-    const lane = columns.node[number - 1];
-    const [last, role] = [before[lane], columns.role[number - 1]];
-    before[lane] = number;
-    const isAbsent = roles[lane][roles[lane].length - 1] === ABSENT;
-    if (last > 0 && !isAbsent && times[number - 1] - times[last - 1] > stallMs) silences[lane].push([last, number]);
-    if (roles[lane][roles[lane].length - 1] !== role) begin(lane, number, role);
-    const run = own[lane][at[lane]];
-    if (run === undefined || run.last !== number) continue;
-    at[lane]++;
-    if (run.end === "closed" || at[lane] < own[lane].length) begin(lane, number, ABSENT);
-  }
-  return { starts, roles, silences };
 }
 
 /** A node's role at a step. It still counts as running at the last step of a run. */

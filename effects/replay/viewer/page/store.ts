@@ -5,7 +5,7 @@ import type { StepDetails } from "../step_details.ts";
 import type { Branch } from "../protocol.ts";
 import { type Axis, type AxisUnit, buildAxis } from "./axis.ts";
 import { currentPalette, type Palette } from "./palette.ts";
-import { buildRoleSpans, type RoleSpans } from "./role_spans.ts";
+import type { RoleSpans } from "./role_spans.ts";
 import type { View } from "./view.ts";
 
 export const tab: Signal<"playground" | "replay"> = signal("replay");
@@ -48,7 +48,7 @@ export const palette: ReadonlySignal<Palette> = computed(() => {
 /** The branch that is shown. */
 export const branch: ReadonlySignal<Branch | null> = computed(() => branches.value[branchIndex.value] ?? null);
 export const roleSpans: ReadonlySignal<RoleSpans> = computed(() =>
-  branch.value === null ? { starts: [], roles: [], silences: [] } : buildRoleSpans(branch.value)
+  branch.value?.roleSpans ?? { starts: [], roles: [], silences: [] }
 );
 /** The number of steps in the visible branch. */
 export const length: ReadonlySignal<number> = computed(() => branch.value?.length ?? 0);

@@ -15,6 +15,7 @@ import {
   selected,
   view,
 } from "./store.ts";
+import { openTest } from "./open.ts";
 import {
   goToEnd,
   goToStep,
@@ -51,6 +52,7 @@ export function Toolbar(): JSX.Element {
         <IconButton label="Zoom to fit" icon="whole" onClick={() => view.value = fullView(axis.value)} />
       </div>
       {branch.value !== null && hasTimestamps(branch.value) ? <AxisUnitSwitch /> : null}
+      <TestSelector />
       <BranchSelector />
     </div>
   );
@@ -84,6 +86,16 @@ function FollowToggle(): JSX.Element {
       />{" "}
       follow
     </label>
+  );
+}
+
+function TestSelector(): JSX.Element | null {
+  const { test = 0, tests = [] } = branch.value ?? {};
+  if (tests.length < 2) return null;
+  return (
+    <select aria-label="Test" value={test} onChange={({ currentTarget }) => openTest(Number(currentTarget.value))}>
+      {tests.map((name, i) => <option key={i} value={i}>{name}</option>)}
+    </select>
   );
 }
 

@@ -13,9 +13,11 @@ export function Violations(): JSX.Element | null {
   const { report, steps } = safety;
   const total = report.violations.length;
   const placeOf = (file: string, line: number): string => file === report.file ? `Line ${line}` : `${file}:${line}`;
+  // A line of another test has no step in this timeline.
+  const link = (step: number, place: string) => step > 0 ? <StepLink number={step}>{place}</StepLink> : place;
   const quote = ({ file, line, note, text }: LogViolation["evidence"][number], key?: number): JSX.Element => (
     <p key={key}>
-      <StepLink number={steps[`${file}:${line}`]}>{placeOf(file, line)}</StepLink>: {note}
+      {link(steps[`${file}:${line}`], placeOf(file, line))}: {note}
       <code>{text}</code>
     </p>
   );

@@ -9,25 +9,39 @@ import type { NodeNames } from "../../message_log/log_event.ts";
 import type { LogReport } from "../../message_log/report.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { foreignLogOf } from "../../open/read_recordings.ts";
-import { buildLoggedTimeline, type LoggedTimeline, stepAtLine } from "../../timeline/logged_timeline.ts";
+import {
+  buildLoggedTimeline,
+  type LoggedTimeline,
+  stepAtLine,
+  storiesByTest,
+  type TestStory,
+} from "../../timeline/logged_timeline.ts";
 import { eventsOf } from "../events.ts";
 import { ForkedView } from "../forked_view.ts";
 import { type StepDetails, stepDetails } from "../step_details.ts";
 import type { Branch, FromWorker, Request, RequestEnvelope, ServedSources, WorkerResponse } from "../protocol.ts";
 import { find } from "../search.ts";
 import { diagnoseTimeline, linkSafetyReport, NO_DIAGNOSIS } from "../diagnosis.ts";
+import { buildRoleSpans } from "./role_spans.ts";
 import { describeFiles, sourcesOf } from "./sources.ts";
 
 /** The recorded timeline, and its forks. */
 const timelines: Timeline[] = [];
 let live = false;
 let report: LogReport | undefined;
-/** For another implementation's log: its timeline, and the reducer's run of the same messages, which forks start from. */
-let foreign: {
+/** Set for another implementation's log. */
+let foreign: ForeignLog | null = null;
+
+interface ForeignLog {
+  readonly stories: readonly TestStory[];
+  /** The position of the story that is shown. */
+  readonly test: number;
   readonly timeline: LoggedTimeline;
   readonly names: NodeNames;
-  readonly illustrate: () => Promise<E.Either<TimelineError, Timeline>>;
-} | null = null;
+  /** The reducer's run of one test's messages, or of all. Forks start from it. */
+  readonly illustrate: (test?: string) => Promise<E.Either<TimelineError, Timeline>>;
+}
+
 let localFiles: readonly File[] = [];
 
 /** The worker's global scope, or the port that `client.ts` attaches when this script runs in the page. */
@@ -44,6 +58,8 @@ async function handleRequest(request: Request): Promise<WorkerResponse> {
       case "open":
         localFiles = request.files;
         return await open(request.whole || localFiles.length > 0);
+      case "test":
+        return showTest(request.test);
       case "moment": {
         const { branch, number, entries } = request;
         const moment = stepDetails(timelines[branch], number, entries);
@@ -89,6 +105,13 @@ async function open(whole: boolean): Promise<WorkerResponse> {
   }
 }
 
+function showTest(test: number): WorkerResponse {
+  if (foreign === null) return { type: "failed", message: "These recordings have no tests." };
+  foreign = { ...foreign, test, timeline: buildLoggedTimeline(foreign.stories[test]) };
+  timelines.splice(0, Infinity, foreign.timeline);
+  return { type: "opened", branch: toBranch(0, "recorded", 0), live, complete: true };
+}
+
 function sizeOf({ sources }: ServedSources): number {
   return sources.reduce((sum, { bytes }) => sum + bytes, 0);
 }
@@ -108,8 +131,16 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
     const sources = await sourcesOf(served.sources, read, share, localFiles);
     report = sources[0]?.report;
     const log = foreignLogOf(sources);
-    foreign = log &&
-      { timeline: buildLoggedTimeline(log.story), names: log.story.names, illustrate: () => buildTimeline(sources) };
+    foreign = null;
+    if (log !== null) {
+      const illustrate: ForeignLog["illustrate"] = async (run) => {
+        const infos = served.sources.map((info) => ({ ...info, run }));
+        return buildTimeline(run === undefined ? sources : await sourcesOf(infos, () => {}, 1, localFiles));
+      };
+      const stories = storiesByTest(log.story);
+      const timeline = buildLoggedTimeline(stories[0] ?? log.story);
+      foreign = { stories, test: 0, timeline, names: log.story.names, illustrate };
+    }
     if (foreign !== null) return E.right(foreign.timeline);
     const built = await buildTimeline(sources, { verify: !served.live && share === 1 });
     return E.isLeft(built) ? E.left(built.left.message) : built;
@@ -184,7 +215,9 @@ async function fork(
     inserted.push({ node, message: decoded.right });
   }
   const logged = branch === 0 ? foreign : null;
-  const built = logged === null ? E.right(timelines[branch]) : await logged.illustrate();
+  const built = logged === null
+    ? E.right(timelines[branch])
+    : await logged.illustrate(logged.stories[logged.test]?.test?.name);
   if (E.isLeft(built)) return { type: "failed", message: built.left.message };
   const base = built.right;
   const stepOf = (number: number): number => {
@@ -206,12 +239,14 @@ async function fork(
 
 function toBranch(branch: number, name: string, differsFrom: number, isWhole = true): Branch {
   const timeline = timelines[branch];
-  const { columns, length, nodes, runs } = timeline;
+  const { columns, length, nodes } = timeline;
   if (report?.isIllustration) columns.marks.set(columns.marks.map((marks) => marks & ~MARKS.lost));
-  const spans = runs.filter(({ first }) => first > 0)
-    .map(({ end, first, last, node }) => ({ lane: nodes.indexOf(node), first, last, end }));
   return {
-    ...{ branch, name, nodes, length, columns, runs: spans, differsFrom },
+    ...{ branch, name, nodes, length, columns, differsFrom },
+    roleSpans: buildRoleSpans(timeline),
+    tests: foreign?.stories.map(({ test }) => test === null ? "outside of tests" : `${test.name} (${test.outcome})`) ??
+      [],
+    test: foreign?.test ?? 0,
     events: eventsOf(timeline).map((event) => ({ ...event, text: inText(event.text) })),
     names: nodes.map((id) => inText(String(id))),
     source: foreign !== null && branch === 0 ? "log" : report?.isIllustration ? "illustration" : "reducer",
