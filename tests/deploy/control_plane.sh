@@ -83,6 +83,12 @@ check "a rollout restarts no ready pod while another is not ready" '[ "$(uid raf
 : >unready
 check "the rollout finishes afterwards" 'grep -q "Every pod" rollout.log'
 check "every pod has the new image" '[ "$(pods .spec.containers[0].image)" = "$(echo raftfold:next{,,})" ]'
+printf 'raftfold-%s\n' 0 1 2 >unready
+eventually '[ -z "$(ready)" ]'
+kubectl set image statefulset/raftfold raftfold=raftfold:fixed >/dev/null
+sh "$deploy/rollout.sh" &>rollout.log &
+check "a rollout repairs a cluster that is down" '[ "$(pods .spec.containers[0].image)" = "$(echo raftfold:fixed{,,})" ]'
+: >unready
 kubectl create job --from cronjob/raftfold-backup backup >/dev/null
 check "the backup job is scheduled" '[ -n "$(kubectl get pods -l job-name=backup -o "jsonpath={..nodeName}")" ]'
 exit $failures
