@@ -45,7 +45,8 @@ export interface Listener {
 }
 
 const TOO_MANY_CLIENTS = new TextEncoder().encode("-ERR max number of clients reached\r\n");
-const MAX_REJECTING = 100; // Concurrent rejections that get an error reply.
+/** The concurrent rejections that get an error reply. Each holds a file descriptor, so fewer do when those are scarce. */
+const MAX_REJECTING = { usually: 100, withoutRoom: 16 };
 const PAUSE_MS = 20; // Backoff after a failed accept, which often means that file descriptors ran out.
 
 export class Acceptor implements RespServer {
@@ -233,7 +234,7 @@ export class Acceptor implements RespServer {
       if (!closed) socket.close();
       closed = true;
     };
-    if (++this.#rejecting <= MAX_REJECTING) {
+    if (++this.#rejecting <= (this.#hasRoom() ? MAX_REJECTING.usually : MAX_REJECTING.withoutRoom)) {
       await writeAll(socket, TOO_MANY_CLIENTS).catch(close);
       if (!closed) await closeGracefully(socket, this.#context.clock, close);
     }

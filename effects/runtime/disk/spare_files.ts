@@ -2,8 +2,17 @@
 // log segment has to stop.
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
+import { isMainThread } from "node:worker_threads";
+
+const SQLITE_CANTOPEN = 14;
 
 const SPARE_DESCRIPTORS: number[] = [];
+
+/** A worker has no reserve, but it can wait while the main thread closes idle connections. */
+const RETRY_MS = 10;
+
+/** SQLite does not say why it cannot open a file, so its error is retried only briefly. */
+const MAX_RETRIES = { outOfFiles: 6_000, sqlite: 200 };
 
 /** Sets the number of reserved descriptors. 0 releases all of them. */
 export function holdSpareFiles(count: number): void {
@@ -11,19 +20,23 @@ export function holdSpareFiles(count: number): void {
   while (SPARE_DESCRIPTORS.length < count) SPARE_DESCRIPTORS.push(openSync(devNull, "r"));
 }
 
-/** Calls `open`, releasing reserved descriptors and retrying if the process has run out. */
+/** Calls `open`, and retries if the process has run out of descriptors. */
 export function withSpareFiles<A>(open: () => A): A {
-  for (;;) {
+  for (let retries = 0;; retries++) {
     try {
       return open();
     } catch (error) {
-      const spare = isOutOfFiles(error) ? SPARE_DESCRIPTORS.pop() : undefined;
-      if (spare === undefined) throw error;
-      closeSync(spare);
+      if (retries >= maxRetriesOf(error)) throw error;
+      const spare = SPARE_DESCRIPTORS.pop();
+      if (spare !== undefined) closeSync(spare);
+      else if (isMainThread) throw error;
+      else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MS);
     }
   }
 }
 
-function isOutOfFiles(error: unknown): boolean {
-  return error instanceof Error && "code" in error && (error.code === "EMFILE" || error.code === "ENFILE");
+function maxRetriesOf(error: unknown): number {
+  if (!(error instanceof Error)) return 0;
+  if ("code" in error && (error.code === "EMFILE" || error.code === "ENFILE")) return MAX_RETRIES.outOfFiles;
+  return "errcode" in error && Number(error.errcode) % 256 === SQLITE_CANTOPEN ? MAX_RETRIES.sqlite : 0;
 }

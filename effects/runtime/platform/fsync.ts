@@ -1,6 +1,7 @@
 // Makes changes to files durable by path, on every operating system: fsync and rename.
 import fs from "node:fs";
 import process from "node:process";
+import { withSpareFiles } from "../disk/spare_files.ts";
 
 /** Makes SQLite flush the drive's cache on macOS, which a plain fsync does not do. Other systems ignore the pragmas. */
 export const SQLITE_FULL_FSYNC = "PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON";
@@ -36,7 +37,7 @@ export function renameFile(from: string, to: string): void {
 }
 
 function fsyncPath(path: string, flags: number): void {
-  const file = fs.openSync(path, flags);
+  const file = withSpareFiles(() => fs.openSync(path, flags));
   try {
     fs.fsyncSync(file);
   } finally {

@@ -4,6 +4,7 @@
 // crash leaves several databases, the highest number wins.
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import process from "node:process";
+import { withSpareFiles } from "../../../runtime/disk/spare_files.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 
 const QUARANTINED = "corrupt.db";
@@ -52,7 +53,7 @@ export function partPath(folder: string, number: number): string {
 /** Removes all database files, including partial ones, except those of database number `kept`. */
 export function removeOthers(folder: string, kept: number): void {
   const name = `pairs-${kept}.db`;
-  for (const file of readdirSync(folder)) {
+  for (const file of withSpareFiles(() => readdirSync(folder))) {
     const isKept = ["", "-wal", "-shm", "-mark"].some((suffix) => file === name + suffix);
     if (DATABASE_FILE.test(file) && !isKept) remove(`${folder}/${file}`);
   }

@@ -1,6 +1,7 @@
 // The schema of a SQLite store: one table per family, one for system records, and `facts`, which holds the format
 // version, the applied index and the row counts. Version 2 added checksums and incremental vacuum.
 import { DatabaseSync } from "node:sqlite";
+import { withSpareFiles } from "../../../runtime/disk/spare_files.ts";
 import { NO_BYTES } from "../../../../core/entry.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { SQLITE_FULL_FSYNC } from "../../../runtime/platform/fsync.ts";
@@ -49,6 +50,10 @@ export interface Facts {
 
 /** Opens a connection, and closes it again if `setUp` throws. */
 export function connect(path: string, cacheKiB: number, setUp: (database: DatabaseSync) => void): DatabaseSync {
+  return withSpareFiles(() => connectOnce(path, cacheKiB, setUp));
+}
+
+function connectOnce(path: string, cacheKiB: number, setUp: (database: DatabaseSync) => void): DatabaseSync {
   createFile(path); // The WAL inherits this file's owner-only permissions.
   const database = new DatabaseSync(path);
   try {

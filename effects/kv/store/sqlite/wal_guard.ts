@@ -14,6 +14,7 @@
 // The WAL's format is described at https://sqlite.org/fileformat2.html#walformat.
 import fs from "node:fs";
 import { dirname } from "node:path";
+import { withSpareFiles } from "../../../runtime/disk/spare_files.ts";
 import { StateCorruption } from "../../../runtime/node/state_machine.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
@@ -92,7 +93,7 @@ export class WalGuard {
   trim(): void {
     this.changed();
     const [path, size] = [`${this.#path}-wal`, Math.max(this.#end.bytes, WAL_HEADER)];
-    if (fs.statSync(path).size > size) fs.truncateSync(path, size);
+    if (fs.statSync(path).size > size) withSpareFiles(() => fs.truncateSync(path, size));
   }
 
   /** Call before a checkpoint. The WAL is synced first, so that a power failure cannot leave it behind the mark. */
@@ -123,7 +124,7 @@ export class WalGuard {
     view.setUint32(0, checksum(bytes.subarray(4)));
     const path = `${this.#path}-mark`;
     const isNew = !fs.existsSync(path);
-    const file = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
+    const file = withSpareFiles(() => fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600));
     try {
       fs.writeSync(file, bytes, 0, MARK_BYTES, 0);
       fs.fsyncSync(file);
@@ -216,7 +217,7 @@ type Read = (at: number, length: number) => DataView | null;
 /** Returns null if the file does not exist. */
 function withFile<A>(path: string, work: (read: Read, size: number) => A): A | null {
   if (!fs.existsSync(path)) return null;
-  const file = fs.openSync(path, "r");
+  const file = withSpareFiles(() => fs.openSync(path, "r"));
   try {
     const read: Read = (at, length) => {
       const bytes = new Uint8Array(length);
