@@ -49,6 +49,7 @@ import "../kv/redis/reference_test.ts";
 import "../kv/redis/refusal_test.ts";
 import "../kv/redis/reply_writer_test.ts";
 import "../kv/redis/request_parser_test.ts";
+import "../kv/redis/restricted_test.ts";
 import "../kv/redis/scripts_test.ts";
 import "../kv/redis/server_test.ts";
 import "../kv/redis/transactions_test.ts";

@@ -1,7 +1,7 @@
 // Lua scripts. They run on every replica, and their sources are replicated state.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { fitsArity } from "../engine/command_table.ts";
+import { addsData, fitsArity } from "../engine/command_table.ts";
 import type { Context, DataCommand, Handler } from "../engine/context.ts";
 import { command, parent } from "../engine/definition.ts";
 import { fail, unknownCommand, unsupportedFeature } from "../engine/errors.ts";
@@ -17,6 +17,8 @@ const MAX_BYTES = { loadedScripts: 64 << 20, evaluatedScripts: 16 << 20 };
 const MAX_LOG_LINES = 100;
 
 export const NO_SCRIPT: ErrorReply = error("NOSCRIPT No matching script. Please use EVAL.");
+
+const DISK_FULL = error("DISKFULL not executed: a disk is nearly full, and the script would add data.");
 
 export const NOT_BUSY: ErrorReply = error("NOTBUSY No scripts in execution right now.");
 
@@ -93,7 +95,7 @@ function* load(context: Context, source: Bytes, kind: keyof typeof MAX_BYTES): S
   const [script, name] = [yield* compile(sha, source, context.space.journal), fromLatin1(sha)];
   if ((context.lookUp(kind, name) ?? context.lookUp("loadedScripts", name)) !== undefined) return script;
   if (kind === "loadedScripts") registries[0].evaluatedScripts.delete(name);
-  if (followUps === undefined) registries[0][kind].put(name, source, MAX_BYTES[kind]);
+  if (followUps === undefined || context.call.isGuest) registries[0][kind].put(name, source, MAX_BYTES[kind]);
   else followUps.push(loadRequest(source));
   return script;
 }
@@ -113,10 +115,13 @@ function evaluate(by: "source" | "sha", isReadOnly: boolean): Handler {
     }
     const { logs } = context.environment;
     const mayWrite = !isReadOnly && !script.flags?.includes("no-writes");
+    const mayGrow = !context.call.isDiskFull || script.flags?.includes("allow-oom") === true;
+    if (mayWrite && !mayGrow && script.flags !== undefined) fail(DISK_FULL);
+    const rights = { mayWrite, mayGrow };
     context.isInScript = true;
     const reply = yield* script.run(
       {
-        call: (request) => callFromScript(context, request, mayWrite),
+        call: (request) => callFromScript(context, request, rights),
         log: (level, message) => logs.length < MAX_LOG_LINES && logs.push({ level, text: message }),
         random: () => context.random(),
       },
@@ -134,7 +139,12 @@ const NODE_LOCAL =
   /^(auth|client|cluster|command|config|discard|exec|hello|multi|pubsub|quit|raft|readonly|readwrite|reset|role|unwatch|wait|[ps]?(un)?subscribe)$/;
 const NOT_ALLOWED = error("ERR This Redis command is not allowed from script");
 
-function callFromScript(context: Context, request: readonly Bytes[], mayWrite: boolean): Work<RespReply> {
+interface ScriptRights {
+  readonly mayWrite: boolean;
+  mayGrow: boolean;
+}
+
+function callFromScript(context: Context, request: readonly Bytes[], rights: ScriptRights): Work<RespReply> {
   const spec = O.toUndefined(context.commands.commandOf(request))?.spec;
   if (spec === undefined) {
     if (unsupportedFeature(request[0]) !== undefined) return unknownCommand(request);
@@ -142,6 +152,8 @@ function callFromScript(context: Context, request: readonly Bytes[], mayWrite: b
   }
   if (!fitsArity(spec, request.length)) return error("ERR Wrong number of args calling Redis command from script");
   if (spec.flags.includes("noscript")) return NOT_ALLOWED;
-  if (spec.isWrite && !mayWrite) return error("ERR Write commands are not allowed from read-only scripts.");
+  if (spec.isWrite && !rights.mayWrite) return error("ERR Write commands are not allowed from read-only scripts.");
+  if (!rights.mayGrow && addsData(spec)) return DISK_FULL;
+  rights.mayGrow ||= spec.flags.includes("write"); // A script that has begun to write must not fail halfway.
   return context.run(spec, request);
 }

@@ -9,6 +9,7 @@ import { mapSteps } from "../engine/steps.ts";
 import { REDIS_VERSION } from "../engine/version.ts";
 import { readUint48, withUint48 } from "../engine/words.ts";
 import type { KeySpace } from "../machine/key_space.ts";
+import type { Registry } from "../machine/registries.ts";
 import { either, int, keyword } from "./parse.ts";
 import { asResult, asStatus } from "./replies.ts";
 
@@ -68,12 +69,11 @@ export const SERVER_COMMANDS: readonly DataCommand[] = [
     "WATCH key [key ...]",
     "2.2.0 O(N) may_replicate noscript",
     "Returns a token for each key",
-    function* ({ space }, keys) {
-      const { pages, watches } = space.registries;
+    function* ({ environment: { registries: [{ pages, watches }] }, space }, keys) {
       return list(
         yield* mapSteps(keys, (key) => {
           watches.put(key, watches.get(key) ?? withUint48(pages.nextNumber()), MAX_WATCH_BYTES);
-          return integer(tokenOf(space, key));
+          return integer(tokenOf(space, watches, key));
         }),
       );
     },
@@ -82,12 +82,12 @@ export const SERVER_COMMANDS: readonly DataCommand[] = [
 
 /** Whether a key was written, has expired or was flushed since `WATCH` returned its token. */
 export function hasChanged(space: KeySpace, { key, token }: WatchedKey): boolean {
-  return tokenOf(space, key) !== token;
+  return [space.registries, space.guests].every(({ watches }) => tokenOf(space, watches, key) !== token);
 }
 
 /** Expiry and `FLUSHDB` leave the registry alone, so the token also records whether the key exists. */
-function tokenOf(space: KeySpace, key: Bytes): number {
-  const registration = space.registries.watches.get(key);
+function tokenOf(space: KeySpace, watches: Registry, key: Bytes): number {
+  const registration = watches.get(key);
   return registration === undefined ? -1 : 2 * readUint48(registration) + (space.has("default", key) ? 1 : 0);
 }
 

@@ -43,6 +43,16 @@ export interface Call {
    * reply is a `Push` of the pop's reply and the key's deadline. It needs cluster version 4.
    */
   readonly ticket?: string;
+  /**
+   * Runs scripts as Redis does at `maxmemory`: a script may add data only after its first write. A node accepts such a
+   * call while a disk is nearly full. It needs cluster version 5. Default: false.
+   */
+  readonly isDiskFull?: boolean;
+  /**
+   * Keeps the call's scripts, cursors and watched keys apart, so that it cannot evict those of other calls. In a `Run`,
+   * it needs cluster version 5. Default: false.
+   */
+  readonly isGuest?: boolean;
   /** Overrides the default limits. */
   readonly limits?: CallLimits;
 }

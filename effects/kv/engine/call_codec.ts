@@ -2,8 +2,8 @@
 //
 // ```text
 // Run    engine version (1) · calls
-// call   flags (1): 1 multi, 2 retry, 4 watched, 8 limits, 16 ticket · requests · [key, token of each] · [ticket] ·
-//        [four limits]
+// call   flags (1): 1 multi, 2 retry, 4 watched, 8 limits, 16 ticket, 32 disk full, 64 guest · requests ·
+//        [key, token of each] · [ticket] · [four limits]
 // reply  type (1) · the fields of that type
 // ```
 import type { Bytes } from "../../../core/entry.ts";
@@ -17,7 +17,7 @@ import { asLatin1, fromLatin1 } from "./words.ts";
 /** Raise this, behind a new cluster version, whenever the same request would produce a different state. */
 const ENGINE_VERSION = 1;
 
-const [MULTI, RETRY, WATCHED, LIMITS, TICKET] = [1, 2, 4, 8, 16];
+const [MULTI, RETRY, WATCHED, LIMITS, TICKET, DISK_FULL, GUEST] = [1, 2, 4, 8, 16, 32, 64];
 const TYPES = [
   ...["Line", "Error", "Integer", "Bulk", "Verbatim", "List", "Set", "Push", "Map", "Pairs", "Entries"] as const,
   ...["Versioned", "Blocked", "Nothing", "Nil", "NoList"] as const,
@@ -26,10 +26,10 @@ const MAX_DEPTH = 256;
 
 export function writeCalls(writer: Writer, calls: readonly Call[]): void {
   writer.u8(ENGINE_VERSION);
-  writeList(writer, calls, (_, { requests, multi, isRetry, watched, limits, ticket }) => {
+  writeList(writer, calls, (_, { requests, multi, isRetry, watched, limits, ticket, isDiskFull, isGuest }) => {
     writer.u8(
       (multi ? MULTI : 0) | (isRetry ? RETRY : 0) | (watched ? WATCHED : 0) | (limits ? LIMITS : 0) |
-        (ticket ? TICKET : 0),
+        (ticket ? TICKET : 0) | (isDiskFull ? DISK_FULL : 0) | (isGuest ? GUEST : 0),
     );
     writeList(writer, requests, (_, words) => writeList(writer, words, writeWord));
     if (watched) {
@@ -51,10 +51,12 @@ export function readCalls(reader: Reader): readonly Call[] {
   if (version !== ENGINE_VERSION) throw reader.failure(`unknown engine version ${version}`);
   return readList(reader, () => {
     const flags = reader.u8();
-    if (flags >= 2 * TICKET) throw reader.failure(`unknown call flags ${flags}`);
+    if (flags >= 2 * GUEST) throw reader.failure(`unknown call flags ${flags}`);
     const call: { -readonly [Field in keyof Call]: Call[Field] } = { requests: readList(reader, readWords) };
     if (flags & MULTI) call.multi = true;
     if (flags & RETRY) call.isRetry = true;
+    if (flags & DISK_FULL) call.isDiskFull = true;
+    if (flags & GUEST) call.isGuest = true;
     if (flags & WATCHED) call.watched = readList(reader, () => ({ key: reader.bytes(), token: reader.varint() }));
     if (flags & TICKET) call.ticket = asLatin1(reader.bytes());
     if (call.ticket === "") throw reader.failure("a ticket must not be empty");

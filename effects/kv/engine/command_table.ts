@@ -126,3 +126,8 @@ function hashName(name: Bytes): number {
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ toLower(name[i]), 0x01000193);
   return hash >>> 2; // V8 allocates for larger integers.
 }
+
+/** Whether a full disk rejects a command. Unlike Redis, it allows list moves, with which workers take their jobs. */
+export function addsData({ flags, name }: CommandInfo): boolean {
+  return flags.includes("denyoom") && !/^b?(lmove|rpoplpush)$/.test(name);
+}

@@ -30,6 +30,8 @@ export class Engine {
   readonly #space: KeySpace;
   /** The cursors that queries have issued. A query must not write replicated state. */
   readonly #local = localRegistries();
+  /** The same for guests, and their scripts, which are never replicated. */
+  readonly #localGuests = localRegistries();
   readonly #lines = new WaitingLines();
 
   constructor(space: KeySpace) {
@@ -49,7 +51,8 @@ export class Engine {
         replies.push(TOO_MANY_POPS);
         continue;
       }
-      const reply = yield* runCall(environment, call, { used });
+      const own = call.isGuest ? { ...environment, registries: [space.guests, space.registries] } : environment;
+      const reply = yield* runCall(own, call, { used });
       replies.push(reply);
       if (call.ticket !== undefined) {
         poppedBytes += sizeOfReply(reply);
@@ -80,13 +83,16 @@ export class Engine {
     };
     const replies: RespReply[] = [];
     for (const call of calls) {
-      const reply = yield* runCall(environment, call, { isReadOnly: true });
+      const own = call.isGuest
+        ? { ...environment, registries: [this.#localGuests, space.guests, space.registries] }
+        : environment;
+      const reply = yield* runCall(own, call, { isReadOnly: true });
       // Many small elements take far more memory than their bytes.
       maxBytes -= Math.max(sizeOfReply(reply), space.journal.memory >> 4);
       if (replies.push(reply) === calls.length || maxBytes < 0) break;
       if (replies.length % 8 === 1 || space.journal.bytes > 4_096) yield;
     }
-    if (this.#local.pages.isDirty) yield* this.#local.pages.flush();
+    for (const { pages } of [this.#local, this.#localGuests]) if (pages.isDirty) yield* pages.flush();
     const scripts = calls.length > 0
       ? undefined
       : space.registries.loadedScripts.size + space.registries.evaluatedScripts.size;

@@ -148,7 +148,7 @@ function serviceOf(options: HttpServerOptions, httpMetrics: HttpMetrics): Servic
   const all: HttpLimits = { ...DEFAULT_LIMITS, ...limits };
   const admission = new Admission(all, clock);
   const replies = new LargeReplies(all, clock);
-  const streams = new EventStreams(node, clock, all.maxWatchers);
+  const streams = new EventStreams(node, clock, all.maxWatchers, { ...options, token: token ?? (() => O.none) });
   let reason: StopReason | undefined;
   node.stopped.then((stopped) => void (reason = stopped));
   const service: Service = {

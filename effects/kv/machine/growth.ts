@@ -2,8 +2,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { DATA_COMMANDS } from "../commands/mod.ts";
+import type { Call } from "../engine/call.ts";
+import { addsData } from "../engine/command_table.ts";
 import { isWord } from "../engine/words.ts";
 import type { KvCommand, TransactionStep } from "./command.ts";
+
+/** The calls that put popped elements back, which a full disk must not reject. Only the proposing node knows them. */
+export const RESTORING_CALLS: WeakSet<Call["requests"]> = new WeakSet();
 
 /** Whether `command` can add data. As in Redis, expiry and renames do not count. */
 export function mayGrow(command: KvCommand | TransactionStep): boolean {
@@ -22,14 +27,21 @@ export function mayGrow(command: KvCommand | TransactionStep): boolean {
     case "Transaction":
       return command.steps.some(mayGrow);
     case "Run":
-      return command.calls.some(({ requests }) => requests.some(mayAddData));
+      return command.calls.some(mayAddData);
     default:
       return true;
   }
 }
 
-/** What a script writes is known only once it runs, when it can no longer be rejected. */
-function mayAddData(request: readonly Bytes[]): boolean {
-  if (isWord(request[0], "eval") || isWord(request[0], "evalsha")) return true;
-  return O.toNullable(DATA_COMMANDS.commandOf(request))?.spec.flags.includes("denyoom") ?? false;
+export function isScript([name]: readonly Bytes[]): boolean {
+  return isWord(name, "eval") || isWord(name, "evalsha");
+}
+
+/** What a script writes is known only once it runs, so it passes only in a call that restricts it. */
+function mayAddData({ isDiskFull, requests }: Call): boolean {
+  const adds = (request: readonly Bytes[]): boolean => {
+    const found = DATA_COMMANDS.commandOf(request);
+    return isScript(request) ? !isDiskFull : O.isSome(found) && addsData(found.value.spec);
+  };
+  return !RESTORING_CALLS.has(requests) && requests.some(adds);
 }

@@ -77,6 +77,8 @@ export class KeySpace {
   readonly journal: Journal = new Journal();
   readonly elements: Pages;
   readonly registries: Registries;
+  /** The registries of the clients that may only read. */
+  readonly guests: Registries;
   readonly limits: StoredLimits;
   /** The log time of the current command or query, in Unix milliseconds. */
   time = 0;
@@ -87,6 +89,7 @@ export class KeySpace {
   constructor(readonly store: PairStore) {
     this.elements = new Pages(store, "elements", this.journal);
     this.registries = new Registries(new Pages(store, "system", this.journal));
+    this.guests = new Registries(this.registries.pages, 10);
     this.limits = new StoredLimits(this.registries.pages);
     this.reset();
   }
@@ -197,6 +200,7 @@ export class KeySpace {
   /** Aborts the transactions that watch `key`. */
   touch(key: Bytes): void {
     if (this.registries.watches.size > 0) this.registries.watches.delete(key);
+    if (this.guests.watches.size > 0) this.guests.watches.delete(key);
   }
 
   /** Removes every key. Returns false if the store cannot. */

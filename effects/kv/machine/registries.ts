@@ -74,10 +74,11 @@ export class Registries {
   /** A token per watched key. Writing the key deletes it. */
   readonly watches: Registry;
 
-  constructor(readonly pages: Pages) {
-    this.loadedScripts = new Registry(pages, 1);
-    this.evaluatedScripts = new Registry(pages, 3);
-    this.cursors = new Registry(pages, 5);
-    this.watches = new Registry(pages, 7);
+  /** The trees take eight reserved pages, from `root` on. */
+  constructor(readonly pages: Pages, root = 1) {
+    this.loadedScripts = new Registry(pages, root);
+    this.evaluatedScripts = new Registry(pages, root + 2);
+    this.cursors = new Registry(pages, root + 4);
+    this.watches = new Registry(pages, root + 6);
   }
 }

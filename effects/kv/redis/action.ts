@@ -21,14 +21,19 @@ export interface Put extends Tagged<"Put"> {
   readonly command: Extract<KvCommand, { type: "Set" }>;
 }
 
+/** Reverts a pop whose reply was not sent completely. `wasDropped` says whether the server closed the connection. */
+export type PutBack = (reply: RespReply, wasDropped: boolean) => void;
+
 /** Any other write. */
 export interface Write extends Tagged<"Write"> {
+  readonly putBack?: PutBack;
   readonly command: KvCommand;
   readonly reply: (reply: KvReply) => RespReply;
 }
 
 /** Runs while no other request of the connection is in flight. */
 export interface RunAlone extends Tagged<"RunAlone"> {
+  readonly putBack?: PutBack;
   readonly run: () => Promise<RespReply>;
 }
 
@@ -43,6 +48,6 @@ export function answer(reply: RespReply): Action {
   return { type: "Respond", reply };
 }
 
-export function alone(run: () => Promise<RespReply>): Action {
+export function alone(run: () => Promise<RespReply>): RunAlone {
   return { type: "RunAlone", run };
 }

@@ -2,10 +2,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Clock, turnTime } from "../../runtime/clock/clock.ts";
-import { RECORD_VERSION } from "../../runtime/node/cluster_record.ts";
+import { ARRIVAL_VERSION, RECORD_VERSION } from "../../runtime/node/cluster_record.ts";
 import { UNKNOWN_CURSOR } from "../commands/scan.ts";
 import { loadRequest, NO_SCRIPT } from "../commands/scripts.ts";
-import { type Call, type CallLimits, DEFAULT_CALL_LIMITS } from "../engine/call.ts";
+import { type Call, type CallLimits, DEFAULT_CALL_LIMITS, sizeOfCall } from "../engine/call.ts";
 import type { Translation } from "../engine/context.ts";
 import { isTooLong } from "../engine/definition.ts";
 import { FAILURES } from "../engine/errors.ts";
@@ -13,8 +13,10 @@ import { error, type ErrorReply, type RespReply } from "../engine/reply.ts";
 import type { AppendValue, Expectation, KvReply } from "../machine/command.ts";
 import type { ClusterLimits, Read } from "../machine/query.ts";
 import { requestMemoryOf, WORD_BYTES } from "../machine/cluster_limits.ts";
+import { isScript } from "../machine/growth.ts";
 import { shareBudget } from "../share_budget.ts";
-import { type Action, alone, type Write } from "./action.ts";
+import { type Action, alone, type RunAlone, type Write } from "./action.ts";
+import type { Client } from "./client_state.ts";
 import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR } from "./error_replies.ts";
 import { Fallback } from "./fallback.ts";
 import type { RespLimits } from "./limits.ts";
@@ -48,6 +50,9 @@ const STALE_FOLLOW_UP_MS = 250;
 /** How often a server with writes looks for changed limits. */
 const LIMITS_CHECK_MS = 1_000;
 
+/** While a disk is nearly full, scripts may write this share of its remaining room to the log in each interval. */
+const [DISKS_CHECK_MS, SCRIPT_SHARE] = [20, 1 / 32];
+
 export class Backend {
   /** Whether `Run` entries are known to be supported. It never becomes false again. */
   hasEngine = false;
@@ -56,6 +61,8 @@ export class Backend {
   readonly memoryBytes: number;
   #hasLogTime = false;
   #limitsCheckedAt = -Infinity;
+  /** The room on the fullest disk that blocks writes, or 0 if there is none, and the bytes of scripts since the check. */
+  #disks = { checkedAt: -Infinity, room: 0, used: 0 };
   readonly #access: NodeAccess;
   readonly #limits: RespLimits;
   readonly #callLimits: CallLimits | undefined;
@@ -74,8 +81,9 @@ export class Backend {
   }
 
   /** A call with this server's limits. */
-  callOf(requests: Call["requests"]): Call {
-    return this.#callLimits === undefined ? { requests } : { requests, limits: this.#callLimits };
+  callOf(requests: Call["requests"], client?: Pick<Client, "rights">): Call {
+    const call = this.#callLimits === undefined ? { requests } : { requests, limits: this.#callLimits };
+    return client?.rights === "read" ? { ...call, isGuest: true } : call;
   }
 
   /** Finds out what the cluster supports. Returns an error if it is unreachable or too old for most commands. */
@@ -121,7 +129,7 @@ export class Backend {
   }
 
   /** The action for a call that goes through the log. */
-  callAction(call: Call): Action {
+  callAction(call: Call): Write | RunAlone {
     return this.hasEngine ? this.#runAction(call) : alone(() => this.run(call));
   }
 
@@ -163,17 +171,37 @@ export class Backend {
     if (logs.length > 0) writeLogs(this.#access, logs);
     if (followUps.length > 0 && this.#isUpgraded()) {
       await this.probe();
-      if (this.hasEngine) await this.#replicate(followUps, stale ? STALE_FOLLOW_UP_MS : undefined);
+      if (this.hasEngine) await this.#replicate(followUps, calls[0].isGuest, stale ? STALE_FOLLOW_UP_MS : undefined);
     }
     return replies;
   }
 
-  #isUpgraded(): boolean {
-    return (this.#access.node.status().clusterVersion ?? 0) >= RECORD_VERSION;
+  #isUpgraded(version: number = RECORD_VERSION): boolean {
+    return (this.#access.node.status().clusterVersion ?? 0) >= version;
   }
 
   #runAction(call: Call): Write {
-    return { type: "Write", command: { type: "Run", cf, calls: [call] }, reply: this.#onlyReply };
+    return { type: "Write", command: { type: "Run", cf, calls: [this.#forLog(call)] }, reply: this.#onlyReply };
+  }
+
+  /** Disks differ between replicas, so the proposing node decides whether a script is restricted. */
+  #forLog(call: Call): Call {
+    if (call.isGuest) return this.#isUpgraded(ARRIVAL_VERSION) ? call : { ...call, isGuest: false };
+    return call.requests.some(isScript) && this.#fitsReserve(call) ? { ...call, isDiskFull: true } : call;
+  }
+
+  /** Whether a disk is nearly full and `call` fits into its reserve. The last quarter is left for plain deletes. */
+  #fitsReserve(call: Call): boolean {
+    if (Math.abs(this.#time.now() - this.#disks.checkedAt) >= DISKS_CHECK_MS) {
+      const { clusterVersion = 0, disk, diskFull = [], members } = this.#access.node.status();
+      const rooms = members.filter(({ id }) => clusterVersion >= ARRIVAL_VERSION && diskFull.includes(id))
+        .map(({ diskFreeBytes = 0 }) => diskFreeBytes - (disk?.reserveBytes ?? 0) / 4);
+      this.#disks = { checkedAt: this.#time.now(), room: rooms.length > 0 ? Math.min(...rooms) : 0, used: 0 };
+    }
+    const { room, used } = this.#disks;
+    if (used >= room * SCRIPT_SHARE || sizeOfCall(call) > room / 2) return false;
+    this.#disks.used += sizeOfCall(call);
+    return true;
   }
 
   readonly #onlyReply = (reply: KvReply): RespReply => {
@@ -183,11 +211,9 @@ export class Backend {
   };
 
   /** A failure is harmless: the client later gets `NOSCRIPT` or an unknown cursor. */
-  async #replicate(requests: Call["requests"], timeoutMs?: number): Promise<void> {
-    const { node } = this.#access;
-    await Promise.all(
-      requests.map((request) => node.propose({ type: "Run", cf, calls: [this.callOf([request])] }, { timeoutMs })),
-    );
+  async #replicate(requests: Call["requests"], isGuest = false, timeoutMs?: number): Promise<void> {
+    const calls = requests.map((request) => this.callOf([request], { rights: isGuest ? "read" : "write" }));
+    await Promise.all(calls.map((call) => this.#access.node.propose(this.#runAction(call).command, { timeoutMs })));
   }
 
   /** A typed append carries no limit. A stale length is close enough to enforce one. */

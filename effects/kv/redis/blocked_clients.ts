@@ -74,9 +74,9 @@ interface Line {
 export class BlockedClients {
   /** The number of clients whose first attempt found nothing. */
   count = 0;
+  readonly pops: Pops;
   readonly #access: NodeAccess;
   readonly #backend: Backend;
-  readonly #pops: Pops;
   readonly #unread: UnreadReplies;
   readonly #lines = new Map<string, Line>();
   /** The lines in which a client's turn may have come. */
@@ -91,7 +91,7 @@ export class BlockedClients {
     this.#unread = unread;
     this.#access = access;
     this.#backend = backend;
-    this.#pops = new Pops(access, backend);
+    this.pops = new Pops(access, backend);
   }
 
   async serve(client: Client, command: DataCommand, request: RespRequest): Promise<RespReply> {
@@ -137,9 +137,9 @@ export class BlockedClients {
     const call = { ...this.#backend.callOf([request]), isRetry };
     if (!command.isWrite) return await this.#readInTurn(call, client);
     const withdrawn = (): RespReply | undefined => client.hasLeft ? NOTHING : isRetry ? waiter.result : undefined;
-    const popped = await this.#pops.pop({ ...call, ticket }, withdrawn);
-    if (!client.hasLeft) return popped.reply;
-    await this.#pops.putBack(command, request, popped);
+    const reply = await this.pops.pop({ ...call, ticket }, withdrawn);
+    if (!client.hasLeft) return reply;
+    await this.pops.putBack(command, request, reply);
     return NOTHING;
   }
 

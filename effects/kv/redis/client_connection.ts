@@ -1,5 +1,6 @@
 // Connects a client's socket to its request handler.
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
+import { rightsOf } from "../../runtime/http/token.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { CommandTable } from "../engine/command_table.ts";
 import { error, NOTHING, type RespReply } from "../engine/reply.ts";
@@ -12,6 +13,11 @@ import { closeGracefully, ReadAhead, type Socket } from "./socket.ts";
 
 /** A client that reads nothing for this long may still be sending its pipeline. */
 const NOT_READING_MS = 250;
+
+/** How long a client may keep sending without reading, after the memory for its replies is used up. */
+const DEADLOCK_MS = 30_000;
+const DEADLOCKED = "it sent a pipeline whose replies do not fit into memory (maxUnreadBytes), and read none of them. " +
+  "Make its pipelines shorter";
 
 /** Reads requests and writes replies until either side closes the connection. */
 export class Connection {
@@ -29,6 +35,9 @@ export class Connection {
   #writing = false;
   /** Whether the client has read none of its many replies for a while. */
   #isStuck = false;
+  /** Since when a stuck client has had no room for further replies. */
+  #pausedAt: number | undefined;
+  #wasDropped = false;
   #cancelReadCheck: Cancel | undefined;
   #wake: () => void = () => {};
 
@@ -96,11 +105,14 @@ export class Connection {
     this.#endReadCheck(); // Its replies are no longer counted, so it must stay within its own limit.
     this.#socket.close();
     this.#leave();
+    this.#putBackUnsent();
     this.#wake();
   }
 
   drop(reason: string): void {
-    if (!this.#closed) this.#logger.log("warn", `Disconnected a client: ${reason}.`, { client: this.client });
+    if (this.#closed) return;
+    this.#logger.log("warn", `Disconnected a client: ${reason}.`, { client: this.client });
+    this.#wasDropped = true;
     this.close();
   }
 
@@ -130,7 +142,7 @@ export class Connection {
         if (client.unblock !== undefined) this.#input.watchForEnd((why) => this.#endBlocking(why));
         else if (this.#isStuck) this.#preventDeadlock();
         this.#startReadCheck();
-        await this.#nextProgress();
+        if (!this.#closed) await this.#nextProgress();
       }
     }
   }
@@ -143,7 +155,9 @@ export class Connection {
         this.#context.server.counters.bytesSent += writer.size;
         for (const segment of writer.take(this.#context.server.requests.bufferBytes)) {
           for (let at = 0; at < segment.length;) {
-            at += await this.#socket.write(at === 0 ? segment : segment.subarray(at));
+            const count = await this.#socket.write(at === 0 ? segment : segment.subarray(at));
+            at += count;
+            writer.delivered(count);
             this.#endReadCheck();
             if (at < segment.length) this.#startReadCheck();
           }
@@ -173,7 +187,7 @@ export class Connection {
 
   #endReadCheck(): void {
     this.#cancelReadCheck?.();
-    this.#cancelReadCheck = undefined;
+    this.#cancelReadCheck = this.#pausedAt = undefined;
     this.#isStuck = this.#handler.writer.mayExceedLimit = false;
   }
 
@@ -187,12 +201,18 @@ export class Connection {
       return this.#input.watchForEnd((why) => writer.mayExceedLimit = this.#isStuck && why === "full");
     }
     if (this.#unread.hasSpareRoom) return;
-    const message = "A client is paused until it reads its replies. If it hangs, make its pipelines shorter.";
-    this.#logger.log("warn", message, { client: this.client, unreadBytes: writer.unsent });
+    const now = this.#context.server.clock.now();
+    if (now - (this.#pausedAt ??= now) >= DEADLOCK_MS) this.drop(DEADLOCKED);
+  }
+
+  /** A write in flight may still complete a reply, so this waits for its result. */
+  #putBackUnsent(): void {
+    if (this.#closed && !this.#writing) this.#handler.writer.abandon(this.#wasDropped);
   }
 
   /** Wakes the read loop, or completes `stop`, after a reply was produced or written. */
   #progress(): void {
+    this.#putBackUnsent();
     this.#reportMemory();
     this.#requestFlush();
     if (this.#stopping && this.#isDone()) this.close();
@@ -221,6 +241,8 @@ export class Connection {
 
   #push(message: RespReply): void {
     if (this.#closed) return;
+    const { client: { password }, server: { passwords } } = this.#context;
+    if (rightsOf(passwords, (current) => current === password) === "none") return this.drop("its token was replaced");
     const { writer } = this.#handler;
     writer.push(message);
     if (this.#writing) this.#unread.hold(this, writer.unsent, true);

@@ -22,6 +22,8 @@ export interface Client {
   lastInputAt: number;
   /** What the password of `AUTH` allowed at that time, or what no password allowed when the client connected. */
   rights: Rights;
+  /** The configured password that `AUTH` matched. */
+  password?: string;
   protocol: Protocol;
   /** Whether `CLIENT TRACKING` is on. */
   tracking: boolean;

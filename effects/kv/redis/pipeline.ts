@@ -104,7 +104,7 @@ export class Pipeline {
     if (action.type === "Close") return O.isSome(action.reply) ? this.#replies.add(action.reply.value) : undefined;
     this.#kind = KINDS[action.type];
     this.#inFlight++;
-    const slot = this.#replies.open(size);
+    const slot = this.#replies.open(size, "putBack" in action ? action.putBack : undefined);
     switch (action.type) {
       case "Read": {
         const last = this.#reads.at(-1);

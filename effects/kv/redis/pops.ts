@@ -13,7 +13,7 @@ import type { DataCommand } from "../engine/context.ts";
 import { forProtocol, type RespReply } from "../engine/reply.ts";
 import { fromLatin1, isWord } from "../engine/words.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
-import { mayGrow } from "../machine/growth.ts";
+import { RESTORING_CALLS } from "../machine/growth.ts";
 import { LIMITS_VERSION } from "../share_budget.ts";
 import type { Backend } from "./backend.ts";
 import { INTERNAL_WRITE_ERROR, isLeftOver } from "./error_replies.ts";
@@ -22,28 +22,19 @@ import { errorOf, type NodeAccess } from "./node_access.ts";
 const cf = "default";
 const MAX_CALLS = 1_024;
 const MAX_BYTES = 1 << 20;
+const MAX_PUT_BACK_WORDS = 2_000;
 /** Giving up would lose the elements. Clients are disconnected much earlier if the cluster is unreachable. */
 const TIMEOUT_MS = 600_000;
 
 /**
  * Reverts a move, unless another client has taken the element, or a pop from a key with a TTL. KEYS: the source, and the
- * destination of a move. ARGV: the deadline or 0, LREM's count, the command that adds the elements, and the elements.
+ * destination of a move. ARGV: the deadline or 0, LREM's count, the command that adds the elements, and its arguments.
  */
 const PUT_BACK = `
 local isNew = redis.call('exists', KEYS[1]) == 0
 if KEYS[2] and redis.call('lrem', KEYS[2], ARGV[2], ARGV[4]) == 0 then return end
-for from = 4, #ARGV, 1000 do
-  local to = math.min(from + 999, #ARGV)
-  if ARGV[3] == 'zadd' then redis.call('zadd', KEYS[1], 'nx', unpack(ARGV, from, to))
-  else redis.call(ARGV[3], KEYS[1], unpack(ARGV, from, to)) end
-end
+redis.call(ARGV[3], KEYS[1], unpack(ARGV, 4))
 if isNew and ARGV[1] ~= '0' then redis.call('pexpireat', KEYS[1], ARGV[1]) end`;
-
-interface Popped {
-  readonly reply: RespReply;
-  /** When the key was to expire, if it had a TTL. A pop that empties the key deletes the TTL with it. */
-  readonly deadline?: number;
-}
 
 interface QueuedCall {
   readonly call: Call;
@@ -55,6 +46,8 @@ interface QueuedCall {
 export class Pops {
   readonly #access: NodeAccess;
   readonly #backend: Backend;
+  /** For the reply of a pop, when its key was to expire. A pop that empties the key deletes the TTL with it. */
+  readonly #deadlines = new WeakMap<RespReply, number>();
   #queue: QueuedCall[] = [];
   #isProposing = false;
   #session: Pick<Session<KvCommand, KvReply>, "propose"> | undefined;
@@ -65,27 +58,30 @@ export class Pops {
   }
 
   /** Executes a pop, unless `withdrawn` returns a reply before it is proposed. */
-  async pop(call: Call, withdrawn: QueuedCall["withdrawn"]): Promise<Popped> {
+  async pop(call: Call, withdrawn: QueuedCall["withdrawn"]): Promise<RespReply> {
     const reply = await new Promise<RespReply>((resolve) => {
       this.#queue.push({ call, withdrawn, resolve });
       void this.#proposeAll();
     });
-    if (reply.type !== "Push" || reply.items[1].type !== "Integer") return { reply };
-    return { reply: reply.items[0], deadline: Number(reply.items[1].value) };
+    if (reply.type !== "Push" || reply.items[1].type !== "Integer") return reply;
+    this.#deadlines.set(reply.items[0], Number(reply.items[1].value));
+    return reply.items[0];
   }
 
-  /** Reverts a pop whose reply cannot be delivered. */
-  async putBack(command: DataCommand, request: readonly Bytes[], popped: Popped): Promise<void> {
-    const inverse = inverseOf(command, request, popped);
-    if (inverse === undefined) return;
-    const reply = await new Promise<RespReply>((resolve) => {
-      this.#queue.unshift({ call: this.#backend.callOf([inverse]), withdrawn: () => undefined, resolve });
-      void this.#proposeAll();
-    });
-    if (reply.type !== "Error") return;
-    this.#access.logger?.log("error", "Cannot put back what was popped for a disconnected client", {
-      cause: reply.text,
-    });
+  /** Reverts a pop whose reply cannot be delivered. Pops that are passed in a row are reverted last first. */
+  async putBack(command: DataCommand, request: readonly Bytes[], popped: RespReply): Promise<void> {
+    const inverse = inverseOf(command, request, popped, this.#deadlines.get(popped) ?? 0);
+    const replies = inverse.toReversed().map((request) =>
+      new Promise<RespReply>((resolve) => {
+        const call = this.#backend.callOf([request]);
+        RESTORING_CALLS.add(call.requests);
+        this.#queue.unshift({ call, withdrawn: () => undefined, resolve });
+      })
+    );
+    void this.#proposeAll();
+    const cause = (await Promise.all(replies)).find((reply) => reply.type === "Error")?.text;
+    if (cause === undefined) return;
+    this.#access.logger?.log("error", "Cannot put back what was popped for a disconnected client", { cause });
   }
 
   async #proposeAll(): Promise<void> {
@@ -126,14 +122,12 @@ export class Pops {
     return undefined;
   }
 
-  /** A full disk rejects a whole entry, so calls that add data do not share one with plain pops. */
   #takeGroup(): QueuedCall[] {
     const group: QueuedCall[] = [];
-    const grows = ({ call }: QueuedCall): boolean => mayGrow({ type: "Run", cf, calls: [call] });
     let bytes = 0;
     for (let next; (next = this.#queue[0]) !== undefined && group.length < MAX_CALLS; this.#queue.shift()) {
       bytes += sizeOfCall(next.call);
-      if (group.length > 0 && (bytes > MAX_BYTES || grows(next) !== grows(group[0]))) break;
+      if (group.length > 0 && bytes > MAX_BYTES) break;
       const reply = next.withdrawn();
       if (reply === undefined) group.push(next);
       else next.resolve(reply);
@@ -161,31 +155,51 @@ function wordsIn(general: RespReply): readonly Bytes[] {
   return "items" in reply ? reply.items.flatMap(wordsIn) : "bytes" in reply ? [reply.bytes] : [];
 }
 
-/** The request that reverts a blocking pop. */
+/** The requests that revert a pop. */
 function inverseOf(
-  { name, group }: DataCommand,
+  { name: fullName, group }: DataCommand,
   request: readonly Bytes[],
-  { reply, deadline = 0 }: Popped,
-): readonly Bytes[] | undefined {
-  const [first, ...rest] = wordsIn(reply);
-  if (first === undefined) return undefined;
-  const script = (keys: readonly Bytes[], count: number, add: string, elements: readonly Bytes[]): readonly Bytes[] => [
+  reply: RespReply,
+  deadline: number,
+): readonly (readonly Bytes[])[] {
+  const [name, words] = [fullName.replace(/^b/, ""), wordsIn(reply)];
+  if (words.length === 0) return [];
+  const script = (keys: readonly Bytes[], count: number, add: string, args: readonly Bytes[]): readonly Bytes[] => [
     ...["eval", PUT_BACK, `${keys.length}`].map(fromLatin1),
     ...keys,
     ...[`${deadline}`, `${count}`, add].map(fromLatin1),
-    ...elements,
+    ...args,
   ];
-  if (name === "blmove" || name === "brpoplpush") {
-    const fromLeft = name === "blmove" && isWord(request[3], "left");
-    const toLeft = name === "brpoplpush" || isWord(request[4], "left");
-    return script(request.slice(1, 3), toLeft ? 1 : -1, fromLeft ? "lpush" : "rpush", [first]);
+  if (name === "lmove" || name === "rpoplpush") {
+    const fromLeft = name === "lmove" && isWord(request[3], "left");
+    const toLeft = name === "rpoplpush" || isWord(request[4], "left");
+    return [script(request.slice(1, 3), toLeft ? 1 : -1, fromLeft ? "lpush" : "rpush", words)];
   }
+  const isBlocking = name !== fullName;
+  const [key, ...popped] = isBlocking || name.endsWith("mpop") ? words : [request[1], ...words];
+  const add = (command: string, args: readonly Bytes[]): readonly Bytes[] =>
+    deadline > 0 ? script([key], 0, command, args) : [fromLatin1(command), key, ...args];
+  if (group === "set") return batchesOf(popped, 1).map((batch) => add("sadd", batch));
   if (group !== "list") {
     // Members and scores alternate. A member that was added again keeps its new score.
-    const pairs = rest.map((_, i) => rest[i ^ 1]);
-    return deadline > 0 ? script([first], 0, "zadd", pairs) : [fromLatin1("zadd"), first, fromLatin1("nx"), ...pairs];
+    return batchesOf(popped.map((_, i) => popped[i ^ 1]), 2).map((batch) => add("zadd", [fromLatin1("nx"), ...batch]));
   }
-  const isLeft = name === "blmpop" ? isWord(request[3 + int(request[2])], "left") : name === "blpop";
-  const [push, elements] = [isLeft ? "lpush" : "rpush", rest.toReversed()];
-  return deadline > 0 ? script([first], 0, push, elements) : [fromLatin1(push), first, ...elements];
+  const numkeysAt = isBlocking ? 2 : 1;
+  const isLeft = name === "lmpop" ? isWord(request[numkeysAt + 1 + int(request[numkeysAt])], "left") : name === "lpop";
+  return batchesOf(popped.toReversed(), 1).map((batch) => add(isLeft ? "lpush" : "rpush", batch));
+}
+
+/** Splits elements of `width` words each, because one pop can return more than a request may hold. */
+function batchesOf(words: readonly Bytes[], width: number): readonly (readonly Bytes[])[] {
+  const batches: Bytes[][] = [];
+  for (let at = 0, bytes = Infinity; at < words.length; at += width) {
+    const size = words[at + width - 1].length;
+    if (bytes + size > MAX_BYTES || batches[batches.length - 1].length >= MAX_PUT_BACK_WORDS) {
+      batches.push([]);
+      bytes = 0;
+    }
+    batches[batches.length - 1].push(...words.slice(at, at + width));
+    bytes += size;
+  }
+  return batches;
 }

@@ -1,5 +1,6 @@
 // Writes replies in request order, whatever order they complete in.
 import { NOTHING, type RespReply } from "../engine/reply.ts";
+import type { PutBack } from "./action.ts";
 import type { ServerContext } from "./context.ts";
 import { withDiagnostics } from "./error_replies.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
@@ -10,6 +11,7 @@ export interface Slot {
   reply: RespReply | null;
   /** The size of the request, in bytes. */
   readonly size: number;
+  readonly putBack?: PutBack;
 }
 
 const MAX_WRITTEN_SLOTS = 1_024; // Written slots are dropped in batches of this size.
@@ -45,8 +47,8 @@ export class ReplyOrder {
   }
 
   /** Reserves the next slot for a request of `size` bytes. */
-  open(size: number): Slot {
-    const slot: Slot = { reply: null, size };
+  open(size: number, putBack?: PutBack): Slot {
+    const slot: Slot = { reply: null, size, putBack };
     this.#slots.push(slot);
     this.#unansweredBytes += size;
     return slot;
@@ -62,11 +64,11 @@ export class ReplyOrder {
   writeCompleted(): void {
     const slots = this.#slots;
     while (this.#written < slots.length) {
-      const { reply, size } = slots[this.#written];
+      const { putBack, reply, size } = slots[this.#written];
       if (reply === null) break;
       slots[this.#written++].reply = NOTHING; // The slot itself is dropped later.
       this.#unansweredBytes -= size;
-      this.#write(reply);
+      this.#write(reply, putBack);
     }
     if (this.#written === slots.length || this.#written >= MAX_WRITTEN_SLOTS) {
       this.#slots = slots.slice(this.#written);
@@ -74,8 +76,8 @@ export class ReplyOrder {
     }
   }
 
-  #write(reply: RespReply): void {
-    if (reply.type !== "Error") return this.#writer.write(reply);
+  #write(reply: RespReply, putBack?: PutBack): void {
+    if (reply.type !== "Error") return this.#writer.write(reply, putBack);
     this.#server.counters.errorReplies++;
     this.#writer.write(withDiagnostics(reply, this.#server));
   }

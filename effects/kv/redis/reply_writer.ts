@@ -1,6 +1,7 @@
 // Encodes replies into one buffer, so that they can be sent with one write.
 import type { Bytes } from "../../../core/entry.ts";
 import { forProtocol, type Protocol, type RespReply, type SwitchReply } from "../engine/reply.ts";
+import type { PutBack } from "./action.ts";
 
 const INITIAL_SIZE = 1_024;
 const MAX_REUSED_BYTES = 262_144; // Larger buffers are not reused.
@@ -38,6 +39,11 @@ export class ReplyWriter {
   #protocol: Protocol = 2;
   /** The number of replies to suppress (`CLIENT REPLY`). */
   #suppressed = 0;
+  /** The bytes that `take` has ever returned, and those of them that the socket has accepted. */
+  #totalTaken = 0;
+  #totalDelivered = 0;
+  /** The replies to pops that the socket has not accepted completely, with their end offsets. */
+  readonly #pops: { readonly end: number; readonly reply: RespReply; readonly putBack: PutBack }[] = [];
 
   /** Bytes that `take` has not returned yet. */
   get size(): number {
@@ -50,13 +56,25 @@ export class ReplyWriter {
   }
 
   /** Adds a reply, unless replies are suppressed. */
-  write(reply: RespReply): void {
+  write(reply: RespReply, putBack?: PutBack): void {
     if (reply.type === "Switch") {
       this.#switch(reply);
       return this.write(reply.reply);
     }
-    if (this.#suppressed > 0) this.#suppressed--;
-    else this.#encode(reply);
+    if (this.#suppressed > 0) return void this.#suppressed--;
+    this.#encode(reply);
+    if (putBack !== undefined) this.#pops.push({ end: this.#totalTaken + this.size, reply, putBack });
+  }
+
+  /** Call when the socket has accepted `count` more bytes. */
+  delivered(count: number): void {
+    this.#totalDelivered += count;
+    while (this.#pops.length > 0 && this.#pops[0].end <= this.#totalDelivered) this.#pops.shift();
+  }
+
+  /** Call when the connection is closed, to put back the elements that its client cannot have received. */
+  abandon(wasDropped: boolean): void {
+    for (const { putBack, reply } of this.#pops.splice(0)) putBack(reply, wasDropped);
   }
 
   /** Adds an out-of-band message, even if replies are suppressed. */
@@ -129,6 +147,7 @@ export class ReplyWriter {
     this.#closeSegment();
     const segments = this.#segments;
     this.#taken = this.#inSegments;
+    this.#totalTaken += this.#taken;
     this.#segments = [];
     this.#inSegments = 0;
     const written = this.#buffer;

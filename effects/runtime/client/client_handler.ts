@@ -62,7 +62,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
   const admission = new Admission(limits, clock);
   void node.stopped.then(() => admission.close());
   const hints = routingHints(node, clock);
-  const streams = new EventStreams(node, clock, limits.maxWatchers, () => MEMBERS_FIELD + hints().members);
+  const streams = new EventStreams(node, clock, limits.maxWatchers, access, () => MEMBERS_FIELD + hints().members);
   const replies = new LargeReplies(limits, clock);
   const service = { node, codec, batches, limits, admission, replies, streams };
   const endpoints = clientEndpoints<Command, Reply, Query, Answer>();

@@ -1,10 +1,12 @@
 // Server-sent event streams with backpressure and keep-alives.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { Cancel, Clock } from "../clock/clock.ts";
 import { type HttpProblem, problem, RETRY_AFTER } from "./http_problem.ts";
 import { isCaughtUp, type ProbedNode } from "./readiness.ts";
 import { streamReply, textReply } from "./reply.ts";
+import { authorize, type Tokens } from "./token.ts";
 
 /** An event. One without data only advances the position that the next keep-alive reports. */
 export interface ServerEvent {
@@ -24,21 +26,32 @@ const HEADERS = { "content-type": "text/event-stream", "x-accel-buffering": "no"
 
 const ENCODER = new TextEncoder();
 
-/** The open streams of a server. They end if the node falls out of the cluster, so that clients fail over. */
+/**
+ * The open streams of a server. They end if the node falls out of the cluster, so that clients fail over,
+ * and when their token is replaced.
+ */
 export class EventStreams {
   readonly #node: ProbedNode;
   readonly #clock: Clock;
   readonly #maxStreams: number;
+  readonly #tokens: Tokens;
   readonly #keepAliveLine: () => string;
   readonly #open = new Set<EventStream>();
   #isClosed = false;
   /** All streams share one timer: resetting a timer per event would cost more than the event. */
   #cancelTimer: Cancel | null = null;
 
-  constructor(node: ProbedNode, clock: Clock, maxStreams: number, keepAliveLine = (): string => ": nothing new") {
+  constructor(
+    node: ProbedNode,
+    clock: Clock,
+    maxStreams: number,
+    tokens: Tokens = { token: () => O.none },
+    keepAliveLine = (): string => ": nothing new",
+  ) {
     this.#node = node;
     this.#clock = clock;
     this.#maxStreams = maxStreams;
+    this.#tokens = tokens;
     this.#keepAliveLine = keepAliveLine;
   }
 
@@ -54,7 +67,7 @@ export class EventStreams {
   ): Either<HttpProblem, Response> {
     if (request.method === "HEAD") return E.right(textReply("", HEADERS["content-type"]));
     if (this.#isClosed || this.#open.size >= this.#maxStreams) return E.left(TOO_MANY_WATCHES);
-    const stream = new EventStream(startId);
+    const stream = new EventStream(startId, () => O.isNone(authorize(request, this.#tokens, "read")));
     this.#open.add(stream);
     this.#cancelTimer ??= this.#clock.after(KEEP_ALIVE_MS, () => void this.#tick());
     stream.signal.addEventListener("abort", () => this.#remove(stream), { once: true });
@@ -95,7 +108,7 @@ class EventStream {
   /** Wakes whichever side is waiting: the client on an empty buffer, or the event source on a full one. */
   #wake: () => void = () => {};
 
-  constructor(startId: string) {
+  constructor(startId: string, readonly isAllowed: () => boolean) {
     this.#lastId = startId;
     this.#buffer = `id: ${startId}\n\n`;
     this.signal.addEventListener("abort", () => this.#wake(), { once: true });
@@ -138,6 +151,10 @@ class EventStream {
 
   async #pull(stream: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): Promise<void> {
     if (this.#buffer === "" && !this.signal.aborted) await this.#sleep();
+    if (!this.isAllowed()) {
+      this.#buffer = "";
+      this.end();
+    }
     if (this.#buffer !== "") stream.enqueue(ENCODER.encode(this.#buffer));
     else stream.close();
     this.#buffer = "";

@@ -16,7 +16,7 @@ serverTest("/backup streams the snapshot file unchanged and closes it", async ({
     assertEquals(await response.bytes(), bytes);
     assertEquals(node.file.closed, 1);
   }
-  assertEquals(node.asked[0], { type: "backup", options: { timeoutMs: 50, [MAY_STREAM]: true } });
+  assertEquals(node.asked[0], { type: "backup", options: { timeoutMs: 50, ...{ [MAY_STREAM]: true } } });
 });
 
 serverTest("a truncated snapshot file fails the download", async ({ ask, node }) => {

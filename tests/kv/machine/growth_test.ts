@@ -16,6 +16,7 @@ function multi(...lines: readonly string[]): KvCommand {
 
 Deno.test("requests that delete, expire or read do not grow the state", () => {
   const shrinking = ["DEL k", "flushall", "LPOP l", "HDEL h f", "EXPIRE k 1", "XTRIM s MAXLEN 0", "GET k", "WATCH k"];
+  shrinking.push("RPOPLPUSH a b", "BLMOVE a b LEFT LEFT 0");
   const growing = ["SET k v", "rpush l v", "INCR n", "EVAL return(1) 0", "evalsha 0 0", "COPY a b"];
   assertEquals([...shrinking, ...growing].filter((line) => mayGrow(multi(line))), growing);
   assertEquals([mayGrow(multi(...shrinking)), mayGrow(multi("DEL k", "SET k v"))], [false, true]);

@@ -1,6 +1,7 @@
 // Blocking pops and reads.
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { mayGrow } from "../../../effects/kv/machine/growth.ts";
 import { callOf } from "../engine/replica.ts";
 import type { FakeSocket } from "./fake_socket.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
@@ -25,6 +26,47 @@ async function disconnectDuring(pop: string, node: Setup["node"], client: FakeSo
   node.release();
   while (!client.closed) await settle();
 }
+
+describe("a worker that is dropped for not reading", () => {
+  const job = "j".repeat(70_000);
+  const LIST = [`RPUSH q 1${job} 2 3`, "LRANGE q 0 -1"];
+  const ZSET = [`ZADD q 1 ${job} 2 b`, "ZRANGE q 0 -1 WITHSCORES"];
+  const cases = [
+    ...["BLPOP q 0", "BLMPOP 0 1 q RIGHT COUNT 3", "BLMOVE q d LEFT LEFT 0"].map((pop) => [pop, ...LIST]),
+    ...["LPOP q\nLPOP q", "RPOP q 3", "LMPOP 1 q LEFT COUNT 2", "LMOVE q d LEFT RIGHT"].map((pop) => [pop, ...LIST]),
+    ...["BZPOPMIN q 0", "ZPOPMAX q 2", "ZMPOP 1 q MIN"].map((pop) => [pop, ...ZSET]),
+    ["SPOP q", `SADD q ${job}`, "SMEMBERS q"],
+  ];
+  for (const [pop, fill, show] of cases) {
+    it(`loses nothing of ${pop.replace("\n", ", ")}`, async () => {
+      const setup = new Setup({ limits: { maxUnreadBytes: 100_000, maxInlineBytes: 1 << 20 } });
+      const [worker, other] = [await setup.connect(), await setup.connect()];
+      await ask(other, `SET big ${job}\n${fill}\n`);
+      const before = await ask(other, `${show}\n`);
+      worker.stuck = true;
+      await ask(worker, `${pop}\n`);
+      await ask(other, "GETDEL big\n");
+      await settle();
+      assertEquals([worker.closed, await ask(other, `${show}\n`) === before], [true, true]);
+      assertEquals(await ask(other, "EXISTS d\n"), ":0");
+      await setup.server.close();
+    });
+  }
+
+  it("keeps what it has received", async () => {
+    const setup = new Setup({ limits: { maxUnreadBytes: 100_000, maxInlineBytes: 1 << 20 } });
+    const [worker, other] = [await setup.connect(), await setup.connect()];
+    await ask(other, `SET big ${job}\nRPUSH q a ${job}\n`);
+    await ask(worker, "BLPOP q 0\n");
+    worker.stuck = true;
+    await ask(worker, "BLPOP q 0\n");
+    await ask(other, "GETDEL big\n");
+    assertEquals(await ask(other, "LLEN q\n"), ":1");
+    const restoring = setup.node.asked.filter((asked) => asked.type === "Run").slice(-1);
+    assertEquals(restoring.map(mayGrow), [false]); // A full disk must not reject it.
+    await setup.server.close();
+  });
+});
 
 describe("a blocked client", () => {
   withClients("is served in arrival order, before its later requests", async (_, first, second, writer) => {

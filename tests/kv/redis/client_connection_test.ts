@@ -89,6 +89,22 @@ Deno.test("a client that sends its whole pipeline before it reads is served whil
   await setup.server.close();
 });
 
+Deno.test("a client that cannot finish its pipeline without reading is disconnected", async () => {
+  const setup = new Setup({
+    limits: { maxUnansweredBytes: 20_000, maxUnwrittenBytes: 10_000, maxUnreadBytes: 1_000_000 },
+  });
+  const socket = await pingWithoutReading(setup, 1_000);
+  const closed = [];
+  for (const ms of [0, 29_000, 1_000]) {
+    setup.clock.time += ms;
+    setup.clock.fire();
+    await settle();
+    closed.push(socket.closed);
+  }
+  assertEquals(closed, [false, false, true]);
+  await setup.server.close();
+});
+
 Deno.test("a client that has sent all its requests and does not read stays paused", async () => {
   const setup = new Setup({ limits: { maxUnwrittenBytes: 10_000 } });
   const socket = await pingWithoutReading(setup, 200);

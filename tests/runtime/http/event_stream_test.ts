@@ -1,6 +1,7 @@
 /** Server-sent events: format, backpressure and keep-alives. */
 import { assert, assertEquals, assertLess } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { EventStreams, type ServerEvent } from "../../../effects/runtime/http/event_stream.ts";
 import { left, right } from "../../either.ts";
@@ -82,4 +83,16 @@ Deno.test("streams end when their server closes", async () => {
     left(streams.reply(REQUEST, "7", silence)).status === 429,
     "a server that closes takes no more",
   );
+});
+
+Deno.test("a stream ends when its token is replaced", async () => {
+  const { clock, node } = subject();
+  let token = "old";
+  const streams = new EventStreams(node, clock, 1, { token: () => O.some(token) });
+  const request = new Request(REQUEST, { headers: { authorization: "Bearer old" } });
+  const next = readerOf(right(streams.reply(request, "7", silence)));
+  assertEquals(await next(), "id: 7\n\n");
+  token = "new";
+  await clock.advance(5_000);
+  assertEquals([await next(), streams.size], [undefined, 0]);
 });

@@ -117,6 +117,7 @@ export const RESET: CommandSpec = connectionCommand("reset", 1, "Resets the conn
   flags: BEFORE_AUTH,
   interpret(_, { server, client }) {
     client.rights = rightsOf(server.passwords, () => false);
+    client.password = undefined;
     client.readOnly = server.readOnlyDefault;
     client.transaction = client.databaseRefusedAt = O.none;
     client.watched = [];
@@ -144,17 +145,19 @@ function hello(request: RespRequest, context: CommandContext): RespReply {
     protocol = version;
   }
   let name: Bytes | undefined;
+  let credentials: RespRequest | undefined;
   for (let i = 2; i < request.length; i++) {
     const left = request.length - 1 - i;
     if (isWord(request[i], "auth") && left >= 2) {
-      const reply = authenticate(O.some(request[i + 1]), request[i + 2], context);
-      if (reply !== OK) return reply;
+      credentials = request.slice(i + 1, i + 3);
       i += 2;
     } else if (isWord(request[i], "setname") && left >= 1) {
       name = request[++i];
       if (!isClientName(name)) return WRONG_NAME;
     } else return error(`ERR Syntax error in HELLO option '${asLatin1(request[i])}'`);
   }
+  const reply = credentials === undefined ? OK : authenticate(O.some(credentials[0]), credentials[1], context);
+  if (reply !== OK) return reply;
   if (client.rights === "none") return HELLO_NEEDS_AUTH;
   if (name !== undefined) client.name = asLatin1(name);
   client.protocol = protocol;
@@ -169,10 +172,15 @@ function hello(request: RespRequest, context: CommandContext): RespReply {
 
 /** As in Redis, any password is accepted for the default user if none is configured. */
 function authenticate(username: O.Option<Bytes>, given: Bytes, { server, client }: CommandContext): RespReply {
-  const rights = rightsOf(server.passwords, (password) => isPassword(given, password));
+  let matched: string | undefined;
+  const rights = rightsOf(server.passwords, (password) => {
+    if (isPassword(given, password)) matched = password;
+    return matched === password;
+  });
   const isUser = O.isNone(username) || asLatin1(username.value) === "default";
   if (isUser && rights !== "none") {
     client.rights = rights;
+    client.password = matched;
     return OK;
   }
   server.counters.authenticationFailures++;

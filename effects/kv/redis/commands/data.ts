@@ -4,7 +4,7 @@ import { NOT_BUSY } from "../../commands/scripts.ts";
 import type { DataCommand } from "../../engine/context.ts";
 import { replyOfError } from "../../engine/errors.ts";
 import { error, integer, type RespReply } from "../../engine/reply.ts";
-import { alone, answer } from "../action.ts";
+import { alone, answer, type PutBack } from "../action.ts";
 import type { CommandSpec, ServerContext } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { container } from "./container.ts";
@@ -19,13 +19,18 @@ export function dataCommand(command: DataCommand): CommandSpec {
   }
   const { flags, group, isWrite, name, translate } = command;
   const isBlocking = flags.includes("blocking");
+  const isPop = /^([lrs]pop|[lz]mpop|zpopm(in|ax)|lmove|rpoplpush)$/.test(name);
   return {
     ...command,
     subcommands: undefined,
     data: command,
     interpret(request, { client, server }) {
       const { backend } = server;
-      if (isBlocking) return alone(() => server.blocked.serve(client, command, request));
+      const { pops } = server.blocked;
+      if (isBlocking) {
+        const waiting = alone(() => server.blocked.serve(client, command, request));
+        return isWrite ? { ...waiting, putBack: (reply) => void pops.putBack(command, request, reply) } : waiting;
+      }
       if (group === "scripting" && name === "kill") return alone(() => killScript(server));
       // Only a `Run` entry carries the limit of APPEND.
       if (translate !== undefined && !(name === "append" && backend.hasEngine)) {
@@ -38,7 +43,12 @@ export function dataCommand(command: DataCommand): CommandSpec {
           return answer(replyOfError(cause));
         }
       }
-      const call = backend.callOf([request]);
+      const call = backend.callOf([request], client);
+      if (isPop) {
+        // A client may pop to discard an element, and close its connection without reading the reply.
+        const putBack: PutBack = (reply, wasDropped) => void (wasDropped && pops.putBack(command, request, reply));
+        return { ...backend.callAction(call), putBack };
+      }
       if (!isWrite && (group === "list" || group === "sorted-set") && server.blocked.isServing) {
         return alone(() => server.blocked.served().then(async () => (await backend.read([call], client.readOnly))[0]));
       }

@@ -94,11 +94,12 @@ function exec(
   const commands = found.flatMap(({ spec }) => spec.data ?? []);
   const [tokens, expected] = [watched.filter((one) => "token" in one), watched.filter((one) => !("token" in one))];
   const call: Call = {
-    ...backend.callOf(requests.filter((_, i) => found[i].spec.data !== undefined)),
+    ...backend.callOf(requests.filter((_, i) => found[i].spec.data !== undefined), client),
     multi: true,
     ...tokens.length > 0 ? { watched: tokens } : {},
   };
-  const usesLog = expected.length > 0 || commands.some(({ isWrite, group }) => isWrite || group === "scripting");
+  const storesScripts = !(call.isGuest && backend.hasEngine) && commands.some(({ group }) => group === "scripting");
+  const usesLog = expected.length > 0 || storesScripts || commands.some(({ isWrite }) => isWrite);
   if (watched.length === 0 && found.every(({ spec }) => spec.data !== undefined && spec.group !== "pubsub")) {
     return usesLog ? backend.callAction(call) : { type: "Read", call, stale: false };
   }
@@ -135,7 +136,7 @@ async function watch(request: RespRequest, { client, server }: CommandContext): 
   if (refusal !== undefined) fail(refusal);
   const watched = [...client.watched];
   if (backend.hasEngine) {
-    const reply = await backend.run(backend.callOf([request]));
+    const reply = await backend.run(backend.callOf([request], client));
     if (reply.type !== "List") fail(reply.type === "Error" ? reply : INTERNAL_READ_ERROR);
     watched.push(
       ...reply.items.map((item, i) => ({ key: keys[i], token: item.type === "Integer" ? Number(item.value) : 0 })),

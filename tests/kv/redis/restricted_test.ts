@@ -1,0 +1,106 @@
+// What clients may do on a full disk, with the read-only token, and with a replaced token.
+import { assertEquals, assertMatch } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
+import { mayGrow } from "../../../effects/kv/machine/growth.ts";
+import { right } from "../../either.ts";
+import { rejection } from "./fake_node.ts";
+import { ask, settle, Setup, take } from "./setup.ts";
+
+/** Makes the node reject growing commands, and apply the others as a replica decodes them. */
+function fillDisk({ clock, node }: Setup, diskFreeBytes: number, clusterVersion = 5): void {
+  const members = node.status().members.map((member) => ({ ...member, diskFreeBytes }));
+  node.about = { clusterVersion, diskFull: [2], members, disk: { freeBytes: 0, totalBytes: 0, reserveBytes: 4e6 } };
+  const propose = node.propose.bind(node);
+  node.propose = async (command) =>
+    mayGrow(command)
+      ? E.left(rejection("DiskFull"))
+      : await propose(right(kvCommandCodec.decode(kvCommandCodec.encode(command))));
+  clock.time += 100;
+}
+
+const script = (source: string): string => `EVAL "${source}" 0\n`;
+
+Deno.test("on a full disk, a script may add data only after its first write", async () => {
+  const setup = new Setup();
+  const client = await setup.connect();
+  await ask(client, `RPUSH q a b\n${script("return 1")}`);
+  fillDisk(setup, 3e6);
+  const add = "return redis.call('rpush', 'done', 'a')";
+  assertEquals(await ask(client, script("return redis.call('llen', 'q')")), ":2");
+  assertMatch(await ask(client, script(`redis.call('llen', 'q') ${add}`)), /^-DISKFULL/);
+  assertEquals(await ask(client, script(`redis.call('lpop', 'q') ${add}`)), ":1");
+  assertMatch(await ask(client, script("#!lua\\nreturn 1")), /^-DISKFULL/);
+  assertEquals(await ask(client, script("#!lua flags=no-writes\\nreturn 1")), ":1");
+  assertEquals(await ask(client, script(`#!lua flags=allow-oom\\n${add}`)), ":2");
+  assertMatch(await ask(client, `MULTI\n${script("return 1")}SET k v\nEXEC\n`), /-DISKFULL/);
+  await setup.server.close();
+});
+
+Deno.test("scripts are rejected in the last quarter of the reserve, and while a member cannot restrict them", async () => {
+  for (const [freeBytes, version] of [[0.9e6, 5], [3e6, 4]]) {
+    const setup = new Setup();
+    const client = await setup.connect();
+    fillDisk(setup, freeBytes, version);
+    assertMatch(await ask(client, script("return 1")), /^-DISKFULL/);
+    await setup.server.close();
+  }
+});
+
+async function withTokens(readPassword = (): O.Option<string> => O.some("r")) {
+  const setup = new Setup({ password: () => O.some("w"), readPassword, limits: { maxCursors: 1 } });
+  setup.node.about = { clusterVersion: 5 };
+  const [writer, reader] = [await setup.connect(), await setup.connect()];
+  await ask(writer, "AUTH w\nRPUSH l a\n");
+  await ask(reader, "AUTH r\n");
+  return { setup, writer, reader };
+}
+
+Deno.test("the read-only token's scripts work, but reach neither the log nor other clients", async () => {
+  const { reader, setup, writer } = await withTokens();
+  const sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+  setup.node.asked.length = 0;
+  assertEquals(await ask(reader, 'EVAL_RO "return 1" 0\n'), ":1");
+  assertMatch(await ask(reader, `MULTI\nEVALSHA_RO ${sha} 0\nEXEC\n`), /\*1 :1$/);
+  assertEquals(setup.node.asked.map(({ type }) => type), ["Read", "Read"]);
+  assertEquals(await ask(writer, `SCRIPT EXISTS ${sha}\n`), "*1 :0");
+  await setup.server.close();
+});
+
+Deno.test("the read-only token's cursors evict no others", async () => {
+  const { reader, setup, writer } = await withTokens();
+  await ask(writer, `MSET ${Array.from({ length: 30 }, (_, i) => `k${i} v`).join(" ")}\n`);
+  const cursor = (await ask(writer, "SCAN 0 COUNT 1\n")).split(" ")[2];
+  for (let count = 2; count < 25; count++) await ask(reader, `SCAN 0 COUNT ${count}\n`);
+  assertMatch(await ask(writer, `SCAN ${cursor}\n`), /^\*2/);
+  await setup.server.close();
+});
+
+Deno.test("the read-only token's watched keys are kept apart, and still abort its transaction", async () => {
+  const { reader, setup, writer } = await withTokens();
+  assertMatch(await ask(reader, "WATCH k\nMULTI\nGET k\nEXEC\n"), /\*1 \$-1$/);
+  assertEquals(setup.node.asked.filter((asked) => asked.type === "Run").at(-1)?.calls[0].isGuest, true);
+  await ask(reader, "WATCH l\n");
+  await ask(writer, "RPUSH l b\n");
+  assertMatch(await ask(reader, "MULTI\nLLEN l\nEXEC\n"), /\*-1$/);
+  await setup.server.close();
+});
+
+Deno.test("a subscription ends when its token is replaced", async () => {
+  let token = "r";
+  const { reader, setup, writer } = await withTokens(() => O.some(token));
+  await ask(reader, "SUBSCRIBE c\n");
+  await ask(writer, "PUBLISH c before\n");
+  token = "next";
+  await ask(writer, "PUBLISH c after\n");
+  await settle();
+  assertEquals([take(reader), reader.closed], ["*3 $7 message $1 c $6 before", true]);
+  await setup.server.close();
+});
+
+Deno.test("HELLO with a syntax error does not authenticate", async () => {
+  const { setup } = await withTokens();
+  assertMatch(await ask(await setup.connect(), "HELLO 3 AUTH default w BAD\nGET k\n"), /Syntax error.* -NOAUTH/);
+  await setup.server.close();
+});
