@@ -10,7 +10,7 @@ import { type Handled, noEffects, persistThen } from "./handled.ts";
 import { isPromised } from "./lease.ts";
 import type { PeerMessage } from "./message.ts";
 import type { Candidate, Follower, Node, PreCandidate } from "./node.ts";
-import { becomeCandidate, becomeFollower, becomePreCandidate } from "./roles.ts";
+import { becomeCandidate, becomeFollower, becomePreCandidate, upgrade } from "./roles.ts";
 import { send } from "./send.ts";
 import { durableEnd, type WhyUnsupported, whyUnsupported } from "./vote.ts";
 
@@ -53,7 +53,7 @@ export function defaultCampaign(node: Node): CampaignKind {
  */
 export function campaign(node: Node, kind: CampaignKind): Either<WhyNot, PreCandidate | Candidate> {
   return pipe(
-    checkEligible(node, kind),
+    checkEligible(upgrade(node), kind),
     E.map((eligible) => kind === "preVote" ? becomePreCandidate(eligible) : becomeCandidate(eligible)),
   );
 }

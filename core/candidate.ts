@@ -3,6 +3,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
 import { defaultCampaign, requestVotes, stepCampaign } from "./campaign.ts";
+import { stepCommitNotice } from "./commit_notice.ts";
 import { idOrNone } from "./entry.ts";
 import { type Handled, noEffects, refuse, type RoleMessage } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
@@ -30,6 +31,8 @@ export function stepCandidate(candidate: PreCandidate | Candidate, message: Role
       return stepHeartbeat(concede(candidate, message), message);
     case "InstallSnapshot":
       return stepInstallSnapshot(concede(candidate, message), message);
+    case "CommitNotice":
+      return stepCommitNotice(candidate, message);
     case "Tick":
       return tickElection(candidate, message);
     case "Campaign":

@@ -8,19 +8,8 @@ import { type Handled, noEffects, refuse } from "./handled.ts";
 import { ageLease, agePromise } from "./lease.ts";
 import type { EntriesRecovered, Fact, PeerStatus, TermAnnounced, TimeElapsed } from "./message.ts";
 import type { ElectionState, Node } from "./node.ts";
+import { ageProbation } from "./succession.ts";
 import { durableEnd, isAsUpToDate } from "./vote.ts";
-
-/** The state before any report. With it, none of the rules that depend on facts has any effect. */
-export const NO_FACTS: ElectionState = {
-  status: { corrupt: false, stalled: false, priority: 0, needsLease: false },
-  peers: [],
-  lost: O.none,
-  clusterExists: false,
-  announced: O.none,
-  promisedMs: 0,
-  isPromiseRenewed: false,
-  timeoutNow: O.none,
-};
 
 /** Records a fact. A candidate that the fact rules out gives up its campaign. */
 export function stepFact(node: Node, fact: Fact): Handled {
@@ -44,7 +33,8 @@ function learn(node: Node, fact: Exclude<Fact, EntriesRecovered>): Node {
       return node.term === 0 ? node : remember(node, { promisedMs: Math.max(node.election.promisedMs, fact.ms) });
     case "OwnStatus": {
       const { corrupt, stalled, priority, needsLease } = fact;
-      return remember(node, { status: { corrupt, stalled, priority, needsLease } });
+      const election = { ...node.election, status: { corrupt, stalled, priority, needsLease } };
+      return { ...node, election: ageProbation(election, node.options, 0) };
     }
     case "PeerStatus":
       return remember(node, { peers: withPeer(node, fact) });
@@ -68,7 +58,7 @@ function passTime(node: Node, { ms, suspendedMs }: TimeElapsed): Node {
     node.election.announced,
     O.chain(({ term, remainingMs }) => remainingMs > ms ? O.some({ term, remainingMs: remainingMs - ms }) : O.none),
   );
-  const election = { ...agePromise(node.election, node.options, ms), announced };
+  const election = { ...agePromise(ageProbation(node.election, node.options, ms), node.options, ms), announced };
   if (node.role !== "leader") return { ...node, election };
   return { ...node, election, own: { ...node.own, lease: ageLease(node, ms + suspendedMs) } };
 }

@@ -2,6 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
 import { defaultCampaign, stepCampaign } from "./campaign.ts";
+import { stepCommitNotice } from "./commit_notice.ts";
 import { type Handled, noEffects, type RoleMessage } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
 import { stepInstallSnapshot } from "./install_snapshot.ts";
@@ -24,6 +25,8 @@ export function stepFollower(follower: Follower, message: RoleMessage): Handled 
       return tickElection(follower, message);
     case "Campaign":
       return stepCampaign(follower, defaultCampaign(follower));
+    case "CommitNotice":
+      return stepCommitNotice(follower, message);
     case "TimeoutNow":
       return stepTimeoutNow(follower, message);
     case "Propose":

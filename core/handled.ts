@@ -17,6 +17,7 @@ type SharedType =
   | "Compact"
   | "LeaseRead"
   | "WitnessedRead"
+  | "Resign"
   | "MessageIgnored"
   | Fact["type"];
 

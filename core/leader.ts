@@ -50,6 +50,7 @@ export function stepLeader(leader: Leader, message: RoleMessage): Handled {
     case "ReadIndexResponse":
     case "RequestVoteResponse": // the election is decided
     case "RequestPreVoteResponse":
+    case "CommitNotice":
       return noEffects(leader);
   }
 }

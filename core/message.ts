@@ -96,6 +96,15 @@ export interface InstallSnapshot extends Header, Tagged<"InstallSnapshot"> {
 /** Leader → transfer target: campaign at once (thesis §3.10). */
 export interface TimeoutNow extends Header, Tagged<"TimeoutNow"> {}
 
+/**
+ * Voter ↔ candidate, with the option `exchangeCommit`: the end of the sender's committed log. It lets the receiver
+ * apply a membership change although there is no leader.
+ */
+export interface CommitNotice extends Header, Tagged<"CommitNotice"> {
+  /** The position of the sender's last committed entry. */
+  readonly committed: EntryId;
+}
+
 /** Follower → leader: a proposal made at the follower. */
 export interface ForwardedPropose extends Header, Tagged<"ForwardedPropose"> {
   /** The proposals, appended consecutively. */
@@ -134,6 +143,7 @@ export type PeerMessage =
   | HeartbeatResponse
   | InstallSnapshot
   | TimeoutNow
+  | CommitNotice
   | ForwardedPropose
   | ForwardedReadIndex
   | ReadIndexResponse
@@ -179,6 +189,15 @@ export interface TransferLeader extends Tagged<"TransferLeader"> {
   readonly ticket: Ticket;
   /** The voter that should become leader. */
   readonly transferee: NodeId;
+}
+
+/**
+ * Reports that the host wants another node to lead, for example because it is about to stop. A leader transfers
+ * leadership to the best other voter. Without one, or in any other role, the request is rejected.
+ */
+export interface Resign extends Tagged<"Resign"> {
+  /** Echoed in `Rejected`. Success is reported by `RoleChanged`. */
+  readonly ticket: Ticket;
 }
 
 /** Makes a follower forget its leader, so that it can vote without waiting for an election timeout. */
@@ -374,6 +393,7 @@ export type HostMessage =
   | Propose
   | ReadIndex
   | TransferLeader
+  | Resign
   | ForgetLeader
   | Unreachable
   | SnapshotStatus

@@ -62,6 +62,8 @@ export interface ElectionState {
   readonly isPromiseRenewed: boolean;
   /** The sender and term of a `TimeoutNow` that waits for committed entries to be applied. */
   readonly timeoutNow: Option<{ readonly from: NodeId; readonly term: number }>;
+  /** What was left of the probation after a stall at the last `TimeElapsed`, in milliseconds. Absent if none is. */
+  readonly probationMs?: number;
 }
 
 /** A node that responds to leaders and candidates (§5.2). */

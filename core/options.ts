@@ -72,6 +72,16 @@ export interface Options {
    * priority. The host must report `OwnStatus` and `PeerStatus`. Default: false.
    */
   readonly autoTransfer?: boolean;
+  /**
+   * Whether a node that refuses a candidate during a membership change exchanges commit positions with it. Without
+   * this, losing the leader during a change can leave no node that is able to win an election. Default: false.
+   */
+  readonly exchangeCommit?: boolean;
+  /**
+   * Whether a node's priority counts as 0 during a stall and for a minute afterwards, because a failing disk looks
+   * healthy while it is idle. The host must report `OwnStatus` and `TimeElapsed`. Default: false.
+   */
+  readonly stallProbation?: boolean;
 }
 
 /** An invalid option. */
@@ -108,6 +118,8 @@ export const DEFAULT_OPTIONS: Required<Options> = {
   retrySplitVote: false,
   retryTimeoutNow: false,
   autoTransfer: false,
+  exchangeCommit: false,
+  stallProbation: false,
 };
 
 /**
@@ -128,6 +140,8 @@ export const NODE_OPTIONS: Required<Options> = {
   retrySplitVote: true,
   retryTimeoutNow: true,
   autoTransfer: true,
+  exchangeCommit: true,
+  stallProbation: true,
 };
 
 /**

@@ -160,6 +160,7 @@ export type RefusedReason =
   | { readonly type: "NothingToSend"; readonly to: NodeId }
   | { readonly type: "PayloadNotBytes" }
   | { readonly type: "NotADuration" }
+  | { readonly type: "UnknownMessage" }
   | { readonly type: "InvalidSnapshot"; readonly error: ConfChangeError };
 
 /** No correct sender produces this input. The node is unchanged. Count the refusal and close the connection. */

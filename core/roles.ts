@@ -2,7 +2,18 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "./entry.ts";
-import type { Candidate, Follower, Leader, Lease, Node, PreCandidate, Reads, Succession, Votes } from "./node.ts";
+import type {
+  Candidate,
+  ElectionState,
+  Follower,
+  Leader,
+  Lease,
+  Node,
+  PreCandidate,
+  Reads,
+  Succession,
+  Votes,
+} from "./node.ts";
 import { ownProgress, unknownProgress } from "./progress.ts";
 
 /** An empty read queue. */
@@ -13,6 +24,25 @@ export const NO_LEASE: Lease = { isRevoked: false, rounds: [], grants: [] };
 
 /** A new leader's knowledge of its successors. */
 export const NO_SUCCESSION: Succession = { commits: [], voters: [], attempt: O.none };
+
+/** The election state before any report from the host. With it, none of the rules that depend on facts has any effect. */
+export const NO_FACTS: ElectionState = {
+  status: { corrupt: false, stalled: false, priority: 0, needsLease: false },
+  peers: [],
+  lost: O.none,
+  clusterExists: false,
+  announced: O.none,
+  promisedMs: 0,
+  isPromiseRenewed: false,
+  timeoutNow: O.none,
+};
+
+/** Completes a node that was written for a release before 0.3.0, which had no state for the optional election rules. */
+export function upgrade(node: Node): Node {
+  if (node.election === undefined) return upgrade({ ...node, election: NO_FACTS });
+  if (node.role !== "leader" || node.own.lease !== undefined) return node;
+  return { ...node, own: { ...node.own, lease: NO_LEASE, succession: NO_SUCCESSION } };
+}
 
 /** Follows `lead` in `term` and resets the election timer. A new term clears the vote (§5.1). */
 export function becomeFollower(node: Node, term: number, lead: Option<NodeId>): Follower {

@@ -6,7 +6,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { type ConfChangeError, restoreConfiguration } from "./conf_change.ts";
 import { type ConfigurationIds, NO_MEMBERS } from "./configuration.ts";
 import { isWhole, type NodeId } from "./entry.ts";
-import { NO_FACTS } from "./facts.ts";
+import { NO_FACTS } from "./roles.ts";
 import { makesPromises } from "./lease.ts";
 import { Log } from "./log.ts";
 import type { Follower, Node } from "./node.ts";

@@ -13,6 +13,8 @@ import type { Node } from "./node.ts";
 import type { Outbox } from "./outbox.ts";
 import { stepLeaseRead, stepWitnessedRead } from "./read_index.ts";
 import { stepApplyConfChange } from "./reconfigure.ts";
+import { upgrade } from "./roles.ts";
+import { stepResign } from "./succession.ts";
 import { adoptTerm, stepStaleTerm } from "./term.ts";
 import { stepRequestPreVote, stepRequestVote } from "./vote.ts";
 
@@ -20,7 +22,8 @@ import { stepRequestPreVote, stepRequestVote } from "./vote.ts";
 export type Step = readonly [node: Node, outbox: Outbox];
 
 /**
- * Advances `before` by one `message`: deterministic, without I/O, and without ever throwing.
+ * Advances `before` by one `message`: deterministic, without I/O, and without ever throwing. It changes nothing that
+ * its arguments refer to, so they may be frozen. A message of an unknown type is `Refused`.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -38,18 +41,43 @@ export type Step = readonly [node: Node, outbox: Outbox];
  * @category Reducer
  */
 export function step(before: Node, message: Message): Step {
-  return deriveEffects(before, message, dispatch(before, message));
+  const node = upgrade(before);
+  return deriveEffects(node, message, dispatch(node, message));
 }
 
 // Checks a peer message's term (§5.1), handles the messages that every role treats alike, then dispatches by role
 // (Figure 4).
 function dispatch(node: Node, message: Message): Handled {
-  if ("from" in message && message.term !== node.term && message.term !== 0) return stepOtherTerm(node, message);
-  switch (message.type) {
+  switch (message?.type) {
+    case "Append":
+    case "AppendResponse":
+    case "Heartbeat":
+    case "HeartbeatResponse":
     case "RequestVote":
-      return stepRequestVote(node, message);
+    case "RequestVoteResponse":
     case "RequestPreVote":
-      return stepRequestPreVote(node, message);
+    case "RequestPreVoteResponse":
+    case "InstallSnapshot":
+    case "TimeoutNow":
+    case "CommitNotice":
+    case "ForwardedPropose":
+    case "ForwardedReadIndex":
+    case "ReadIndexResponse":
+    case "ForwardedTransferLeader":
+      return message.term === node.term || message.term === 0
+        ? stepSameTerm(node, message)
+        : stepOtherTerm(node, message);
+    case "Tick":
+    case "Propose":
+    case "ReadIndex":
+    case "Campaign":
+    case "Beat":
+    case "CheckQuorum":
+    case "TransferLeader":
+    case "ForgetLeader":
+    case "Unreachable":
+    case "SnapshotStatus":
+      return stepRole(node, message);
     case "Persisted":
       return stepPersisted(node, message);
     case "Applied":
@@ -66,6 +94,8 @@ function dispatch(node: Node, message: Message): Handled {
       return stepLeaseRead(node, message);
     case "WitnessedRead":
       return stepWitnessedRead(node, message);
+    case "Resign":
+      return stepResign(node, message);
     case "MessageIgnored":
       return noEffects(node);
     case "TimeElapsed":
@@ -78,7 +108,8 @@ function dispatch(node: Node, message: Message): Handled {
     case "TermAnnounced":
       return stepFact(node, message);
     default:
-      return stepRole(node, message);
+      message satisfies never; // only untyped callers get here
+      return refuse(node, { type: "UnknownMessage" });
   }
 }
 
@@ -92,6 +123,12 @@ function stepRole(node: Node, message: RoleMessage): Handled {
     case "candidate":
       return stepCandidate(node, message);
   }
+}
+
+function stepSameTerm(node: Node, message: PeerMessage): Handled {
+  if (message.type === "RequestVote") return stepRequestVote(node, message);
+  if (message.type === "RequestPreVote") return stepRequestPreVote(node, message);
+  return stepRole(node, message);
 }
 
 function stepOtherTerm(node: Node, message: PeerMessage): Handled {

@@ -1,17 +1,24 @@
-// When a leader gives up leadership on its own, and to whom: the options `autoTransfer` and `nominateSuccessor`.
+// When a leader gives up leadership, and to whom: `Resign`, and the options `autoTransfer`, `nominateSuccessor` and
+// `stallProbation`.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isFit } from "./campaign.ts";
 import { isVoter, positionOf } from "./configuration.ts";
 import type { NodeId } from "./entry.ts";
-import { type Handled, noEffects } from "./handled.ts";
+import { type Handled, noEffects, withEffect } from "./handled.ts";
 import { isLeaseRevoked } from "./lease.ts";
-import type { Leader, Succession, Successor, WhyTransfer } from "./node.ts";
-import { startTransfer } from "./transfer.ts";
+import type { Resign } from "./message.ts";
+import type { ElectionState, Leader, Node, Succession, Successor, WhyTransfer } from "./node.ts";
+import type { Options } from "./options.ts";
+import type { Rejected } from "./outbox.ts";
+import { startTransfer, stepTransferLeader } from "./transfer.ts";
 
 /** How many election timeouts a preferred voter must stay healthy, so that an unstable one does not cause churn. */
 const STABLE_TIMEOUTS = 5;
+
+/** How long after a stall a node's priority does not count. */
+const PROBATION_MS = 60_000;
 
 /** The longest pause between two attempts, in election timeouts. */
 const MAX_BACKOFF: Readonly<Record<WhyTransfer, number>> = { LeaderImpaired: 4, LeaseRevoked: 4, HigherPriority: 256 };
@@ -34,9 +41,30 @@ export function tickSuccession(before: Leader): Handled {
   );
 }
 
-/** The best target for a transfer, even if no voter is healthy. None if the leader is the only voter. */
-export function bestSuccessor(leader: Leader): Option<NodeId> {
-  return O.fromNullable(ranking(leader).at(0)?.id);
+/** Transfers leadership to the best other voter, even if none is healthy. */
+export function stepResign(node: Node, { ticket }: Resign): Handled {
+  const rejected: Rejected = { type: "Rejected", ticket: O.some(ticket), reason: "TransfereeUnknown" };
+  if (node.role !== "leader") return withEffect(node, rejected);
+  return pipe(
+    O.fromNullable(ranking(node).at(0)),
+    O.match(
+      () => withEffect(node, rejected),
+      ({ id }: Ranked) => stepTransferLeader(node, { type: "TransferLeader", ticket, transferee: id }),
+    ),
+  );
+}
+
+/** The priority that counts for the node, and that its host announces to peers: `priority`, or 0 on probation. */
+export function claimedPriority({ election }: Node, priority: number = election.status.priority): number {
+  return election.probationMs === undefined ? priority : 0;
+}
+
+/** Restarts the probation of a stalled node. For any other node, subtracts `ms` from it. */
+export function ageProbation(election: ElectionState, { stallProbation }: Options, ms: number): ElectionState {
+  if (stallProbation === true && election.status.stalled) return { ...election, probationMs: PROBATION_MS };
+  if (election.probationMs === undefined) return election;
+  const { probationMs, ...others } = election;
+  return probationMs > ms ? { ...others, probationMs: probationMs - ms } : others;
 }
 
 /**
@@ -58,7 +86,7 @@ function reasonToLeave(leader: Leader): WhyTransfer {
 /** The voter to transfer to. Without a healthy one, even an impaired leader is better than none. */
 function target(leader: Leader, reason: WhyTransfer): Option<Ranked> {
   const isPreferred = ({ healthyTicks, priority }: Ranked): boolean =>
-    priority > leader.election.status.priority && healthyTicks > STABLE_TIMEOUTS * leader.options.electionTick;
+    priority > claimedPriority(leader) && healthyTicks > STABLE_TIMEOUTS * leader.options.electionTick;
   return O.fromNullable(
     ranking(leader).find((voter) => voter.isHealthy && (reason !== "HigherPriority" || isPreferred(voter))),
   );

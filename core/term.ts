@@ -3,6 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { idOrNone } from "./entry.ts";
 import type { PeerMessage } from "./message.ts";
 import { accepted } from "./append.ts";
+import { stepCommitNotice } from "./commit_notice.ts";
 import type { Follower, Node } from "./node.ts";
 import { ackWhenDurable, type Handled, noEffects } from "./handled.ts";
 import { becomeFollower } from "./roles.ts";
@@ -13,6 +14,8 @@ export function stepStaleTerm(node: Node, message: PeerMessage): Handled {
     const { id, term } = node;
     return ackWhenDurable(node, { type: "RequestPreVoteResponse", from: id, to: message.from, term, granted: false });
   }
+  // A committed entry stays committed in every later term.
+  if (message.type === "CommitNotice" && node.role !== "leader") return stepCommitNotice(node, message);
   if (message.type === "Append" || message.type === "Heartbeat") {
     // With either option, peers may ignore this node's campaigns. Without this response, the leader would never learn
     // of the higher term, and this node could never rejoin.

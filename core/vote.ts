@@ -7,6 +7,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { noticeForRefused } from "./commit_notice.ts";
 import type { Configuration } from "./configuration.ts";
 import { type EntryId, idOrNone, type NodeId, sameId } from "./entry.ts";
 import { ackWhenDurable, type Handled, noEffects, refuse } from "./handled.ts";
@@ -14,6 +15,7 @@ import { isPromised } from "./lease.ts";
 import type { RequestPreVote, RequestVote } from "./message.ts";
 import type { Node, Votes } from "./node.ts";
 import { type VoteResult, voteResult } from "./quorum.ts";
+import { upgrade } from "./roles.ts";
 import { adoptTerm } from "./term.ts";
 
 /** Why a vote is refused. */
@@ -45,7 +47,7 @@ export function stepRequestVote(node: Node, request: RequestVote): Handled {
     pipe(
       grantVote(voter, request),
       E.match(
-        () => respond(voter, request, false),
+        (why) => refuseVote(voter, request, why),
         (voted) => respond(voted, request, true),
       ),
     ));
@@ -53,7 +55,11 @@ export function stepRequestVote(node: Node, request: RequestVote): Handled {
 
 /** Ignores the request, or reports whether the node would grant its vote, without changing any state (thesis §9.6). */
 export function stepRequestPreVote(node: Node, request: RequestPreVote): Handled {
-  return unlessIgnored(node, request, (voter) => respond(voter, request, E.isRight(checkVote(voter, request))));
+  return unlessIgnored(node, request, (voter) =>
+    pipe(
+      checkVote(voter, request),
+      E.match((why) => refuseVote(voter, request, why), () => respond(voter, request, true)),
+    ));
 }
 
 /**
@@ -64,7 +70,7 @@ export function stepRequestPreVote(node: Node, request: RequestPreVote): Handled
 export function whyNoVote(node: Node, request: RequestVote | RequestPreVote): Option<WhyNoVote> {
   if (request.term !== 0 && request.term < node.term) return O.some({ type: "StaleTerm", term: node.term });
   return pipe(
-    consider(node, request),
+    consider(upgrade(node), request),
     E.chainW((voter: Node) => checkVote(voter, request)),
     E.match((why: WhyNoVote): Option<WhyNoVote> => O.some(why), () => O.none),
   );
@@ -172,6 +178,12 @@ const leaderKnown = O.map((lead: NodeId): WhyRefused => ({ type: "LeaderKnown", 
 
 function checkLog(node: Node, request: Request): Either<WhyRefused, null> {
   return node.log.isUpToDate(request.last) ? E.right(null) : E.left({ type: "LogBehind" });
+}
+
+function refuseVote(node: Node, request: Request, why: WhyRefused): Handled {
+  const [after, effects] = respond(node, request, false);
+  const notice = why.type === "LogBehind" ? noticeForRefused(node, request.from) : O.none;
+  return [after, O.isSome(notice) ? [...effects, notice.value] : effects];
 }
 
 // A grant carries the requested term: a pre-candidate would ignore a response with the voter's older term.

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertStrictEquals, assertThrows } from "@std/ass
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import {
+  campaign,
   type EntryId,
   leaseMs,
   type Message,
@@ -164,6 +165,19 @@ describe("A node that lost entries", () => {
     assertEquals(after(repaired(), ...ticks(30)).role, "follower");
   });
 
+  it("keeps the highest end of the log if it loses entries again", () => {
+    const again = after(repaired(), { type: "EntriesLost", last: { index: 1, term: 1 } });
+    assertEquals(answer(again), "LacksLostEntries");
+  });
+
+  it("ignores recovered entries that follow an entry of another term", () => {
+    const [node, entries] = [repaired(), [{ ...proposal(NO_BYTES), ...lost }]];
+    assertEquals(step(node, { type: "EntriesRecovered", previous: { index: 1, term: 0 }, entries, commit: 0 }), [
+      node,
+      [],
+    ]);
+  });
+
   it("is fit again once the recovered entries are durable", () => {
     const entries = [{ ...proposal(NO_BYTES), ...lost }];
     const [recovered, [write]] = step(repaired(), {
@@ -253,6 +267,21 @@ describe("A leader transfers leadership", () => {
     assertEquals([1, 2, 3].reduce(stalled, led()).tick(50).leader(), 1);
   });
 
+  it("to a node that has stalled only a minute later, and away from it until then", () => {
+    const recovered = (id: number) =>
+      led().step(2, status({ priority: 1 })).step(id, status({ priority: 2, stalled: true }))
+        .step(id, status({ priority: 2 })).tick(100);
+    assertEquals([recovered(1).leader(), recovered(3).leader()], [2, 2]);
+    assertEquals([recovered(1).tick(560).leader(), recovered(3).tick(560).leader()], [1, 3]);
+  });
+
+  it("to the best other voter when it resigns", () => {
+    const resign: Message = { type: "Resign", ticket: 7 };
+    assertEquals(led().step(3, status({ priority: 1 })).tick().step(1, resign).settle().leader(), 3);
+    const rejected = [{ type: "Rejected", ticket: O.some(7), reason: "TransfereeUnknown" }];
+    assertEquals<unknown>([step(led().node(2), resign)[1], step(led({}, 1).node(1), resign)[1]], [rejected, rejected]);
+  });
+
   it("to another voter after a failed attempt and a pause", () => {
     const failed = led().disconnect(1, 2, { oneWay: true }).step(1, status({ corrupt: true })).tick().heal();
     assertEquals([failed.tick(18).leader(), failed.tick(22).leader()], [1, 3]);
@@ -266,7 +295,71 @@ describe("With wholeTicks", () => {
   });
 });
 
+describe("A CommitNotice", () => {
+  // Node 2 has entries 1 and 2, and knows that entry 1 is committed.
+  const behind = (): Node => {
+    const entries = [{ ...proposal(NO_BYTES), index: 2, term: 1 }];
+    return after(free(), { type: "Append", from: 1, to: 2, term: 1, prev: { index: 1, term: 1 }, entries, commit: 1 });
+  };
+  const notice = (index: number, term: number): Message => {
+    return { type: "CommitNotice", from: 3, to: 2, term: 1, committed: { index, term } };
+  };
+
+  it("commits only an entry that is in the log", () => {
+    assertEquals([notice(2, 1), notice(2, 2), notice(3, 1)].map((it) => after(behind(), it).commit), [2, 1, 1]);
+  });
+
+  it("is answered only by a node that has committed more", () => {
+    const reply = { type: "CommitNotice", from: 2, to: 3, term: 1, committed: { index: 1, term: 1 } } as const;
+    assertEquals([step(behind(), notice(0, 0))[1], step(behind(), notice(1, 1))[1]], [[{
+      type: "Send",
+      message: reply,
+    }], []]);
+  });
+
+  it("ends a campaign, even if it is from an older term", () => {
+    const candidate = after(behind(), { type: "TimeoutNow", from: 1, to: 2, term: 1 });
+    assertEquals([candidate.role, after(candidate, notice(2, 1)).role], ["candidate", "follower"]);
+  });
+
+  it("is not sent by a voter without a membership change", () => {
+    assertEquals(step(behind(), request(undefined, true))[1].map(({ type }) => type), ["Persist", "RoleChanged"]);
+  });
+});
+
+describe("A node with only the fields of 0.2.0", () => {
+  it("is stepped like a current one, in every role", () => {
+    const cluster = createCluster(3).elect(1);
+    for (const node of [cluster.node(1), cluster.node(2), after(cluster.node(2), { type: "Campaign" })]) {
+      const old: Node = { ...node, own: node.role === "leader" ? { ...node.own } : node.own } as Node;
+      Reflect.deleteProperty(old, "election");
+      if (old.role === "leader") ["lease", "succession"].forEach((name) => Reflect.deleteProperty(old.own, name));
+      for (const message of [...ticks(1), elapsed(100), request(), READ]) {
+        assertEquals(step(old, message), step(node, message));
+      }
+      assertEquals([campaign(old, "election"), whyNoVote(old, request())], [
+        campaign(node, "election"),
+        whyNoVote(node, request()),
+      ]);
+    }
+  });
+});
+
 describe("Invalid input is refused", () => {
+  it("if its type is unknown, whatever its term and the node's role", () => {
+    const unknown = [
+      null,
+      {},
+      { type: "Gossip" },
+      ...[0.5, 1, 2].map((term) => ({ type: "Gossip", from: 3, to: 1, term })),
+    ];
+    for (const node of [led().node(1), led().node(2), after(free(), { type: "Campaign" })]) {
+      for (const message of unknown) {
+        assertEquals(step(node, message as Message), [node, [{ type: "Refused", reason: { type: "UnknownMessage" } }]]);
+      }
+    }
+  });
+
   it("with its own reason", () => {
     const reason = (message: Message) => step(led().node(1), message)[1].map((it) => "reason" in it && it.reason);
     assertEquals([reason(elapsed(-1)), reason(elapsed(0, NaN))].flat(), [{ type: "NotADuration" }, {

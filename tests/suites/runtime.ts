@@ -61,6 +61,7 @@ import "../runtime/node/parts_test.ts";
 import "../runtime/node/probe_test.ts";
 import "../runtime/node/reads_test.ts";
 import "../runtime/node/regressions_test.ts";
+import "../runtime/node/removed_leader_test.ts";
 import "../runtime/node/replaced_leader_test.ts";
 import "../runtime/node/requests_test.ts";
 import "../runtime/node/round_peers_test.ts";

@@ -5,6 +5,7 @@ import { isFit } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage, PeerStatus } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import { claimedPriority } from "../../../core/succession.ts";
 import {
   drainHost,
   type DurableState,
@@ -72,7 +73,7 @@ function reportFacts(state: State): State {
 /** What has changed about the node's peers since its last reports. */
 function peerReports(state: State, { configuration, election, id, options: { promiseMs = 0 } }: Node): PeerStatus[] {
   return state.hosts.filter((host) => host.id !== id && configuration.members.includes(host.id)).flatMap(({ node }) => {
-    const { priority, stalled } = node.election.status;
+    const [priority, { stalled }] = [claimedPriority(node), node.election.status];
     const healthy = isUp(state, node.id) && !state.blocked.includes(linkKey(node.id, id)) && isFit(node) && !stalled;
     const known = election.peers.find(({ peer }) => peer === node.id);
     if (known?.healthy === healthy && known.priority === priority) return [];

@@ -91,6 +91,8 @@ export function detailsOf(message: Message): string {
     }
     case "ReadIndex":
       return `with ticket ${message.ticket}`;
+    case "CommitNotice":
+      return `committed up to ${message.committed.index}`;
     case "TransferLeader":
     case "ForwardedTransferLeader":
       return `to ${message.transferee}`;
@@ -123,6 +125,7 @@ export function detailsOf(message: Message): string {
     case "TermAnnounced":
       return `${message.term}, for ${milliseconds(message.ms)}`;
     case "TimeoutNow":
+    case "Resign":
     case "ClusterFound":
     case "ForwardedReadIndex":
     case "Tick":

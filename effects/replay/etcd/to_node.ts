@@ -24,8 +24,7 @@ import type { ExpectedLog, ExpectedState } from "./expected.ts";
 import { toMessage } from "./message.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedOptions, RecordedProgress } from "./recorded_state.ts";
-import { NO_FACTS } from "../../../core/facts.ts";
-import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
+import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import { isEqual } from "../common/difference.ts";
 
 /** Builds the node for a recorded state, or explains why the reducer's types cannot represent it. */

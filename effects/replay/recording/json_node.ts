@@ -2,14 +2,13 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { type Configuration, configuration } from "../../../core/configuration.ts";
-import { NO_FACTS } from "../../../core/facts.ts";
 import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../../core/inflights.ts";
 import { Log } from "../../../core/log.ts";
 import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Vote } from "../../../core/node.ts";
 import { type Options, options as complete } from "../../../core/options.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Message } from "../../../core/message.ts";
-import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
+import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { message, RECORDING_CODECS } from "./json_message.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger, option } from "./json_values.ts";
@@ -38,6 +37,8 @@ const options: JsonCodec<Options> = mapCodec(
       retrySplitVote: t.boolean,
       retryTimeoutNow: t.boolean,
       autoTransfer: t.boolean,
+      exchangeCommit: t.boolean,
+      stallProbation: t.boolean,
     }),
   ]),
   (value): value is Options => isObjectWith(value, "electionTick"),
@@ -86,18 +87,21 @@ const progress: JsonCodec<Progress> = t.union([
 
 const votes: JsonCodec<readonly Vote[]> = t.readonlyArray(t.type({ from: nonNegativeInteger, granted: t.boolean }));
 
-const election: JsonCodec<ElectionState> = t.type({
-  status: t.type({ corrupt: t.boolean, stalled: t.boolean, priority: nonNegativeInteger, needsLease: t.boolean }),
-  peers: t.readonlyArray(
-    t.type({ peer: nonNegativeInteger, healthy: t.boolean, priority: nonNegativeInteger, promiseMs: anyNumber }),
-  ),
-  lost: option(RECORDING_CODECS.position),
-  clusterExists: t.boolean,
-  announced: option(t.type({ term: nonNegativeInteger, remainingMs: anyNumber })),
-  promisedMs: anyNumber,
-  isPromiseRenewed: t.boolean,
-  timeoutNow: option(t.type({ from: nonNegativeInteger, term: nonNegativeInteger })),
-});
+const election: JsonCodec<ElectionState> = t.intersection([
+  t.type({
+    status: t.type({ corrupt: t.boolean, stalled: t.boolean, priority: nonNegativeInteger, needsLease: t.boolean }),
+    peers: t.readonlyArray(
+      t.type({ peer: nonNegativeInteger, healthy: t.boolean, priority: nonNegativeInteger, promiseMs: anyNumber }),
+    ),
+    lost: option(RECORDING_CODECS.position),
+    clusterExists: t.boolean,
+    announced: option(t.type({ term: nonNegativeInteger, remainingMs: anyNumber })),
+    promisedMs: anyNumber,
+    isPromiseRenewed: t.boolean,
+    timeoutNow: option(t.type({ from: nonNegativeInteger, term: nonNegativeInteger })),
+  }),
+  t.partial({ probationMs: anyNumber }),
+]);
 
 const lease: JsonCodec<Lease> = t.type({
   isRevoked: t.boolean,

@@ -209,11 +209,14 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
       readonly transferLeadership?: boolean;
     } = {},
   ): Promise<void> {
-    const { context: { signal }, node, settings, transfers } = this.#node;
-    if (transferLeadership && !signal.aborted && node.role === "leader" && node.configuration.voters.length > 1) {
-      await transfers.transfer(O.none, { timeoutMs: settings.electionMs });
-      // Requests forwarded during the transfer need an answer, or their outcome would be unknown.
-      await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, signal);
+    const { context: { engine, signal }, settings, transfers } = this.#node;
+    if (transferLeadership && !signal.aborted && engine.node.role === "leader") {
+      const transferred = transfers.transfer(O.none, { timeoutMs: settings.electionMs });
+      if (O.isSome(engine.node.own.transfer)) {
+        await transferred;
+        // Requests forwarded during the transfer need an answer, or their outcome would be unknown.
+        await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, signal);
+      }
     }
     this.#node.stop({ type: "Closed" });
     await this.stopped;
@@ -285,9 +288,10 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   #changeMembers(changes: MemberChanges, options: RequestOptions): TaskEither<ProposeError, ConfigurationIds> {
-    const { cluster, context: { engine }, membership, network, reads, requests } = this.#node;
+    const { cluster, context: { clock, engine }, membership, network, reads, requests, settings } = this.#node;
+    const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
     const isRemoved = (id: NodeId): boolean => changes.remove?.includes(id) ?? false;
-    // A leader that is being removed transfers leadership first, which avoids waiting for an election.
+    // A removed node receives no more entries, so it could not answer the writes that it accepted as the leader.
     const remainingLeader = (leader: NodeId): TaskEither<never, NodeId> =>
       !isRemoved(leader) || engine.node.configuration.voters.every(isRemoved)
         ? TE.right(leader)
@@ -311,9 +315,32 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
       TE.flatMapEither((error) => error === null ? E.right(null) : E.left(requests.rejected("InvalidRequest", error))),
       TE.flatMap(() => this.#findLeader(options)),
       TE.flatMap(remainingLeader),
-      TE.flatMap((leader) => leader === this.id ? () => membership.change(changes, options) : forward(leader)),
+      TE.flatMap((leader) =>
+        pipe(
+          leader === this.id ? () => membership.change(changes, options) : forward(leader),
+          TE.tap(() =>
+            isRemoved(leader) && isRemoved(this.id) ? this.#removalIsKnown(deadline, options) : TE.right(null)
+          ),
+        )
+      ),
       TE.mapLeft((error) => explainRejection(error, engine.node.configuration, changes)),
     );
+  }
+
+  /**
+   * Waits until a remaining member reports that this node is removed. If the leader was removed too, the others need
+   * its vote until one of them has learned of the change, so the caller must not stop it earlier.
+   */
+  #removalIsKnown(deadline: number, options: RequestOptions): TaskEither<ProposeError, null> {
+    const { cluster, context: { clock, signal, system }, settings } = this.#node;
+    return async () => {
+      // Older releases do not report removals.
+      while (system.cluster.version >= RECORD_VERSION && cluster.local.removedAt === 0) {
+        if (clock.now() >= deadline || signal.aborted || options.signal?.aborted) return E.left({ type: "Timeout" });
+        await wait(settings.tickMs, clock, signal);
+      }
+      return E.right(null);
+    };
   }
 
   /** Asks the leader to reset log time, and resolves with the new time once this node has applied the reset. */

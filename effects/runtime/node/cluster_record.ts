@@ -28,7 +28,7 @@ export const CHANGES_VERSION = 4;
 
 /**
  * Adds the arrival time of keyed commands, RaftKV's scripts on a full disk and its higher default memory limit, objects
- * without a prototype in `replicate`, and the fence of `runOnLeader` that survives a restore.
+ * without a prototype in `replicate`, the fence of `runOnLeader` that survives a restore, and `CommitNotice`.
  */
 export const ARRIVAL_VERSION = 5;
 

@@ -10,7 +10,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { Succession } from "../../../core/node.ts";
 import type { Rejected } from "../../../core/outbox.ts";
-import { bestSuccessor } from "../../../core/succession.ts";
+import { claimedPriority } from "../../../core/succession.ts";
 import type { ClusterGuard } from "./admission.ts";
 import type { ApplyProgress } from "./apply.ts";
 import { deadlineOf, type NodeContext } from "./engine.ts";
@@ -28,7 +28,8 @@ interface TransferParts extends NodeContext {
 }
 
 interface Transfer {
-  readonly to: NodeId;
+  /** None if the reducer chooses the successor. */
+  readonly to: Option<NodeId>;
   readonly waiter: Waiter<NodeId>;
 }
 
@@ -43,18 +44,17 @@ export class Transfers {
     this.#parts = parts;
   }
 
-  /** Transfers leadership to `to`, or to the best available voter. */
+  /** Transfers leadership to `to`, or to the voter that the reducer chooses at once. */
   transfer(to: Option<NodeId>, options: RequestOptions): Promise<Either<ProposeError, NodeId>> {
-    const { clock, engine, requests: { rejected }, settings } = this.#parts;
-    const target = O.isNone(to) && engine.node.role === "leader" ? bestSuccessor(engine.node) : to;
-    if (O.isNone(target)) return Promise.resolve(E.left(rejected("TransfereeUnknown")));
+    const { clock, engine, settings } = this.#parts;
     const waiter = new Waiter<NodeId>(deadlineOf(clock, options, settings.requestTimeoutMs), E.right).abortWith(
       options,
       () => ({ type: "Timeout" }),
     );
     const ticket = engine.ticket();
-    this.#transfers.set(ticket, { to: target.value, waiter });
-    engine.deliver({ type: "TransferLeader", ticket, transferee: target.value });
+    this.#transfers.set(ticket, { to, waiter });
+    if (O.isSome(to)) engine.deliver({ type: "TransferLeader", ticket, transferee: to.value });
+    else engine.step({ type: "Resign", ticket });
     return waiter.answered;
   }
 
@@ -64,7 +64,7 @@ export class Transfers {
     const transfer = this.#transfers.get(ticket.value);
     if (transfer === undefined) return;
     this.#transfers.delete(ticket.value);
-    if (reason === "AlreadyLeader") transfer.waiter.resolve(transfer.to);
+    if (reason === "AlreadyLeader") transfer.waiter.resolve(this.#parts.identity.id);
     else transfer.waiter.reject(this.#parts.requests.rejected(reason));
   }
 
@@ -75,7 +75,7 @@ export class Transfers {
     if (this.#transfers.size === 0 || O.isNone(node.lead) || node.lead.value === node.id) return;
     for (const [ticket, { to, waiter }] of this.#transfers) {
       this.#transfers.delete(ticket);
-      if (node.lead.value === to) waiter.resolve(to);
+      if (O.isNone(to) || node.lead.value === to.value) waiter.resolve(node.lead.value);
       else waiter.reject(this.#parts.requests.rejected("TransferReplaced"));
     }
   }
@@ -112,16 +112,11 @@ interface HealthParts extends NodeContext {
   readonly persistence: Persistence;
 }
 
-/** How long after a stall a node does not claim its priority. A failing disk looks healthy while it is idle. */
-const PROBATION_MS = 60_000;
-
 /** This node's fitness to lead, sampled once per tick. */
 export class Health {
   readonly #parts: HealthParts;
   /** When the applied index last advanced, or nothing was left to apply. */
   #progress = { applied: -1, at: 0 };
-  #lastStalledAt = -Infinity;
-  #isOnProbation = false;
   #priority: number;
   stalled: StalledComponent | null = null;
   /**
@@ -137,7 +132,7 @@ export class Health {
 
   /** The priority that this node claims now. */
   get priority(): number {
-    return this.#isOnProbation ? 0 : this.#priority;
+    return claimedPriority(this.#parts.engine.node, this.#priority);
   }
 
   setPriority(priority: number): void {
@@ -156,7 +151,7 @@ export class Health {
     const { applier, cluster, engine, leaderWork: { needsLease } } = this.#parts;
     const { clusterExists, status } = engine.node.election;
     if (cluster.local.metadata.sawCluster && !clusterExists) engine.step({ type: "ClusterFound" });
-    const [corrupt, stalled, priority] = [applier.corruption !== null, this.stalled !== null, this.priority];
+    const [corrupt, stalled, priority] = [applier.corruption !== null, this.stalled !== null, this.#priority];
     const isKnown = corrupt === status.corrupt && stalled === status.stalled && priority === status.priority &&
       needsLease === status.needsLease;
     if (!isKnown) engine.step({ type: "OwnStatus", corrupt, stalled, priority, needsLease });
@@ -185,8 +180,6 @@ export class Health {
         applyMs,
       );
     }
-    if (stalled !== null) this.#lastStalledAt = now;
-    this.#isOnProbation = now - this.#lastStalledAt < PROBATION_MS;
     this.stalled = stalled;
     this.isEligible = isFit(node) && !isRestoring && Math.max(diskMs, applyMs) < limitMs / 4;
   }

@@ -30,6 +30,7 @@ import { Applier, type ApplyObserver } from "./apply.ts";
 import type { ApplyBatch, EntryOutcome } from "./apply_batch.ts";
 import { ChangeHistory } from "./change_history.ts";
 import { ClientDirectory } from "./client_directory.ts";
+import { ARRIVAL_VERSION } from "./cluster_record.ts";
 import { DiscoveryServer } from "./discovery_server.ts";
 import { Arrivals } from "../session/log_time.ts";
 import { DiskWatch } from "./disk_space.ts";
@@ -236,6 +237,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   // ---- 1. Receive ----
 
   receive(messages: readonly PeerMessage[], closeConnection: CloseConnection): void {
+    this.#ticker?.catchUp();
     for (const message of messages) this.#inbox.push({ message, closeConnection });
     this.runNow();
   }
@@ -369,6 +371,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   }
 
   send(message: PeerMessage): void {
+    // An older release closes the connection on a message that it does not know.
+    if (message.type === "CommitNotice" && this.cluster.versionOf(message.to) < ARRIVAL_VERSION) return;
     if (!this.cluster.isRefused(message.to)) this.network.send(message);
   }
 

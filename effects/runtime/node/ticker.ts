@@ -1,9 +1,9 @@
 // Delivers ticks at a steady rate from a monotonic clock.
 //
-// Ticks missed in a short pause are delivered late. After a long pause only one heartbeat interval is delivered: a
-// follower must get the chance to hear from a live leader before it campaigns, and a leader must not reset its
-// followers' election timers with a burst of heartbeats just before stepping down.
-import * as O from "fp-ts/lib/Option.js";
+// Ticks missed in a short pause are delivered late, but before any message that is received later: otherwise they would
+// count against an election timer that the message has just reset. The ticks of a long pause are dropped. A follower
+// must get the chance to hear from a live leader before it campaigns, and a leader must not reset its followers'
+// election timers with a burst of heartbeats just before stepping down.
 import type { Cancel, Clock } from "../clock/clock.ts";
 import type { Random } from "../random/random.ts";
 import type { Engine, NodeContext } from "./engine.ts";
@@ -31,22 +31,26 @@ export class Ticker {
     this.#schedule();
   }
 
-  /** Delivers the ticks that are due by now. */
+  /** Delivers the missed ticks. The latest tick that is due is left to the timer. */
   catchUp(): void {
-    const { clock, engine, random, tickMs } = this.#parts;
-    const missed = Math.floor((clock.now() - this.#last) / tickMs + TICK_EPSILON);
-    if (missed <= 0) return;
-    this.#last += missed * tickMs;
-    const { electionElapsed, lead, options: { electionTick, heartbeatTick }, role } = engine.node;
-    // The missed ticks may predate a message from the leader that has just reset the election timer.
-    const wasReset = role === "follower" && O.isSome(lead) && electionElapsed === 0;
-    for (let count = wasReset ? 1 : missed > electionTick / 2 ? heartbeatTick : missed; count > 0; count--) {
-      engine.deliver({ type: "Tick", random: random.next() });
-    }
+    const { engine, tickMs } = this.#parts;
+    const due = this.#due();
+    if (due <= 1) return;
+    this.#last += (due - 1) * tickMs;
+    const { electionTick, heartbeatTick } = engine.node.options;
+    for (let count = due > electionTick / 2 ? heartbeatTick : due; count > 1; count--) this.#deliver();
   }
 
   stop(): void {
     this.#cancel();
+  }
+
+  #due(): number {
+    return Math.floor((this.#parts.clock.now() - this.#last) / this.#parts.tickMs + TICK_EPSILON);
+  }
+
+  #deliver(): void {
+    this.#parts.engine.deliver({ type: "Tick", random: this.#parts.random.next() });
   }
 
   #schedule(): void {
@@ -54,6 +58,10 @@ export class Ticker {
     const due = Math.max(0, this.#last + tickMs - clock.now());
     this.#cancel = clock.after(due, () => {
       this.catchUp();
+      if (this.#due() > 0) {
+        this.#last += tickMs;
+        this.#deliver();
+      }
       this.#schedule();
       onTick();
     });

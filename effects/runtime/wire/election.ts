@@ -6,7 +6,7 @@ import { BOOLEAN, type Codec, FLOAT64, list, option, struct, VARINT } from "./co
 import { readEntryId, writeEntryId } from "./entry.ts";
 import { Enumeration } from "./enumeration.ts";
 
-export const ELECTION: Codec<ElectionState> = struct<ElectionState>({
+const FIELDS = struct<Omit<ElectionState, "probationMs">>({
   status: struct({ corrupt: BOOLEAN, stalled: BOOLEAN, priority: VARINT, needsLease: BOOLEAN }),
   peers: list(struct({ peer: VARINT, healthy: BOOLEAN, priority: VARINT, promiseMs: FLOAT64 })),
   lost: option({ write: writeEntryId, read: readEntryId }),
@@ -16,6 +16,24 @@ export const ELECTION: Codec<ElectionState> = struct<ElectionState>({
   isPromiseRenewed: BOOLEAN,
   timeoutNow: option(struct({ from: VARINT, term: VARINT })),
 });
+
+/** Announces `probationMs`, which format 1.4 added. The other fields start with a boolean, so never with this byte. */
+const ON_PROBATION = 2;
+
+export const ELECTION: Codec<ElectionState> = {
+  write: (writer, election) => {
+    if (election.probationMs !== undefined) {
+      writer.u8(ON_PROBATION);
+      writer.f64(election.probationMs);
+    }
+    FIELDS.write(writer, election);
+  },
+  read: (reader) => {
+    if (reader.peek() !== ON_PROBATION) return FIELDS.read(reader);
+    reader.u8();
+    return { probationMs: reader.f64(), ...FIELDS.read(reader) };
+  },
+};
 
 export const LEASE: Codec<Lease> = struct<Lease>({
   isRevoked: BOOLEAN,
@@ -40,6 +58,7 @@ export function hasElectionState(node: Node): boolean {
   const { announced, clusterExists, isPromiseRenewed, lost, peers, promisedMs, status, timeoutNow } = node.election;
   if (peers.length > 0 || isPromiseRenewed || promisedMs > 0 || clusterExists) return true;
   if (O.isSome(lost) || O.isSome(announced) || O.isSome(timeoutNow)) return true;
+  if (node.election.probationMs !== undefined) return true;
   if (status.corrupt || status.stalled || status.priority > 0 || status.needsLease) return true;
   if (node.role !== "leader") return false;
   const { lease, succession } = node.own;

@@ -1,9 +1,9 @@
 // The fields of every message. The binary and JSON encodings, hashing, payload redaction and the model checker's
 // symmetries are derived from this table.
 //
-// To add a message, declare it in `core/message.ts`, handle it in `core/follower.ts`, `candidate.ts` and `leader.ts`,
-// list its tag and fields here, and describe it in `effects/replay/common/describe.ts`. The compiler enforces each
-// step.
+// To add a message, declare it in `core/message.ts`, handle it in `core/step.ts`, `follower.ts`, `candidate.ts` and
+// `leader.ts`, list its tag and fields here, and describe it in `effects/replay/common/describe.ts`. The compiler
+// enforces each step.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
@@ -60,6 +60,7 @@ export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("message 
   ForwardedReadIndex: 12,
   ReadIndexResponse: 13,
   ForwardedTransferLeader: 14,
+  CommitNotice: 15,
   Tick: 64,
   Campaign: 65,
   Beat: 66,
@@ -87,6 +88,7 @@ export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("message 
   LeaseRead: 88,
   WitnessedRead: 89,
   MessageIgnored: 90,
+  Resign: 91,
 });
 
 export const IGNORE_REASONS: Enumeration<IgnoreReason> = new Enumeration("reason for ignoring a message", {
@@ -111,6 +113,7 @@ export const PEER_FIELDS: {
   HeartbeatResponse: { read: "whole?" },
   InstallSnapshot: { snapshot: "snapshot" },
   TimeoutNow: {},
+  CommitNotice: { committed: "position" },
   ForwardedPropose: { entries: "proposals" },
   ForwardedReadIndex: { context: "bytes" },
   ReadIndexResponse: { context: "bytes", index: "whole" },
@@ -128,6 +131,7 @@ export const HOST_FIELDS: {
   Propose: { ticket: "whole", entries: "proposals" },
   ReadIndex: { ticket: "whole", context: "bytes" },
   TransferLeader: { ticket: "whole", transferee: "node" },
+  Resign: { ticket: "whole" },
   ForgetLeader: {},
   Unreachable: { peer: "node" },
   SnapshotStatus: { peer: "node", arrived: "boolean" },

@@ -2,9 +2,8 @@
 // shares no memory with it.
 import { type Configuration, configuration } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
-import { NO_FACTS } from "../../../core/facts.ts";
 import type { Common, Node, Vote } from "../../../core/node.ts";
-import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
+import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import { BOOLEAN, type Codec, list, option, OPTIONAL_VARINT, struct, VARINT } from "./codec.ts";
 import { readConfiguration, writeConfiguration } from "./configuration.ts";
 import { ELECTION, hasElectionState, LEASE, SUCCESSION } from "./election.ts";

@@ -7,18 +7,22 @@ import type { Writer } from "./writer.ts";
 
 const READ_ONLY_OPTIONS = new Enumeration<ReadOnlyOption>("read-only option", { safe: 0, leaseBased: 1 });
 
-/** The options in the flag byte, from the lowest bit. The oldest format has only the first. */
+/** The bit of each option in the flags. The oldest format has only the first. */
 const FLAGS = [
-  "stepDownOnRemoval",
-  "nominateSuccessor",
-  "wholeTicks",
-  "retrySplitVote",
-  "retryTimeoutNow",
-  "autoTransfer",
+  ["stepDownOnRemoval", 1],
+  ["nominateSuccessor", 2],
+  ["wholeTicks", 4],
+  ["retrySplitVote", 8],
+  ["retryTimeoutNow", 16],
+  ["autoTransfer", 32],
+  ["exchangeCommit", 128],
+  ["stallProbation", 256],
 ] as const;
 
-/** The next bit says that `promiseMs` follows. */
-const HAS_PROMISE = 1 << FLAGS.length;
+/** This bit says that `promiseMs` follows. */
+const HAS_PROMISE = 64;
+
+const ALL_FLAGS = FLAGS.reduce((bits, [, bit]) => bits | bit, HAS_PROMISE);
 
 export function writeOptions(writer: Writer, options: Options): void {
   writer.varint(options.electionTick);
@@ -33,7 +37,9 @@ export function writeOptions(writer: Writer, options: Options): void {
   writer.boolean(options.disableProposalForwarding);
   writer.boolean(options.disableConfChangeValidation);
   const { promiseMs = 0 } = options;
-  writer.u8(FLAGS.reduce((bits, name, i) => options[name] ? bits | 1 << i : bits, promiseMs > 0 ? HAS_PROMISE : 0));
+  writer.varint(
+    FLAGS.reduce((bits, [name, bit]) => options[name] ? bits | bit : bits, promiseMs > 0 ? HAS_PROMISE : 0),
+  );
   if (promiseMs > 0) writer.f64(promiseMs);
 }
 
@@ -52,11 +58,11 @@ export function readOptions(reader: Reader): Options {
     disableProposalForwarding: reader.boolean(),
     disableConfChangeValidation: reader.boolean(),
   };
-  const bits = reader.u8();
-  if (bits >= 2 * HAS_PROMISE) throw reader.failure(`unknown option flags ${bits}`);
+  const bits = reader.varint();
+  if (bits > ALL_FLAGS) throw reader.failure(`unknown option flags ${bits}`);
   const read = options({
     ...first,
-    ...Object.fromEntries(FLAGS.map((name, i) => [name, (bits & 1 << i) !== 0])),
+    ...Object.fromEntries(FLAGS.map(([name, bit]) => [name, (bits & bit) !== 0])),
     promiseMs: (bits & HAS_PROMISE) === 0 ? 0 : reader.f64(),
   });
   if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);

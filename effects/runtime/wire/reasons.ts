@@ -56,6 +56,7 @@ export const REFUSED_REASON: UnionCodec<RefusedReason> = union<RefusedReason>(
     InvalidSnapshot: 13,
     PayloadNotBytes: 14,
     NotADuration: 15,
+    UnknownMessage: 16,
   }),
   {
     CommitBeyondLog: { commit: FLOAT64, last: FLOAT64 },
@@ -73,6 +74,7 @@ export const REFUSED_REASON: UnionCodec<RefusedReason> = union<RefusedReason>(
     NothingToSend: { to: FLOAT64 },
     PayloadNotBytes: {},
     NotADuration: {},
+    UnknownMessage: {},
     InvalidSnapshot: { error: CONF_CHANGE_ERRORS },
   },
 );

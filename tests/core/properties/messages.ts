@@ -109,6 +109,8 @@ export function arbitraries(number: fc.Arbitrary<number>): Arbitraries {
     Heartbeat: record({ ...host("Heartbeat"), ...header, commit: number, read: option(number) }),
     HeartbeatResponse: record({ ...host("HeartbeatResponse"), ...header, read: option(number) }),
     InstallSnapshot: record({ ...host("InstallSnapshot"), ...header, snapshot }),
+    CommitNotice: record({ type: fc.constant("CommitNotice"), ...header, committed: entryId }),
+    Resign: record({ type: fc.constant("Resign"), ticket: number }),
     TimeoutNow: record({ ...host("TimeoutNow"), ...header }),
     ForwardedPropose: record({ ...host("ForwardedPropose"), ...header, entries: proposals }),
     ForwardedReadIndex: record({ ...host("ForwardedReadIndex"), ...header, context: bytes }),

@@ -71,7 +71,7 @@ golden<FormatName>("headers", formats, {
   },
   read: readHeaders,
 });
-for (const version of ["1.0", "1.1", "1.2"]) {
+for (const version of ["1.0", "1.1", "1.2", "1.3"]) {
   test(`Golden headers of handshake ${version} are still readable`, () => {
     assertEquals(framesOf(`headers_${version}`, readHeaders), formats);
   });

@@ -19,6 +19,7 @@ const HOST: readonly MessageType[] = [
   ...["SnapshotUnavailable", "Compact", "LeaseRead", "WitnessedRead", "TimeElapsed", "PromiseInherited"] as const,
   ...["OwnStatus", "PeerStatus", "EntriesLost", "EntriesRecovered", "ClusterFound", "TermAnnounced"] as const,
   "MessageIgnored",
+  "Resign",
 ];
 
 Deno.test("A message round-trips:", async (t) => {
@@ -55,7 +56,7 @@ Deno.test("decodePeerMessage()", async (t) => {
   }
 
   await t.step("rejects unknown tags", () => {
-    for (const tag of [0, 15, 63, 64, 80, 255]) {
+    for (const tag of [0, 16, 63, 64, 80, 255]) {
       const message = assertRefusedFromPeer(Uint8Array.of(tag, 1, 2, 3, 0, 0));
       assertMatch(message, new RegExp(`unknown peer message type ${tag}`));
     }

@@ -1,7 +1,6 @@
 // Fixed samples for the golden files. The types ensure that every variant has one.
 import * as O from "fp-ts/lib/Option.js";
-import { NO_FACTS } from "../../../core/facts.ts";
-import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
+import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import {
   addInflight,
   type ConfChange,
@@ -110,6 +109,8 @@ export const MESSAGES: { readonly [K in MessageType]: Extract<Message, { type: K
     message: { type: "TimeoutNow", from: 1, to: 2, term: 3 },
     reason: "Backlog",
   },
+  CommitNotice: { type: "CommitNotice", ...HEADER, committed: { index: 1003, term: 70 } },
+  Resign: { type: "Resign", ticket: 17 },
 };
 
 /** An effect of every type. */
@@ -176,6 +177,7 @@ export const REFUSED_REASONS: { readonly [K in RefusedReason["type"]]: Extract<R
   NothingToSend: { type: "NothingToSend", to: 2 },
   PayloadNotBytes: { type: "PayloadNotBytes" },
   NotADuration: { type: "NotADuration" },
+  UnknownMessage: { type: "UnknownMessage" },
   InvalidSnapshot: { type: "InvalidSnapshot", error: "InvalidConfiguration" },
 };
 

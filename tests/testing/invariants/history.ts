@@ -21,8 +21,7 @@ import {
   proposal,
   unknownProgress,
 } from "../../../core/mod.ts";
-import { NO_FACTS } from "../../../core/facts.ts";
-import { NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
+import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import { type Check, type HostView, Violation } from "../../../effects/testing/invariants/mod.ts";
 
 /** Fields that override those of a new node. */

@@ -1,4 +1,4 @@
-// Adding a peer message takes edits in six files, and the compiler points to each. This test makes them in a copy of
+// Adding a peer message takes edits in seven files, and the compiler points to each. This test makes them in a copy of
 // the source and doubles as a recipe.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { longTest } from "../../long.ts";
@@ -25,6 +25,10 @@ export type PeerMessage =
 }];
 
 const HANDLED: readonly Patch[] = [{
+  file: "core/step.ts",
+  find: `    case "TimeoutNow":`,
+  replace: `    case "Farewell":\n    case "TimeoutNow":`,
+}, {
   file: "core/follower.ts",
   find: `    case "TimeoutNow":`,
   replace: `    case "Farewell":
@@ -41,7 +45,7 @@ const HANDLED: readonly Patch[] = [{
 }, {
   file: "effects/runtime/wire/message_table.ts",
   find: "  TimeoutNow: 10,\n",
-  replace: "  TimeoutNow: 10,\n  Farewell: 15,\n",
+  replace: "  TimeoutNow: 10,\n  Farewell: 16,\n",
 }, {
   file: "effects/runtime/wire/message_table.ts",
   find: "  TimeoutNow: {},\n",
@@ -62,8 +66,8 @@ const MESSAGE = {
   entries: [{ type: "normal", data: "AQI=", size: 4 }],
 };
 
-longTest("a message that is added in six files is encoded, recorded, replayed and explained", async () => {
-  assertEquals(new Set([...DECLARED, ...HANDLED].map(({ file }) => file)).size, 6);
+longTest("a message that is added in seven files is encoded, recorded, replayed and explained", async () => {
+  assertEquals(new Set([...DECLARED, ...HANDLED].map(({ file }) => file)).size, 7);
   const copy = SourceCopy.make();
   try {
     await copy.whilePatched([...DECLARED, ...HANDLED], async () => {
@@ -71,7 +75,7 @@ longTest("a message that is added in six files is encoded, recorded, replayed an
       const { bytes, decoded, line, replayed, story }: Outcome = JSON.parse(
         await deno(copy, "run", "-A", "--no-check", copy.at(PROGRAM), JSON.stringify(MESSAGE)),
       );
-      assertEquals(bytes, "0f010207030105060100020102");
+      assertEquals(bytes, "10010207030105060100020102");
       assertEquals(decoded, MESSAGE);
       assertEquals(replayed, [1, 1]);
       const [entry] = MESSAGE.entries;

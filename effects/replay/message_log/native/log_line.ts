@@ -95,6 +95,8 @@ const options: JsonCodec<Options> = mapCodec(
     retrySplitVote: optional(t.boolean, DEFAULT_OPTIONS.retrySplitVote),
     retryTimeoutNow: optional(t.boolean, DEFAULT_OPTIONS.retryTimeoutNow),
     autoTransfer: optional(t.boolean, DEFAULT_OPTIONS.autoTransfer),
+    exchangeCommit: optional(t.boolean, DEFAULT_OPTIONS.exchangeCommit),
+    stallProbation: optional(t.boolean, DEFAULT_OPTIONS.stallProbation),
   }),
   (value): value is Options => isObject(value) && "electionTick" in value,
   (value) => E.mapLeft(({ message }: { readonly message: string }) => message)(complete(value)),

@@ -33,6 +33,8 @@ export function peerMessageText(message: PeerMessage): string {
       return `${head}${readText(message.read)}`;
     case "InstallSnapshot":
       return `${head} snapshot=${snapshotText(message.snapshot)}`;
+    case "CommitNotice":
+      return `${head} committed=${idText(message.committed)}`;
     case "TimeoutNow":
       return head;
     case "ForwardedPropose":
