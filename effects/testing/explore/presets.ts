@@ -1,5 +1,5 @@
 // Named explorations with known state counts.
-import type { ConfChange } from "../../../core/conf_change.ts";
+import type { Change, ConfChange } from "../../../core/conf_change.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { NODE_OPTIONS, type Options } from "../../../core/options.ts";
 import type { Bounds } from "./bounds.ts";
@@ -18,6 +18,14 @@ export interface Preset {
 export const NODE_RULES: Options = { ...NODE_OPTIONS, electionTick: 2 };
 
 const TWO_CAMPAIGNS: Bounds = { terms: 2, timeouts: 2, proposals: 0, inFlight: 1, options: NODE_RULES };
+
+const ONE_CHANGE: Bounds = {
+  ...TWO_CAMPAIGNS,
+  proposals: 1,
+  changes: 1,
+  crashes: 1,
+  options: { ...NODE_RULES, promiseMs: 0 },
+};
 
 /** All presets. */
 export const PRESETS: Readonly<Record<string, Preset>> = {
@@ -91,14 +99,27 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
     bounds: { ...TWO_CAMPAIGNS, corruptions: 1, losses: 1 },
     states: 167_056,
   },
+  replacement: {
+    purpose: "The rules of a running node, while two nodes replace the only voter, with a command and a crash.",
+    bounds: { ...ONE_CHANGE, nodes: 1, spares: 2, alphabet: [jointChange([2, 3], 1)] },
+    states: 212_692,
+  },
+  promotion: {
+    purpose: "The rules of a running node, while one node is added or removed, with slow disks and state machines.",
+    bounds: { ...ONE_CHANGE, nodes: 1, spares: 1, delayedWrites: true, delayedApplies: true },
+    states: 78_705,
+  },
 };
 
 function voterSwaps(...ids: readonly NodeId[]): readonly ConfChange[] {
-  return ids.flatMap((id) =>
-    ids.filter((other) => other !== id).map((other): ConfChange => ({
-      transition: "auto",
-      changes: [{ type: "addNode", id }, { type: "removeNode", id: other }],
-      context: new Uint8Array(0),
-    }))
-  );
+  return ids.flatMap((id) => ids.filter((other) => other !== id).map((other) => jointChange([id], other)));
+}
+
+function jointChange(added: readonly NodeId[], removed: NodeId): ConfChange {
+  const additions = added.map((id): Change => ({ type: "addNode", id }));
+  return {
+    transition: "auto",
+    changes: [...additions, { type: "removeNode", id: removed }],
+    context: new Uint8Array(0),
+  };
 }

@@ -1,11 +1,15 @@
-// A liveness check: from any state, after dropping all messages and without further faults, the cluster must be able to
-// elect a leader and apply a command on every node.
+// A liveness check: from any state, after dropping all messages and without further faults, the cluster must elect a
+// leader and apply a command on every member, before any node has campaigned four times.
 //
 // The bounded search runs out of terms, so this check runs one fixed schedule instead: nodes campaign in turn, most
-// up-to-date log first, and messages arrive in order. It shows that recovery is possible, not that real timeouts
-// produce this schedule.
+// up-to-date log first, and messages arrive in order. The property tests check the same with real timeouts.
+//
+// Corrupt nodes stay corrupt, and lost entries stay lost. Raft then needs a quorum of intact voters, and no more.
+import { isFit } from "../../../core/campaign.ts";
 import { proposal } from "../../../core/entry.ts";
 import { isPromised } from "../../../core/lease.ts";
+import type { Node } from "../../../core/node.ts";
+import { voteResult } from "../../../core/quorum.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import type { Input } from "./input.ts";
 import type { HostRules } from "./host_outcome.ts";
@@ -13,6 +17,17 @@ import { Transitions } from "./transitions.ts";
 
 /** The maximum number of messages delivered between two campaigns. */
 const MAX_MESSAGES = 1_000;
+
+/** A node may need one campaign to learn the term, one to learn of a membership change, and one to win. */
+const MAX_CAMPAIGNS = 3;
+
+/** Whether the nodes without corrupt state or lost entries are a quorum of every configuration in use. */
+export function hasIntactQuorum(nodes: readonly Node[]): boolean {
+  const intact = new Set(nodes.filter(isFit).map(({ id }) => id));
+  return nodes.every(({ configuration }) =>
+    voteResult(configuration, configuration.members.map((id) => intact.has(id))) === "won"
+  );
+}
 
 export class RecoveryCheck {
   readonly #transitions: Transitions;
@@ -29,7 +44,9 @@ export class RecoveryCheck {
     this.#inFlight = [];
     try {
       hosts.forEach((_, node) => this.#settle(node));
-      return this.#serves() || this.#campaigns() ? null : "no node can be elected and commit a command";
+      if (this.#serves() || this.#campaigns()) return null;
+      const nodes = this.#hosts.map((_, node) => this.#host(node).node);
+      return hasIntactQuorum(nodes) ? "no node can be elected and commit a command" : null;
     } catch (error) {
       if (error instanceof Error) return error.message;
       throw error;
@@ -38,7 +55,7 @@ export class RecoveryCheck {
 
   #campaigns(): boolean {
     const positions = this.#hosts.map((_, node) => node);
-    for (let attempt = 0; attempt < 2 * positions.length; attempt++) {
+    for (let attempt = 0; attempt < MAX_CAMPAIGNS * positions.length; attempt++) {
       positions.sort((a, b) => this.#rank(b) - this.#rank(a) || a - b);
       const node = positions[attempt % positions.length];
       this.#expireLeases();

@@ -77,6 +77,13 @@ export class Host {
     }
   }
 
+  /** An independent copy. */
+  fork(): Host {
+    const copy = Object.assign(new Host(this.id, this.setup), this);
+    [copy.#state, copy.#disk, copy.#lazy, copy.#durable] = [this.#state, this.#disk, this.#lazy, this.#durable];
+    return copy;
+  }
+
   /** The node, or null while the host is down. */
   get node(): Node | null {
     return this.#state === null ? null : this.#state.node;

@@ -4,6 +4,7 @@ import { AssertionError } from "@std/assert";
 import type { Action } from "./action.ts";
 import { type Check, Violation } from "./check.ts";
 import { allChecks } from "./checks/mod.ts";
+import { assertProgress } from "./progress.ts";
 import { describeSetup, type Setup } from "./setup.ts";
 import { setups } from "./setups.ts";
 import { trace } from "./trace.ts";
@@ -21,10 +22,12 @@ export function budget(runs: number, few?: number): Budget {
   return { seed: fromEnvironment("RAFTFOLD_SEED") ?? 1, runs: fromEnvironment("RAFTFOLD_RUNS") ?? times(runs, few) };
 }
 
-/** Runs `actions` under the standard checks and any `further` checks. */
+/** Runs `actions` under the standard checks and any `further` checks, and then checks progress. */
 export function run(setup: Setup, actions: readonly Action[], further: readonly Check[] = []): World {
   const world = new World(setup, [...further, ...allChecks()]);
   for (const action of actions) world.act(action);
+  // With etcd's rules, a membership change can end in a deadlock. `progress_test.ts` shows it.
+  if (setup.options.exchangeCommit || !actions.some(({ type }) => type === "proposeConfChange")) assertProgress(world);
   return world;
 }
 

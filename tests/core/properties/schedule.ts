@@ -74,6 +74,13 @@ export const NODE_PROFILES: readonly Profile[] = [
       ...{ deliver: 4, flush: 1, apply: 2, snapshot: 1, read: 1, crash: 1, restart: 1, partition: 1, heal: 1 },
     },
   },
+  {
+    name: "membership changes that lose their leader",
+    weights: {
+      ...{ settle: 10, proposeConfChange: 6, propose: 6, deliver: 8, drop: 2, flush: 3, apply: 3, time: 3, tick: 2 },
+      ...{ campaign: 2, crash: 1, restart: 1, partition: 1, heal: 1 },
+    },
+  },
 ];
 
 /** Biased towards node 1, because most bugs need several events on the same node. */

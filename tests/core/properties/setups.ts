@@ -22,7 +22,8 @@ export const randomOptions: fc.Arbitrary<Partial<Options>> = fc.record({
   ...rest,
   maxSizePerMsg,
   maxInflightBytes: maxSizePerMsg > maxInflightBytes ? Infinity : maxInflightBytes,
-  nominateSuccessor: rest.stepDownOnRemoval, // reuses another random flag
+  nominateSuccessor: rest.stepDownOnRemoval, // these two reuse another random flag
+  exchangeCommit: rest.stepDownOnRemoval,
   readOnlyOption: leaseBased && rest.checkQuorum ? "leaseBased" : "safe",
 }));
 

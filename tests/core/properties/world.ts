@@ -24,6 +24,9 @@ import { type Setup, sizeOf } from "./setup.ts";
 /** `step`, or a wrapper around it. */
 export type Reducer = typeof step;
 
+/** `step` with frozen arguments and results, so that any write to them throws. */
+const frozenStep: Reducer = (node, message) => deepFreeze(step(deepFreeze(node), deepFreeze(message)));
+
 export class World {
   readonly hosts: readonly Host[];
   readonly network = new Network();
@@ -31,9 +34,28 @@ export class World {
   #commands = 0;
   #rounds = 0;
 
-  constructor(readonly setup: Setup, readonly checks: readonly Check[] = [], readonly reducer: Reducer = step) {
-    this.hosts = Array.from({ length: sizeOf(setup) }, (_, i) => new Host(i + 1, setup));
-    for (const host of this.hosts) this.#start(host);
+  constructor(
+    readonly setup: Setup,
+    readonly checks: readonly Check[] = [],
+    readonly reducer: Reducer = frozenStep,
+    hosts?: readonly Host[],
+  ) {
+    this.hosts = hosts ?? Array.from({ length: sizeOf(setup) }, (_, i) => new Host(i + 1, setup));
+    if (hosts === undefined) { for (const host of this.hosts) this.#start(host); }
+  }
+
+  /** An independent copy of the hosts, on a healthy and empty network. It runs no checks. */
+  fork(): World {
+    return new World(this.setup, [], step, this.hosts.map((host) => host.fork()));
+  }
+
+  /** Delivers, flushes and applies until nothing is left. Throws if the nodes never stop sending. */
+  quiesce(): void {
+    const isBusy = ({ id, pending, writes }: Host) => pending + writes + this.network.deliverable(id).length > 0;
+    for (let rounds = 0; this.hosts.some(isBusy); rounds++) {
+      if (rounds === 1_000) throw new Error("The nodes exchange messages without end.");
+      this.#settle({ type: "settle", rounds: 1, slow: 0, idle: 0, shuffle: 0, ticking: false });
+    }
   }
 
   /** The host of node `id`. */
@@ -64,7 +86,7 @@ export class World {
   tell(host: Host, message: Message): void {
     const before = host.node;
     if (before === null) return;
-    const [after, outbox] = deepFreeze(this.reducer(deepFreeze(before), deepFreeze(message)));
+    const [after, outbox] = this.reducer(before, message);
     host.become(after);
     for (const check of this.checks) check.stepped?.({ host, before, message, after, outbox }, this);
     this.#runEffects(host, outbox);

@@ -37,6 +37,8 @@ export interface Exploration {
   readonly bounds: Bounds;
   /** Whether to keep stale messages, which a correct reducer ignores. */
   readonly keepUseless?: boolean;
+  /** Whether to check progress from every state. */
+  readonly recovery?: boolean;
   /** The maximum number of states. */
   readonly limit: number;
 }

@@ -1,4 +1,5 @@
 // Mutants of leader-only features: reads, transfers, changes of the configuration (§6, §8, thesis §3.10, §6.4).
+import { PRESETS } from "../../../../effects/testing/explore/presets.ts";
 import type { Mutant } from "../mutant.ts";
 import {
   A_LASTING_JOINT,
@@ -193,5 +194,45 @@ export const LEADERSHIP: readonly Mutant[] = [
       "After a repair, a node compares candidates with what is left of its log, so a leader can lack a committed entry.",
     detector: REPAIRS,
     expected: ["No vote for a candidate without the lost entries"],
+  },
+  {
+    name: "second-loss-lowers-the-bar",
+    area: "protocol",
+    file: "core/facts.ts",
+    find: "return isKnown ? node : forgetRecovered(",
+    replace: "return isKnown && false ? node : forgetRecovered(",
+    description: "After a second repair, a node votes for a log that lacks the entries of the first.",
+    detector: { by: "tests", file: "tests/core/election_rules_test.ts", filter: "A node that lost entries" },
+    expected: ["keeps the highest end of the log"],
+  },
+  {
+    name: "recovers-entries-after-another-term",
+    area: "protocol",
+    file: "core/facts.ts",
+    find: " || previous.term !== log.last.term",
+    replace: "",
+    description: "Recovered entries are appended to a log that a leader has replaced, so two logs differ.",
+    detector: { by: "tests", file: "tests/core/election_rules_test.ts", filter: "A node that lost entries" },
+    expected: ["ignores recovered entries that follow"],
+  },
+  {
+    name: "removed-leader-blocks-elections",
+    area: "protocol",
+    file: "core/commit_notice.ts",
+    find: "isChanging || !isVoter(configuration, id)",
+    replace: "isChanging",
+    description: "A removed leader refuses the shorter logs of nodes that do not know of its removal.",
+    detector: { by: "model checker", bounds: PRESETS.replacement.bounds, recovery: true, limit: 100_000 },
+    expected: ["The cluster can always make progress"],
+  },
+  {
+    name: "promoted-learner-blocks-elections",
+    area: "protocol",
+    file: "core/commit_notice.ts",
+    find: "  if (committed.index < node.commit) return withEffect(node, commitNotice(node, from));\n",
+    replace: "  if (committed.index < node.commit) return noEffects(node);\n",
+    description: "A new voter with the longest log never learns that it may campaign.",
+    detector: { by: "model checker", bounds: PRESETS.promotion.bounds, recovery: true, limit: 100_000 },
+    expected: ["The cluster can always make progress"],
   },
 ];
