@@ -22,7 +22,7 @@ describe("With the rules of a running node, healing the network leads to a leade
     });
   }
 
-  const round: Action = { type: "settle", rounds: 1, slow: 0, idle: 0, shuffle: 0, ticking: false };
+  const round = { type: "settle", rounds: 1, slow: 0, idle: 0, shuffle: 0, ticking: false } as const;
   const changes = [{ type: "addNode", id: 2 }, { type: "removeNode", id: 1 }] as const;
 
   /** Node 1 is replaced by node 2 while clients write. After `rounds` rounds, its messages are lost. */

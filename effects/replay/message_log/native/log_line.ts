@@ -12,7 +12,7 @@ import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger } from "../../r
 import { isObject, optional, previewJson, required, struct } from "../../recording/json_struct.ts";
 
 /** The version of the format that this program writes. 1.1 added the optional election rules. */
-export const LOG_VERSION: Version = { major: 1, minor: 1 };
+export const LOG_VERSION: Version = { major: 1, minor: 2 };
 
 /** An example header for error messages. */
 export const HEADER_EXAMPLE = '{"nodes":[1,2,3]}';
