@@ -37,6 +37,8 @@ export async function main(args: readonly string[], output: Output = processOutp
     .configureOutput({
       writeOut: (text) => output.out(text.trimEnd()),
       writeErr: (text) => output.err(text.trimEnd()),
+      // The value may be a secret, as in `--token=…`.
+      outputError: (text, write) => write(text.replace(/(unknown option '[^=']*)=.*'/s, "$1'")),
       // Fixed values keep commander from reading the environment, which most tasks have no permission for.
       getOutHasColors: () => false,
       getErrHasColors: () => false,

@@ -118,9 +118,11 @@ function accessRules(options: AccessOptions, clock: Clock, logger: Logger): Acce
 function loadToken(token: TokenSource | undefined, clock: Clock, logger: Logger): () => Option<string> {
   if (token === undefined) return () => O.none;
   if (typeof token === "object" && "file" in token) return orThrow(tokenFile(token.file, clock, logger));
+  // An unusual name may be the token itself.
+  const quote = (name: string): string => /^[A-Z_]+\d?$/.test(name) ? name : "that `env` names";
   const [secret, source] = typeof token === "string"
     ? [token, "`token`"]
-    : [process.env[token.env] ?? "", `the environment variable ${token.env}`];
+    : [process.env[token.env] ?? "", `the environment variable ${quote(token.env)}`];
   if (secret === "") throw new BadInput(`Cannot load the token: ${source} must not be empty.`);
   return () => O.some(secret);
 }

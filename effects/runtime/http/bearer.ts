@@ -1,7 +1,8 @@
 // Formats bearer tokens (RFC 6750). Separate from `token.ts`, because browsers load this module.
 
-/** Returns the `Authorization` header value for a token. */
+/** Returns the `Authorization` header value for a token. Throws if it is invalid, since `Headers` would quote it. */
 export function bearer(token: string): string {
+  if (/[\r\n\0]/.test(`${token}`.trimEnd())) throw new TypeError("The token must be a single line of text.");
   return `Bearer ${toHeaderValue(token)}`;
 }
 

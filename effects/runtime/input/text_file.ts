@@ -46,20 +46,17 @@ function isPem(source: string): boolean {
 }
 
 /** How an error names a file. A secret is often passed in place of its path, so only an evident path is quoted. */
-export function nameOf(source: string, option = "the given value"): string {
+export function nameOf(source: string, option = ""): string {
   const [text, top] = [`${source}`, /^.+?(?=[\\/])/.exec(source)?.[0]];
-  if (isPem(text)) return option;
+  if (isPem(text)) return option || "the PEM text";
   const isPath = /^.{0,200}\.\w{1,5}$/.test(text) || existsSync(text) || (top !== undefined && existsSync(top));
-  return isPath ? text : `${option} (not shown, because it may be a secret)`;
+  return isPath ? text : `${option} (name hidden, because it may be a secret)`.trimStart();
 }
 
 function readBytes(path: string, name: string = nameOf(path)): Either<string, Bytes> {
-  return E.tryCatch(() => readFileSync(path), (error) => {
-    // The runtime's own messages quote the path.
-    return `Cannot read ${name}: ${
-      name === `${path}` ? describeFileError(error) : "there is no such file or directory"
-    }.`;
-  });
+  // The runtime's own messages may quote the path.
+  const describe = name === `${path}` ? describeFileError : () => "there is no such file or directory";
+  return E.tryCatch(() => readFileSync(path), (error) => `Cannot read ${name}: ${describe(error)}.`);
 }
 
 /** Decodes UTF-8 or UTF-16 and normalizes line endings to LF. */

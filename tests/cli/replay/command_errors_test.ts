@@ -104,3 +104,8 @@ test("unknown options and missing values are usage errors", async () => {
     assertStringIncludes(err, "error: ");
   }
 });
+
+test("an unknown option is reported without its value, which may be a secret", async () => {
+  const { err } = await run("replay", "a.jsonl", "--token=s3cret");
+  assertEquals([err.includes("unknown option '--token'"), err.includes("s3cret")], [true, false]);
+});

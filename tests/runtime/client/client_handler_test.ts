@@ -1,5 +1,5 @@
 /** `clientHandler`, as plain HTTP clients see it. */
-import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { assertEquals, assertNotMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { connect } from "../../../effects/runtime/client/connect.ts";
@@ -156,7 +156,7 @@ Deno.test("with a token, or `insecure`, clients from everywhere are served", asy
   });
 });
 
-testsThatNeed("env")("a missing or empty token is a startup error", () => {
+testsThatNeed("env", "read")("a missing or empty token is a startup error, which quotes no token", () => {
   const node = {
     id: 1,
     propose: never,
@@ -167,6 +167,9 @@ testsThatNeed("env")("a missing or empty token is a startup error", () => {
   };
   for (const token of ["", { env: "RAFTFOLD_NO_SUCH_TOKEN" }, { file: "/no/such/file" }]) {
     assertThrows(() => clientHandler(node, { codec, token }), Error, "Cannot ");
+  }
+  for (const token of [{ env: "s3cret" }, { file: "s3cret" }, { file: "s3cret/K+9=" }]) {
+    assertNotMatch(assertThrows(() => clientHandler(node, { codec, token }), Error).message, /s3cret/);
   }
 });
 

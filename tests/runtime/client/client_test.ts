@@ -211,6 +211,8 @@ Deno.test("a missing token is rejected without a retry", async () => {
     assertStringIncludes(error.message, "http://node-1: Missing or wrong token.");
   }
   assertEquals(served.asked.length, 2);
+  const invalid = left(await cluster.waitFor(served.client({ token: "s3cret\nx" }).propose(1)));
+  assertEquals([invalid.message.includes("single line"), invalid.message.includes("s3cret")], [true, false]);
   assertEquals(await cluster.waitFor(served.client({ token: () => "grün" }).propose(1)), E.right(1));
   await cluster.close();
 });
