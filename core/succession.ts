@@ -41,12 +41,16 @@ export function tickSuccession(before: Leader): Handled {
   );
 }
 
-/** Transfers leadership to the best other voter, even if none is healthy. */
+/**
+ * Transfers leadership to the best other voter, even if none is healthy. Among equals it is the next ID after the
+ * leader's, so that leaders who resign one after the other reach every voter.
+ */
 export function stepResign(node: Node, { ticket }: Resign): Handled {
   const rejected: Rejected = { type: "Rejected", ticket: O.some(ticket), reason: "TransfereeUnknown" };
   if (node.role !== "leader") return withEffect(node, rejected);
+  const inTurn = otherVoters(node).toSorted((a, b) => Number(a.id < node.id) - Number(b.id < node.id));
   return pipe(
-    O.fromNullable(ranking(node).at(0)),
+    O.fromNullable(ranking(inTurn).at(0)),
     O.match(
       () => withEffect(node, rejected),
       ({ id }: Ranked) => stepTransferLeader(node, { type: "TransferLeader", ticket, transferee: id }),
@@ -88,7 +92,9 @@ function target(leader: Leader, reason: WhyTransfer): Option<Ranked> {
   const isPreferred = ({ healthyTicks, priority }: Ranked): boolean =>
     priority > claimedPriority(leader) && healthyTicks > STABLE_TIMEOUTS * leader.options.electionTick;
   return O.fromNullable(
-    ranking(leader).find((voter) => voter.isHealthy && (reason !== "HigherPriority" || isPreferred(voter))),
+    ranking(otherVoters(leader)).find((voter) =>
+      voter.isHealthy && (reason !== "HigherPriority" || isPreferred(voter))
+    ),
   );
 }
 
@@ -121,9 +127,9 @@ function observe(leader: Leader): Succession {
   };
 }
 
-/** The other voters: healthy ones first, then the least tried, the highest priority and the longest log. */
-function ranking(leader: Leader): readonly Ranked[] {
-  return otherVoters(leader).toSorted((a, b) =>
+/** Sorts voters: healthy ones first, then the least tried, the highest priority and the longest log. */
+function ranking(voters: readonly Ranked[]): readonly Ranked[] {
+  return voters.toSorted((a, b) =>
     Number(b.isHealthy) - Number(a.isHealthy) || a.attempts - b.attempts ||
     (a.isHealthy ? b.priority - a.priority : 0) || b.match - a.match
   );

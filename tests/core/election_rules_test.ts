@@ -278,6 +278,8 @@ describe("A leader transfers leadership", () => {
   it("to the best other voter when it resigns", () => {
     const resign: Message = { type: "Resign", ticket: 7 };
     assertEquals(led().step(3, status({ priority: 1 })).tick().step(1, resign).settle().leader(), 3);
+    const next = (cluster: TestCluster) => cluster.step(cluster.leader(), resign).tick(2);
+    assertEquals([next(led()), next(next(led())), next(next(next(led())))].map((it) => it.leader()), [2, 3, 1]);
     const rejected = [{ type: "Rejected", ticket: O.some(7), reason: "TransfereeUnknown" }];
     assertEquals<unknown>([step(led().node(2), resign)[1], step(led({}, 1).node(1), resign)[1]], [rejected, rejected]);
   });
