@@ -427,10 +427,8 @@ export class ClusterGuard {
     const { name, view } = this.local;
     const { profile } = peer;
     if (profile === undefined || (profile.cluster ?? name) !== name) return;
-    // A node of another history knows nothing about this one's members, except that a recovery has removed them.
-    const isInformed = profile.applied >= Math.max(view.applied, this.local.removedAt) &&
-      (checkHistory(view, peer) === null || profile.lineage.epoch > view.metadata.lineage.epoch);
-    if (!isInformed) return;
+    // A node of another history knows nothing about this one's members. It may be a recovered copy of one of them.
+    if (profile.applied < Math.max(view.applied, this.local.removedAt) || checkHistory(view, peer) !== null) return;
     if (profile.recipientRemoved && !this.local.isRemoved) {
       const message = "This node's id was removed from the cluster. It serves no requests until it is added again.";
       this.#parts.settings.logger.log("warn", message, { reportedBy: peer.id });

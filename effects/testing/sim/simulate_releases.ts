@@ -1,8 +1,7 @@
 // Tests a program that uses `replicate` or `runOnLeader`: deploys its releases to three simulated processes, under load,
 // crashes, pauses and partitions.
-import { type Clock, wait } from "../../runtime/clock/clock.ts";
+import { wait } from "../../runtime/clock/clock.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
-import { type MemoryDisk, memoryDisk } from "../../runtime/disk/memory_disk.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import {
   type ClusterMember,
@@ -13,12 +12,10 @@ import {
   StoreError,
 } from "../../runtime/quickstart/mod.ts";
 import { type Random, seededRandom } from "../../runtime/random/random.ts";
-import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
-import type { OpenTransport } from "../../runtime/transport/transport.ts";
-import { Gate } from "./host/gate.ts";
-import { gatedTransport } from "./host/gated_transport.ts";
-import { HostClock } from "./host/host_clock.ts";
+import { allChecks } from "../invariants/mod.ts";
+import { Machine, type Process as MachineProcess } from "./host/machine.ts";
+import { Observer } from "./observe/observer.ts";
 import { seedRanges, type Seeds, seedsIn } from "./plan/seeds.ts";
 
 /** One release of a program that uses `replicate`. */
@@ -70,7 +67,7 @@ export interface ReleaseTally {
 
 /**
  * Deploys `releases` in order, one process at a time, under load and faults. It runs on simulated time and needs no
- * permissions. Rejects, naming the seed, if an action is lost or applied twice, a read is stale, the processes disagree,
+ * permissions. Rejects, naming the seed, if one of Raft's invariants breaks, an action is lost or applied twice, a read is stale, the processes disagree,
  * a fence does not grow, the cluster does not recover, every action is refused, or a release fails its own checks.
  *
  * ```ts
@@ -111,14 +108,10 @@ const CLUSTER = IDS.map((id) => `process${id}:1`);
 const RECOVERY_MS = 60_000;
 
 /** One life of a process. */
-interface Process {
+interface Process extends MachineProcess {
   readonly id: number;
   /** An index into the releases. */
   readonly release: number;
-  readonly clock: Clock;
-  readonly gate: Gate;
-  isDead: boolean;
-  transport?: OpenTransport;
   member?: ClusterMember;
 }
 
@@ -136,13 +129,17 @@ class World {
   readonly history: string[] = [];
   readonly processes = new Map<number, Process>();
   readonly #network: ReturnType<typeof memoryNetwork>;
-  readonly #disks = new Map<number, MemoryDisk>(IDS.map((id) => [id, memoryDisk()]));
+  readonly #machines: Machine[] = [];
   #failure: Error | null = null;
 
   constructor(seed: number, tally: ReleaseTally) {
     this.random = seededRandom(seed);
     this.tally = tally;
     this.#network = memoryNetwork(this.clock, this.random, { minDelayMs: 1, maxDelayMs: 10 });
+    const fail = (check: string, sentence: string) => this.#failure ??= new Error(`${check}: ${sentence}`);
+    const observer = new Observer({ checks: allChecks(), cluster: { hosts: this.#machines }, fail });
+    const options = { clock: this.clock, random: this.random, observer, hasClockSteps: true };
+    this.#machines.push(...IDS.map((id) => new Machine(id, options)));
   }
 
   async run(program: Program, releases: number, faults: number): Promise<void> {
@@ -184,32 +181,21 @@ class World {
   async #deploy(program: Program, id: number, release: number): Promise<void> {
     const old = this.processes.get(id);
     this.history.push(`deploy release ${release + 1} to process ${id}`);
-    if (old?.member !== undefined) {
-      await this.#finish(old.member.close(), `Process ${id} did not close`);
-      old.isDead = true;
-    }
+    if (old?.member !== undefined) await this.#finish(old.member.close(), `Process ${id} did not close`);
+    this.#machines[id - 1].crash();
     await this.#start(program, id, release);
   }
 
   async #start(program: Program, id: number, release: number): Promise<void> {
-    const gate = new Gate(this.clock, this.random);
-    const clock = new HostClock(this.clock, gate, { machine: id, rate: 1 });
-    const process: Process = { id, release, clock, gate, isDead: false };
+    const accused = (from: number, reason: string) => this.fail(process, `it refused process ${from}: ${reason}`);
+    const booted = this.#machines[id - 1].boot(this.#network.transport(CLUSTER[id - 1]), { accused });
+    const process: Process = Object.assign(booted, { id, release });
     this.processes.set(id, process);
-    const transport = gatedTransport(this.#network.transport(CLUSTER[id - 1]), gate, {
-      dead: () => process.isDead,
-      opened: (opened) => process.transport = opened,
-      accused: (from, reason) => this.fail(process, `it refused process ${from}: ${reason}`),
-      released() {},
-      arrived() {},
-    });
     const started = program.start(process, {
+      ...process.settings,
       id,
       cluster: CLUSTER,
-      clock,
-      transport,
       random: this.random,
-      storage: fileStorage("data", { disk: this.#disks.get(id) }),
       logger: { log() {} },
       // Frequent snapshots, so that restarted processes catch up from them.
       compaction: { entries: 40, keep: 10 },
@@ -225,7 +211,8 @@ class World {
     const fault = (["crash", "crash", "crash all", "partition", "pause", "lose messages"] as const)[this.#below(6)];
     const crashed = fault === "crash all" ? all : fault === "crash" ? [victim] : [];
     this.history.push(fault === "crash all" || fault === "lose messages" ? fault : `${fault} process ${victim.id}`);
-    for (const process of crashed) this.#crash(process);
+    for (const { id } of crashed) this.#machines[id - 1].crash();
+    this.tally.crashes += crashed.length;
     if (fault === "partition") this.#network.partition([IDS.filter((id) => id !== victim.id)]);
     if (fault === "pause") victim.gate.freeze();
     if (fault === "lose messages") this.#network.set({ loss: 0.2, duplication: 0.2, reordering: 0.2 });
@@ -234,14 +221,6 @@ class World {
     this.#network.healAll();
     this.#network.set({ loss: 0, duplication: 0, reordering: 0 });
     for (const { id, release } of crashed) await this.#start(program, id, release);
-  }
-
-  #crash(process: Process): void {
-    this.tally.crashes++;
-    process.isDead = true;
-    process.gate.freeze();
-    void process.transport?.close();
-    this.#disks.set(process.id, this.#disks.get(process.id)!.crash(this.random));
   }
 }
 
@@ -323,7 +302,7 @@ class StoreProgram implements Program {
   async #runClient(process: Process, store: TrackedStore): Promise<void> {
     const { random } = this.#world;
     for (;;) {
-      await wait(random.next() * MAX_THINK_MS, process.clock);
+      await wait(random.next() * MAX_THINK_MS, process.settings.clock);
       if (process.isDead || this.#isEnding) return;
       try {
         if (random.next() < 0.2) await this.#read(process, store);
@@ -471,9 +450,9 @@ class JobProgram implements Program {
     world.tally.jobStarts++;
     let isRunning = true;
     const checkStopped = () => isRunning && world.fail(process, "the job still runs five seconds after its abort.");
-    signal.addEventListener("abort", () => process.clock.after(MAX_CLEANUP_MS, checkStopped));
+    signal.addEventListener("abort", () => process.settings.clock.after(MAX_CLEANUP_MS, checkStopped));
     // After the abort a sleep takes its full time, so that a job which ignores the signal cannot freeze the test.
-    const sleep = (ms: number): Promise<void> => wait(ms, process.clock, signal.aborted ? undefined : signal);
+    const sleep = (ms: number): Promise<void> => wait(ms, process.settings.clock, signal.aborted ? undefined : signal);
     try {
       await this.#releases[process.release].job(signal, fence, sleep);
     } catch (error) {

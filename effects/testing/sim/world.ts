@@ -188,10 +188,9 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   /** A host that reuses a member's ID without its data. Its peers must refuse it. */
   #outcast(id: NodeId): Host<Command, Reply, Query, Answer> {
     const fail = (check: string, sentence: string): void => this.fail(check, sentence);
-    const trace = new Trace(this.clock, false);
     return new Host(id, {
       ...this.#environment,
-      observer: new Observer({ checks: [], cluster: this, trace, fail }),
+      observer: new Observer({ checks: [], cluster: this, fail }),
       // The checks of correct nodes do not apply: an outcast may stop, or be refused by another outcast.
       fail: (_, sentence) => this.tell(`Outcast ${sentence}`),
       wrap: (_, machine) => machine,

@@ -3,6 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { adviseCollected, diagnoseCollected } from "../../../effects/runtime/diagnosis/fetch_reports.ts";
 import type { NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
 import { longTest } from "../../long.ts";
 import { FaultyCluster } from "./faulty_cluster.ts";
 
@@ -25,7 +26,7 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
   ],
   "a power cut, whose start no node saw": [
     async (world) => {
-      for (const id of [1, 2, 3]) await world.kill(id);
+      for (const id of [1, 2, 3]) world.kill(id);
       await world.pass(25_000);
       for (const id of [1, 2, 3]) await world.start(id).then(() => world.pass(200));
       await world.pass(4_000);
@@ -34,7 +35,7 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
   ],
   "a node that was already down when its peers restarted": [
     async (world) => {
-      for (const id of [1, 2, 3]) await world.kill(id);
+      for (const id of [1, 2, 3]) world.kill(id);
       await world.pass(25_000);
       for (const id of [1, 2]) await world.start(id);
       await world.pass(12_000);
@@ -45,9 +46,9 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
   ],
   "a lost majority": [
     async (world, { follower, leader }) => {
-      await world.kill(follower);
+      world.kill(follower);
       await world.pass(3_000);
-      await world.kill(leader);
+      world.kill(leader);
       await world.pass(9_000);
       return { [follower]: "refused", [leader]: "refused" };
     },
@@ -76,7 +77,7 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
   ],
   "a quorum lost to a crash and a pause": [
     async (world, { follower, leader }) => {
-      await world.kill(6 - follower - leader);
+      world.kill(6 - follower - leader);
       await world.pass(3_000);
       await world.pause(follower, 6_000);
       await world.pass(6_000);
@@ -87,9 +88,9 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
   ],
   "slow writes without blaming an unrelated dead follower": [
     async (world, { follower }) => {
-      await world.kill(follower);
+      world.kill(follower);
       await world.pass(3_000);
-      for (const id of [1, 2, 3]) world.machine(id).syncMs = 190;
+      for (const id of [1, 2, 3]) world.machine(id).syncMs = [190, 190];
       world.cluster.network.set({ minDelayMs: 90, maxDelayMs: 90 });
       await world.pass(8_000);
       return { [follower]: "refused" };
@@ -107,13 +108,13 @@ const LONG: typeof SHORT = {
       await world.pause(follower, 4_000);
       await world.pass(20_000);
     },
-    "Node F stalled from @ to @ \\(4.0 s\\)\\.",
+    "(Writes waited up to 4.0 s\\. )?Node F stalled from @ to @ \\(4.0 s\\)\\.",
   ],
   "a slow disk of the leader": [
     async (world, { leader }) => {
-      world.machine(leader).syncMs = 3_000;
+      world.machine(leader).syncMs = [3_000, 3_000];
       await world.pass(20_000);
-      world.machine(leader).syncMs = 0;
+      world.machine(leader).syncMs = [0, 0];
       await world.pass(20_000);
     },
     "Writes waited .* The disk of leader L was slow from @ to @ \\(.*\\): an fsync took up to 3.0 s\\..*",
@@ -129,7 +130,7 @@ const LONG: typeof SHORT = {
   ],
   "a crash of the leader": [
     async (world, { leader }) => {
-      await world.kill(leader);
+      world.kill(leader);
       await world.pass(3_000);
       await world.start(leader);
       await world.pass(20_000);
@@ -139,7 +140,7 @@ const LONG: typeof SHORT = {
   "crashes again and again": [
     async (world, { follower }) => {
       for (let i = 0; i < 6; i++) {
-        await world.kill(follower);
+        world.kill(follower);
         await world.pass(3_000);
         await world.start(follower);
         await world.pass(2_000);
@@ -197,8 +198,10 @@ const LONG: typeof SHORT = {
     async (world, { follower }) => {
       const old = world.machine(follower).disk.crash(seededRandom(1));
       await world.pass(3_000);
-      await world.kill(follower);
-      world.machine(follower).disk = old;
+      world.kill(follower);
+      world.machine(follower).replaceDisk(old);
+      // The invariants do not hold for a node that has forgotten its promises.
+      world.machine(follower).observer = new Observer({ checks: [], cluster: { hosts: [] }, fail() {} });
       await world.start(follower);
       await world.pass(15_000);
     },
@@ -206,7 +209,7 @@ const LONG: typeof SHORT = {
   ],
   "a wrong clock": [
     async (world, { follower }) => {
-      world.machine(follower).aheadMs = 5_000;
+      world.machine(follower).clockErrorMs = 5_000;
       await world.pass(30_000);
     },
     "The clock of node F has been wrong since @: it is 5.0 s ahead\\.",
@@ -238,7 +241,7 @@ function diagnoses(inject: Incident, expected: readonly string[]): () => Promise
 
 Deno.test("a node that restarts alone reports its missing peers at once, with a next step", async () => {
   const world = await FaultyCluster.started();
-  for (const id of [1, 2, 3]) await world.kill(id);
+  for (const id of [1, 2, 3]) world.kill(id);
   await world.start(1);
   await world.pass(500);
   const adviceIf = (silence: NoReportReason): string => {

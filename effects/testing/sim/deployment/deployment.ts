@@ -10,8 +10,9 @@ import { startNode } from "../../../runtime/node/start_node.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import type { Random } from "../../../runtime/random/random.ts";
-import { memoryStorage } from "../../../runtime/storage/memory_storage.ts";
-import type { Storage } from "../../../runtime/storage/storage.ts";
+import * as invariants from "../../invariants/mod.ts";
+import { Machine, type Process } from "../host/machine.ts";
+import { Observer } from "../observe/observer.ts";
 import type { Endpoint, PodNetwork } from "./pod_network.ts";
 
 export interface Environment {
@@ -20,8 +21,17 @@ export interface Environment {
   readonly network: PodNetwork;
   readonly tell: (sentence: string) => void;
   readonly fail: (check: string, sentence: string) => void;
-  /** The deployment in which each cluster id was first seen. */
-  readonly owners: Map<string, string>;
+  /** Every cluster that has formed, by id. */
+  readonly clusters: Map<string, FormedCluster>;
+}
+
+interface FormedCluster {
+  /** The deployment in which it was first seen. */
+  readonly namespace: string;
+  readonly hosts: Machine[];
+  readonly observer: Observer;
+  /** Whether it has acknowledged a write, or began with the data of another cluster. */
+  hasWrites: boolean;
 }
 
 export interface Configuration {
@@ -39,16 +49,17 @@ type LedgerNode = RaftNode<number, null, null, readonly number[]>;
 
 export interface Pod {
   readonly name: string;
-  volume: Storage;
+  /** Replaced together with the volume. */
+  machine: Machine;
   /** The member whose data is on the volume. */
   member: { readonly clusterId: string; readonly id: NodeId } | null;
   node: LedgerNode | null;
   /** Whether the node has stopped because it belongs to a second cluster. */
-  isSuperseded: boolean;
+  hasGivenWay: boolean;
   /** Whether the pod refuses to bootstrap because it has met a cluster. */
   hasMetCluster: boolean;
   /** Null while the pod is stopped. */
-  kill: (() => Promise<void>) | null;
+  endpoint: Endpoint | null;
 }
 
 export class Deployment {
@@ -58,7 +69,7 @@ export class Deployment {
   /** The writes that the original cluster has acknowledged. */
   readonly acknowledged: number[] = [];
   readonly requests = { answered: 0, rejected: 0, unknown: 0 };
-  /** Set once a sole founder has lost its volume, which cannot be told from a first start. */
+  /** Set once a sole founder has lost its volume, which cannot be told from a first start, or data has been copied. */
   mayFork = false;
   readonly #environment: Environment;
   #written = 0;
@@ -69,37 +80,33 @@ export class Deployment {
 
   add(): Pod {
     const name = `pod-${this.pods.length}.${this.configuration.service}:7001`;
-    const pod: Pod = { name, ...emptyVolume(), node: null, kill: null };
+    const pod: Pod = { name, ...this.#emptyVolume(), node: null, endpoint: null };
     this.pods.push(pod);
     return pod;
   }
 
   start(pod: Pod): void {
-    if (pod.kill !== null) return;
-    const { network } = this.#environment;
+    if (pod.endpoint !== null) return;
+    const { fail, network } = this.#environment;
     const { namespace, service } = this.configuration;
-    const endpoint = network.attach(namespace, [pod.name, `${service}:7001`]);
-    this.#tell(pod, `starts at ${endpoint.address}`);
-    const stopping = new AbortController();
-    const started = this.#run(pod, endpoint, stopping.signal).catch((error) => {
-      if (!stopping.signal.aborted) this.#stopped(pod, reasonOf(error));
+    pod.endpoint = network.attach(namespace, [pod.name, `${service}:7001`]);
+    this.#tell(pod, `starts at ${pod.endpoint.address}`);
+    const process = pod.machine.boot(network.transport(pod.endpoint), {
+      accused: (from, reason) => fail("Correct nodes accept each other's messages", `node ${from}: ${reason}`),
     });
-    pod.kill = async () => {
-      stopping.abort();
-      await started;
-      await pod.node?.close({ handOver: false });
-      network.detach(endpoint);
-    };
+    this.#run(pod, process).catch((error) => process.isDead || this.#stopped(pod, reasonOf(error)));
   }
 
-  async stop(pod: Pod, { wipe = false } = {}): Promise<void> {
+  crash(pod: Pod, { wipe = false } = {}): void {
     this.check();
-    await pod.kill?.();
-    [pod.kill, pod.node] = [null, null];
-    this.#tell(pod, wipe ? "stops and loses its volume" : "stops");
+    pod.machine.crash();
+    if (pod.endpoint !== null) this.#environment.network.detach(pod.endpoint);
+    [pod.endpoint, pod.node] = [null, null];
+    this.#tell(pod, wipe ? "crashes and loses its volume" : "crashes");
     if (!wipe) return;
     this.mayFork ||= this.configuration.expect === 1 && pod === this.pods[0];
-    Object.assign(pod, emptyVolume());
+    pod.machine.observer.wiped(pod.machine);
+    Object.assign(pod, this.#emptyVolume());
   }
 
   /** Whether the pod is a voter of the original cluster and serves reads. */
@@ -109,32 +116,58 @@ export class Deployment {
     return clusterId === this.original && configuration.voters.includes(id);
   }
 
-  /** Resolves with the id of the cluster that has acknowledged the write, if any. */
-  async write({ node }: Pod): Promise<string | undefined> {
-    if (node === null) return undefined;
+  async write({ node }: Pod): Promise<void> {
+    if (node === null) return;
     const value = ++this.#written;
     const result = await node.propose(value, { timeoutMs: 3_000 });
     this.requests[E.isRight(result) ? "answered" : result.left.type === "Rejected" ? "rejected" : "unknown"]++;
-    if (E.isLeft(result)) return undefined;
+    if (E.isLeft(result)) return;
     const { clusterId } = node.status();
     if (clusterId === this.original) this.acknowledged.push(value);
-    return clusterId;
+    if (clusterId !== undefined) this.#cluster(clusterId).hasWrites = true;
+  }
+
+  /** Checks two clusters that have had time to meet, and returns the pods of the second. */
+  checkSecondCluster(): readonly Pod[] {
+    const { fail } = this.#environment;
+    const running = this.pods.filter(({ hasGivenWay, member, node }) => !hasGivenWay && member && node);
+    const second = running.filter(({ member }) => member?.clusterId !== this.original);
+    for (const { member, name } of second) {
+      if (member && !this.#cluster(member.clusterId).hasWrites) {
+        fail("A cluster without writes gives way", `${name} runs`);
+      }
+    }
+    // The first cluster cannot notice a pod that its discovery list does not lead to.
+    const isListed = second.some((pod) => this.configuration.isShared || this.pods.indexOf(pod) < 3);
+    for (const side of [second, isListed ? running.filter((pod) => !second.includes(pod)) : []]) {
+      const observed = side.flatMap(({ node }) => node?.journal.observations() ?? []);
+      const hasAlarm = observed.some((one) => one.type === "Alert" && one.code === "OtherCluster" && one.to === null);
+      if (side.length > 0 && !hasAlarm) fail("Two clusters raise the alarm", `the cluster of ${side[0].name} does not`);
+    }
+    return second;
   }
 
   /** Checks what must hold at all times. */
   check(): void {
-    const { fail, owners } = this.#environment;
+    const { fail } = this.#environment;
     const { namespace } = this.configuration;
     for (const pod of this.pods) {
-      const { clusterId, id = 0, removed = [] } = pod.node?.status() ?? {};
+      const { clusterId, epoch = 0, id = 0, removed = [] } = pod.node?.status() ?? {};
       if (clusterId === undefined) continue;
+      const cluster = this.#cluster(clusterId);
+      const { machine } = pod;
+      if (pod.member === null && machine.node !== null) {
+        cluster.hosts.push(machine);
+        machine.observer = cluster.observer;
+        cluster.observer.started(machine, machine.node, []);
+      }
+      cluster.hasWrites ||= epoch > 0;
       pod.member = { clusterId, id };
       this.original ??= clusterId;
-      owners.set(clusterId, owners.get(clusterId) ?? namespace);
-      if (owners.get(clusterId) !== namespace) {
+      if (cluster.namespace !== namespace) {
         fail(
           "Nodes join only their own cluster",
-          `${pod.name} in ${namespace} is in a cluster of ${owners.get(clusterId)}`,
+          `${pod.name} in ${namespace} is in a cluster of ${cluster.namespace}`,
         );
       } else if (clusterId !== this.original && !this.mayFork) {
         fail("A deployment forms one cluster", `${pod.name} in ${namespace} is in ${clusterId}, not ${this.original}`);
@@ -149,40 +182,63 @@ export class Deployment {
     }
   }
 
-  async #run(pod: Pod, endpoint: Endpoint, signal: AbortSignal): Promise<void> {
-    const { clock, network, random } = this.#environment;
+  /** A node is checked from when it knows its cluster, so checks that need every vote and acknowledgement are left out. */
+  #cluster(id: string): FormedCluster {
+    const { clusters, fail } = this.#environment;
+    const known = clusters.get(id);
+    if (known !== undefined) return known;
+    const [committed, hosts] = [new invariants.CommittedEntries(), new Array<Machine>()];
+    const checks = [
+      ...[invariants.electionSafety(), invariants.leaderAppendOnly(), invariants.logMatching()],
+      ...[invariants.leaderCompleteness(committed), invariants.stateMachineSafety(), invariants.oneVotePerTerm()],
+      ...[invariants.nothingGoesBack(), invariants.committedStays(committed), invariants.promisesAreKept(committed)],
+    ];
+    const observer = new Observer({ checks, cluster: { hosts }, fail });
+    const cluster = { namespace: this.configuration.namespace, hosts, observer, hasWrites: false };
+    clusters.set(id, cluster);
+    return cluster;
+  }
+
+  #emptyVolume(): Pick<Pod, "machine" | "member" | "hasGivenWay" | "hasMetCluster"> {
+    const observer = new Observer({ checks: [], cluster: { hosts: [] }, fail: this.#environment.fail });
+    const machine = new Machine(0, { ...this.#environment, observer });
+    return { machine, member: null, hasGivenWay: false, hasMetCluster: false };
+  }
+
+  async #run(pod: Pod, process: Process): Promise<void> {
     const { advertises, expect, isShared, service } = this.configuration;
     const log = (_level: string, message: string): void => {
       if (/^(Waiting for disc|Bootstrapping|Joining|Added a disc|Removed a)/.test(message)) this.#tell(pod, message);
     };
-    const common = { clock, random, logger: { log } };
+    const common = { ...process.settings, random: this.#environment.random, logger: { log } };
     const discovered = await discoverCluster({
-      ...{ ...common, expect, signal, storage: pod.volume, transport: network.transport(endpoint) },
+      ...common,
+      expect,
       peers: isShared ? [`${service}:7001`] : [0, 1, 2].map((i) => `pod-${i}.${service}:7001`),
       address: advertises ? pod.name : undefined,
-      onWait: (reason) => void (pod.hasMetCluster = /has met an existing cluster/.test(reason)),
+      onWait: (reason) => process.isDead || (pod.hasMetCluster = /has met an existing cluster/.test(reason)),
     });
-    const node = pod.node = await startNode({ ...common, ...discovered, stateMachine: ledger() });
-    void node.stopped.then((reason) => {
-      if (reason.type !== "Closed") this.#stopped(pod, "message" in reason ? reason.message : reason.type);
-    });
+    const node = await startNode({ ...common, ...discovered, stateMachine: ledger() });
+    if (!process.isDead) pod.node = node;
+    const reason = await node.stopped;
+    throw new Error("message" in reason ? reason.message : reason.type);
   }
 
   #stopped(pod: Pod, why: string): void {
+    const { fail } = this.#environment;
     this.#tell(pod, `has stopped: ${why}`);
-    pod.isSuperseded = /belongs to a second cluster|has lost its data, but its cluster still exists/.test(why);
-    if (!pod.isSuperseded || pod.member?.clusterId === this.original) {
-      this.#environment.fail("Nodes do not stop by themselves", `${pod.name}: ${why}`);
+    this.check();
+    pod.hasGivenWay = /belongs to a second cluster|has lost its data, but its cluster still exists/.test(why);
+    if (pod.member !== null && this.#cluster(pod.member.clusterId).hasWrites) {
+      fail("A cluster with writes never stops", `${pod.name}: ${why}`);
+    } else if (!pod.hasGivenWay || pod.member?.clusterId === this.original) {
+      fail("Nodes do not stop by themselves", `${pod.name}: ${why}`);
     }
   }
 
   #tell({ name }: Pod, sentence: string): void {
     this.#environment.tell(`${this.configuration.namespace}/${name} ${sentence}`);
   }
-}
-
-function emptyVolume(): Pick<Pod, "volume" | "member" | "isSuperseded" | "hasMetCluster"> {
-  return { volume: memoryStorage(), member: null, isSuperseded: false, hasMetCluster: false };
 }
 
 /** Remembers every command. */

@@ -1,12 +1,17 @@
 // Simulates a deployment that relies on discovery, beside a neighbor that shares its IP addresses. An operator rolls it
-// out, scales it and replaces its volumes, and a second fault strikes during each replacement.
+// out, scales it, replaces its volumes and restores it, and a second fault strikes during each replacement.
 import * as E from "fp-ts/lib/Either.js";
+import { openBackup } from "../../../runtime/backup/backup_file.ts";
+import { restoreBackup } from "../../../runtime/backup/restore.ts";
 import { SimulatedClock } from "../../../runtime/clock/simulated_clock.ts";
 import { wait } from "../../../runtime/clock/clock.ts";
+import { memoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import { type Random, seededRandom } from "../../../runtime/random/random.ts";
 import { emptyFaultCounts } from "../../trials/faults.ts";
 import type { Subject } from "../batch/subject.ts";
+import { storageOn } from "../host/inspect.ts";
+import { orThrow, recoveredCopy } from "../nemesis/disaster_recovery.ts";
 import type { Failure, RunOutcome } from "../observe/outcome.ts";
 import { emptyTally } from "../observe/tally.ts";
 import { Trace } from "../observe/trace.ts";
@@ -22,7 +27,7 @@ export const subject: Subject = {
 /** The time for every pod to become ready. It allows for stale answers at the leader and then at the new node. */
 const RECOVERY_MS = 8 * MAX_DNS_LAG_MS;
 
-/** How long two clusters may both serve once each can find the other. */
+/** How long two clusters may take to notice each other. */
 const MEETING_MS = 4 * MAX_DNS_LAG_MS;
 
 class DeploymentRun {
@@ -44,7 +49,7 @@ class DeploymentRun {
     const random = this.#random = seededRandom(plan.seed);
     const network = this.#network = new PodNetwork(this.#clock, random);
     const environment: Environment = {
-      ...{ clock: this.#clock, network, owners: new Map(), random },
+      ...{ clock: this.#clock, network, clusters: new Map(), random },
       tell: (sentence) => this.#trace.tell(sentence),
       fail: (check, sentence) => this.#fail(check, sentence),
     };
@@ -71,9 +76,6 @@ class DeploymentRun {
     if (!this.#isOver) this.#fail("The run ends", "the operator is still waiting");
     const [failure, { hash }, { requests }] = [this.#failure, this.#trace, this.#own];
     const tally = { ...emptyTally(), runs: 1, simulatedMs: clock.now(), requests, faults: this.#faults };
-    await clock.waitFor(
-      Promise.all([this.#own, this.#neighbor].flatMap(({ pods }) => pods.map((pod) => pod.kill?.()))),
-    );
     return { plan: this.#plan, failure, hash, tally: { ...tally, commits: this.#own.acknowledged.length } };
   }
 
@@ -103,6 +105,8 @@ class DeploymentRun {
       await episode.call(this);
       await this.#recover(own);
     }
+    await this.#copyData();
+    await this.#recover(own);
     await this.#recover(this.#neighbor);
     for (const { name, node } of own.pods) {
       const expected = [...own.acknowledged];
@@ -131,7 +135,7 @@ class DeploymentRun {
     const [own, neighbor] = [this.#own, this.#neighbor];
     const [moved, stranger] = [this.#pick(own.pods), this.#pick(neighbor.pods)];
     const canGrow = own.pods.length < 5 && (own.configuration.advertises || own.configuration.isShared);
-    await own.stop(moved);
+    own.crash(moved);
     this.#faults.crashes++;
     if (this.#random.next() < 0.5) await this.#restart(neighbor, stranger, 0, this.#random.next() < 0.5);
     if (canGrow) own.start(own.add());
@@ -189,9 +193,11 @@ class DeploymentRun {
   async #blackOut(): Promise<void> {
     const own = this.#own;
     this.#faults.blackouts++;
-    for (const pod of own.pods) await own.stop(pod, { wipe: pod === own.pods[0] });
+    // Without writes, a second cluster must give way. With them, it must keep running.
+    this.#load = this.#pick([0, 0.1]);
+    for (const pod of own.pods) own.crash(pod, { wipe: pod === own.pods[0] });
     const strangers = this.#neighbor.pods.slice(1);
-    for (const pod of strangers) await this.#neighbor.stop(pod);
+    for (const pod of strangers) this.#neighbor.crash(pod);
     this.#network.reverseReleased();
     for (const pod of strangers) this.#neighbor.start(pod);
     for (const pod of own.pods) {
@@ -199,11 +205,55 @@ class DeploymentRun {
       await this.#sleep(this.#random.next() * (pod === own.pods[0] ? MAX_DNS_LAG_MS : 2_000));
     }
     await this.#recover(this.#neighbor);
+    await this.#recover(own);
+    this.#load = 0.1;
+  }
+
+  /**
+   * Restores a backup or recovers a copy of a volume. Either it is a drill in a new pod, or it replaces the cluster, whose
+   * other pods then return with their old data.
+   */
+  async #copyData(): Promise<void> {
+    const [own, clock, random] = [this.#own, this.#clock, this.#random];
+    const [isDrill, isRestore, { machine, node }] = [random.next() < 0.5, random.next() < 0.5, own.pods[0]];
+    this.#trace.tell(
+      `The operator ${isRestore ? "restores a backup" : "recovers a copy"}${isDrill ? " as a drill" : ""}.`,
+    );
+    this.#faults.recoveries++;
+    const copied = own.acknowledged.length;
+    const file = orThrow(await node?.backup({ timeoutMs: 20_000 }) ?? E.left("the first pod is down"));
+    const pod = isDrill ? own.add() : own.pods[0];
+    let disk = memoryDisk();
+    if (isRestore || machine.node === null) {
+      const [bytes, store] = [new Uint8Array(file.size), memoryDisk()];
+      file.read(bytes, 0);
+      store.open("backup", { create: true }).write(bytes, 0);
+      const options = { id: 1, members: new Map([[1, pod.name]]), random };
+      orThrow(await restoreBackup(orThrow(openBackup(store, "backup", clock)), storageOn(disk, clock), options)());
+    } else {
+      const { applied: index, configuration } = machine.node;
+      disk = await recoveredCopy(machine.disk, clock, random, { index, configuration });
+    }
+    file.close();
+    own.mayFork = true;
+    if (!isDrill) {
+      for (const old of own.pods) own.crash(old, { wipe: old === pod });
+      [own.original, own.acknowledged.length] = [null, copied];
+    }
+    pod.machine.replaceDisk(disk);
+    own.start(pod);
+    while (pod.member === null) await this.#sleep(100);
+    for (const old of own.pods) own.start(old);
+    if (!isDrill) return;
+    await this.#sleep(MEETING_MS);
+    own.checkSecondCluster();
+    own.crash(pod);
+    own.pods.pop();
   }
 
   async #restart(deployment: Deployment, pod: Pod, maxDownMs: number, wipe = false): Promise<void> {
     this.#faults[wipe ? "wipedDisks" : "crashes"]++;
-    await deployment.stop(pod, { wipe });
+    deployment.crash(pod, { wipe });
     await this.#sleep(this.#random.next() * maxDownMs);
     deployment.start(pod);
   }
@@ -220,14 +270,16 @@ class DeploymentRun {
         !pods.some(({ node }) => node?.id === id)
       );
       if (ready.every(Boolean) && gone?.length === 0) return;
-      for (const pod of pods.filter(({ isSuperseded }) => isSuperseded)) {
-        await this.#restart(deployment, pod, 0, true);
+      const second = elapsedMs > MEETING_MS ? deployment.checkSecondCluster() : [];
+      for (const pod of [...second, ...pods.filter(({ hasGivenWay }) => hasGivenWay)]) {
+        deployment.crash(pod, { wipe: true });
+        deployment.start(pod);
         began = this.#clock.now();
       }
       // A new deployment that has met its namesake cannot tell it from a cluster of its own that has gone dark.
       if (deployment.original === null && elapsedMs > MEETING_MS && pods.every(({ hasMetCluster }) => hasMetCluster)) {
         this.#trace.tell(`The operator empties every volume in ${namespace}.`);
-        for (const pod of pods) await deployment.stop(pod, { wipe: true });
+        for (const pod of pods) deployment.crash(pod, { wipe: true });
         await this.#sleep(MAX_DNS_LAG_MS);
         for (const pod of pods) deployment.start(pod);
         began = this.#clock.now();
@@ -240,14 +292,6 @@ class DeploymentRun {
         if (this.#clock.now() - since < 2 * MAX_DNS_LAG_MS) continue;
         this.#trace.tell(`The operator removes node ${id} in ${namespace}.`);
         await member?.changeMembers({ remove: [id] });
-      }
-      if (elapsedMs > MEETING_MS) {
-        const serving = new Set(
-          (await Promise.all(pods.map((pod) => deployment.write(pod)))).flatMap((id) => id ?? []),
-        );
-        if (serving.size > 1) {
-          this.#fail("Clusters that have met do not both serve", `${[...serving].join(" and ")} do`);
-        }
       }
       if (elapsedMs > RECOVERY_MS) {
         const states = pods.map(({ name, node }, i) =>

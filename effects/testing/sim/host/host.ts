@@ -1,28 +1,26 @@
-// A simulated host: a node process, its state machine, and a disk that loses unsynced writes in a crash.
+// A machine of the simulator: it runs the application's node, suffers disk faults, and has its disk audited after a crash.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
-import type { Node } from "../../../../core/node.ts";
-import { type MemoryDisk, memoryDisk, type MemoryDiskOptions } from "../../../runtime/disk/memory_disk.ts";
-import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
-import { StartFailure } from "../../../runtime/node/failures.ts";
-import type { StateMachine } from "../../../runtime/node/state_machine.ts";
-import type { Random } from "../../../runtime/random/random.ts";
 import { wait } from "../../../runtime/clock/clock.ts";
-import { DiskAudit } from "./disk_audit.ts";
-import { Gate } from "./gate.ts";
-import { ComponentFaults, faultyMachine } from "./component_faults.ts";
-import { type ByteLocation, haveSameFiles } from "./corruption.ts";
-import { HostClock } from "./host_clock.ts";
-import { Process } from "./process.ts";
-import type { HostEnvironment } from "./environment.ts";
+import { StartFailure } from "../../../runtime/node/failures.ts";
+import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
+import { startNode } from "../../../runtime/node/start_node.ts";
+import type { StateMachine } from "../../../runtime/node/state_machine.ts";
+import { reasonOf } from "../../../runtime/problem.ts";
+import type { Random } from "../../../runtime/random/random.ts";
 import type { SimHost } from "../workload.ts";
+import { faultyMachine } from "./component_faults.ts";
+import { type ByteLocation, haveSameFiles } from "./corruption.ts";
+import { DiskAudit } from "./disk_audit.ts";
+import { addressOf, type HostEnvironment } from "./environment.ts";
+import type { Gate } from "./gate.ts";
+import { Machine } from "./machine.ts";
 
 /** An injected disk fault, which excuses a node for stopping or failing to start. */
 export type DiskFault = "failedSyncs" | "fullDisks" | "flippedBits";
 
-export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Reply, Query, Answer> {
-  incarnation = 0;
-  node: Node | null = null;
+export class Host<Command, Reply, Query, Answer> extends Machine implements SimHost<Command, Reply, Query, Answer> {
+  raft: RaftNode<Command, Reply, Query, Answer> | null = null;
   machine: StateMachine<Command, Reply, Query, Answer> | null = null;
   gone = false;
   readonly diskFaults: Set<DiskFault> = new Set();
@@ -30,58 +28,41 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   lost = false;
   timeScale = 1;
   priority = 0;
-  clockErrorMs = 0;
   readonly audit: DiskAudit;
-  readonly faults = new ComponentFaults();
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
   readonly #name: string;
   readonly #random: Random;
-  /** The clock's rate relative to true time. */
-  readonly #rate: number;
-  #gate: Gate;
-  #disk: MemoryDisk;
-  #process: Process<Command, Reply, Query, Answer> | null = null;
+  #starting: Promise<RaftNode<Command, Reply, Query, Answer>> | null = null;
   /** Settles when all previous processes have shut down. */
   #over: Promise<unknown> = Promise.resolve();
   /** The application's state machine, without the workload's instrumentation. */
   #bare: StateMachine<Command, Reply, Query, Answer> | null = null;
-  /** The number of disk operations until a scheduled crash; negative if none is scheduled. */
-  #operationsLeft = -1;
   /** The number of active `holdDown` calls. */
   #holds = 0;
-  #capacity = Infinity;
 
   /** Creates a stopped host with an empty disk. */
-  constructor(
-    readonly id: NodeId,
-    environment: HostEnvironment<Command, Reply, Query, Answer>,
-    name: string = `machine ${id}`,
-  ) {
-    const { clock, plan } = environment;
+  constructor(id: NodeId, environment: HostEnvironment<Command, Reply, Query, Answer>, name: string = `machine ${id}`) {
+    const { clock, observer, plan: { faults } } = environment;
+    const random = environment.chance(name);
+    super(id, { clock, observer, random, clockDrift: faults.clockDrift, hasClockSteps: true });
+    this.syncMs = faults.syncMs;
     this.#environment = environment;
     this.#name = name;
+    this.#random = random;
     this.audit = new DiskAudit(this, environment);
-    this.#random = environment.chance(name);
-    this.#rate = 1 + (2 * this.#random.next() - 1) * plan.faults.clockDrift;
-    this.#gate = new Gate(clock, this.#random);
-    this.#disk = memoryDisk(this.#diskOptions(this.#gate));
-  }
-
-  get raft(): RaftNode<Command, Reply, Query, Answer> | null {
-    return this.#process?.raft ?? null;
   }
 
   get frozen(): boolean {
-    return this.#process !== null && this.#gate.frozen;
+    return this.process !== null && this.gate.frozen;
   }
 
   get delayed(): boolean {
-    return this.#gate.delayed;
+    return this.gate.delayed;
   }
 
   /** Whether the host has a process, including one that is starting or stopping. */
   get up(): boolean {
-    return this.#process !== null;
+    return this.process !== null;
   }
 
   get startable(): boolean {
@@ -89,7 +70,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   }
 
   /** The node's log, or the log on disk while the node is down. */
-  log(): Log {
+  override log(): Log {
     return this.node === null ? this.audit.log : this.node.log;
   }
 
@@ -97,65 +78,76 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   async start(): Promise<void> {
     await this.#over;
     if (!this.startable) return;
-    if (++this.incarnation === 1 && this.#rate !== 1) this.#environment.observer.fault("clockDrift");
-    const clock = new HostClock(this.#environment.clock, this.#gate, {
-      machine: this.id,
-      rate: this.#rate,
-      errorMs: () => this.clockErrorMs,
+    const { app, arrived, fail, isOutcast, members, network, plan, wrap } = this.#environment;
+    const { id, timeScale } = this;
+    const process = this.boot(network.transport(addressOf(id)), {
+      recorder: this.#environment.recorder(id),
+      arrived,
+      accused: (from, reason) =>
+        isOutcast(from) ||
+        fail(
+          "Correct nodes accept each other's messages",
+          `node ${id} ends its connection with node ${from}: ${reason}`,
+        ),
     });
-    const machineContext = { clock, random: this.#environment.chance(`${this.#name} start ${this.incarnation}`) };
-    const { app, wrap } = this.#environment;
-    const bare = this.#bare ?? app.machine(machineContext);
-    this.#bare = bare;
-    this.machine = wrap(this.id, bare);
-    const process: Process<Command, Reply, Query, Answer> = new Process(this.#environment, {
-      host: this,
-      machine: faultyMachine(this.machine, this.faults, {
-        fail: (check, what) => this.#environment.fail(check, `node ${this.id} ${what}`),
-        resumed: () => this.#gate.passed(),
+    if (this.incarnation === 1 && this.rate !== 1) this.observer.fault("clockDrift");
+    const random = this.#environment.chance(`${this.#name} start ${this.incarnation}`);
+    this.machine = wrap(id, this.#bare ??= app.machine({ clock: process.settings.clock, random }));
+    this.#starting = startNode({
+      ...process.settings,
+      id,
+      cluster: members,
+      join: !members.has(id),
+      stateMachine: faultyMachine(this.machine, this.faults, {
+        fail: (check, what) => fail(check, `node ${id} ${what}`),
+        resumed: () => this.gate.passed(),
       }),
-      machineContext,
-      gate: this.#gate,
-      disk: this.#disk,
-      stopped: (reason) => void (this.#process === process && this.#stopped(reason)),
+      random,
+      logger: { log: (level, message) => level === "error" && !process.isDead && this.#loggedError(message) },
+      electionMs: timeScale * plan.electionMs,
+      heartbeatMs: timeScale * plan.heartbeatMs,
+      requestTimeoutMs: 4 * timeScale * plan.electionMs,
+      leaderPriority: this.priority,
+      integrityCheckMs: 20 * plan.electionMs,
+      leaseReads: plan.leaseReads,
+      compaction: plan.compaction,
     });
-    this.#process = process;
     try {
-      await process.start();
+      const node = await this.#starting;
+      if (process.isDead) return;
+      this.raft = gatedNode(node, process.gate);
+      void node.stopped.then((reason) => process.isDead || this.#stopped(reason));
     } catch (error) {
-      if (this.#process === process) this.#notStarted(error);
+      if (!process.isDead) this.#notStarted(error);
     }
   }
 
-  /** Cuts the power. Each unsynced write is lost, torn or kept. */
-  crash(): void {
-    this.#operationsLeft = -1;
-    const process = this.#process;
-    if (process === null) return;
-    this.#process = null;
+  override crash(): void {
+    this.operationsLeft = -1;
+    if (!this.up) return;
+    const { disk, gate } = this;
     if (this.node !== null) this.audit.processEnded(this.node);
-    this.node = null;
+    super.crash();
+    if (!haveSameFiles(disk, this.disk)) this.observer.fault("lostWrites");
+    // The dead node shuts down to release the application's resources. Its writes go to the discarded disk.
+    gate.slow(0);
+    gate.thaw();
+    const ended = this.#closeNode();
+    this.raft = this.#starting = null;
     this.diskFaults.delete("failedSyncs");
     this.diskFaults.delete("fullDisks");
-    const gate = new Gate(this.#environment.clock, this.#random);
-    const left = this.#disk.crash(this.#random, this.#diskOptions(gate));
-    if (!haveSameFiles(this.#disk, left)) this.#environment.observer.fault("lostWrites");
-    const ended = process.kill();
     this.faults.endHangs();
     this.faults.corruption = "none";
     this.#bare = this.#machineAfterCrash();
-    this.#gate = gate;
-    this.#disk = left;
     const inspected = this.audit.run();
     this.#environment.watch(inspected);
     this.#over = Promise.all([this.#over, ended, inspected]);
-    this.#environment.observer.crashed(this);
   }
 
   /** Cuts the power, half of the time during one of the next disk operations. */
   async crashSoon(random: Random): Promise<void> {
     if (random.next() < 0.5) {
-      this.#operationsLeft = Math.floor(random.next() * 6);
+      this.operationsLeft = Math.floor(random.next() * 6);
       const { clock, plan } = this.#environment;
       await wait(plan.electionMs / 4, clock);
     }
@@ -169,14 +161,6 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
       this.#holds--;
       return this.start();
     };
-  }
-
-  get disk(): MemoryDisk {
-    return this.#disk;
-  }
-
-  replaceDisk(source: MemoryDisk): void {
-    this.#disk = source.crash(this.#random, this.#diskOptions(this.#gate));
   }
 
   async restartWith(timeScale: number, priority: number): Promise<void> {
@@ -198,42 +182,42 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   }
 
   freeze(): void {
-    this.#gate.freeze();
+    this.gate.freeze();
   }
 
   thaw(): void {
-    this.#gate.thaw();
+    this.gate.thaw();
   }
 
   slow(ms: number): void {
-    this.#gate.slow(ms);
+    this.gate.slow(ms);
   }
 
   /** Makes the next fsync fail. */
   failSync(): void {
-    if (this.#process === null) return;
+    if (this.process === null) return;
     this.diskFaults.add("failedSyncs");
-    this.#disk.fail("sync");
+    this.disk.fail("sync");
   }
 
   /** Limits the free disk space to `room` bytes. */
   fill(room: number): void {
     this.diskFaults.add("fullDisks");
-    this.#disk.resize(this.#disk.used() + room);
+    this.disk.resize(this.disk.used() + room);
   }
 
   limitDisk(room: number): void {
-    this.#capacity = this.#disk.used() + room;
-    this.#disk.resize(this.#capacity);
+    this.capacity = this.disk.used() + room;
+    this.disk.resize(this.capacity);
   }
 
   makeRoom(): void {
-    this.#capacity = Infinity;
-    this.#disk.resize(Infinity);
+    this.capacity = Infinity;
+    this.disk.resize(Infinity);
   }
 
   async flip({ offset, path }: ByteLocation): Promise<void> {
-    this.#disk.flip(path, offset, offset & 7);
+    this.disk.flip(path, offset, offset & 7);
     this.diskFaults.add("flippedBits");
     if (!this.up) await this.audit.run();
   }
@@ -246,10 +230,22 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
 
   /** Shuts the node down gracefully. */
   async close(): Promise<void> {
-    const process = this.#process;
     this.heal();
-    await process?.close();
+    await this.#closeNode();
     await this.#over;
+  }
+
+  async #closeNode(): Promise<void> {
+    const node = this.raft ?? await this.#starting?.catch(() => null);
+    await node?.close({ transferLeadership: false });
+  }
+
+  #loggedError(message: string): void {
+    const { fail, observer: { counted: { faults } }, tell } = this.#environment;
+    if (!message.startsWith("Integrity problem")) return;
+    const sentence = `node ${this.id} reports: ${message}`;
+    if (faults.flippedBits + faults.corruptStates + faults.corruptLogs + faults.divergedStates > 0) tell(sentence);
+    else fail("Integrity checks pass", sentence);
   }
 
   #stopped(reason: StopReason): void {
@@ -271,8 +267,10 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
 
   #notStarted(error: unknown): void {
     if (!(error instanceof StartFailure) || this.diskFaults.size === 0) {
-      const message = error instanceof Error ? error.message : String(error);
-      return this.#environment.fail("Nodes start from what they have made durable", `node ${this.id}: ${message}`);
+      return this.#environment.fail(
+        "Nodes start from what they have made durable",
+        `node ${this.id}: ${reasonOf(error)}`,
+      );
     }
     this.#environment.tell(`Node ${this.id} does not start: ${error.message}`);
     this.#stoppedByDiskFault();
@@ -291,20 +289,37 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     if (bare?.durability === undefined || app.afterCrash === undefined) return null;
     return app.afterCrash(bare, { clock, random: this.#random });
   }
+}
 
-  #diskOptions(gate: Gate): MemoryDiskOptions {
-    const { clock, plan } = this.#environment;
-    const [min, max] = plan.faults.syncMs;
-    return {
-      capacity: this.#capacity,
-      onSync: () =>
-        new Promise((resolve) => {
-          clock.after(min + this.#random.next() * (max - min), () =>
-            gate === this.#gate ? this.faults.hungDisks.pass(() => gate.pass(resolve)) : resolve());
-        }),
-      onOperation: () => {
-        if (gate === this.#gate && this.#operationsLeft >= 0 && this.#operationsLeft-- === 0) this.crash();
-      },
-    };
+/** Wraps a node so that client requests wait while its process is paused. */
+function gatedNode<Command, Reply, Query, Answer>(
+  node: RaftNode<Command, Reply, Query, Answer>,
+  gate: Gate,
+): RaftNode<Command, Reply, Query, Answer> {
+  async function passed<A>(ask: () => Promise<A>): Promise<A> {
+    if (gate.frozen) await gate.passed();
+    return await ask();
   }
+  return {
+    id: node.id,
+    journal: node.journal,
+    stopped: node.stopped,
+    status: () => node.status(),
+    events: () => node.events(),
+    watch: (options) => node.watch(options),
+    propose: (command, options) => passed(() => node.propose(command, options)),
+    read: (query, options) => passed(() => node.read(query, options)),
+    now: () => node.now(),
+    barrier: (options) => passed(() => node.barrier(options)),
+    resetTime: (options) => passed(() => node.resetTime(options)),
+    openSession: (options) => passed(() => node.openSession(options)),
+    whileLeader: (work, options) => passed(() => node.whileLeader(work, options)),
+    setLeaderPriority: (priority) => node.setLeaderPriority(priority),
+    transferLeadership: (to, options) => passed(() => node.transferLeadership(to, options)),
+    changeMembers: (changes, options) => passed(() => node.changeMembers(changes, options)),
+    compact: () => passed(() => node.compact()),
+    backup: (options) => passed(() => node.backup(options)),
+    repairFrom: node.repairFrom?.bind(node),
+    close: (options) => node.close(options),
+  };
 }

@@ -15,7 +15,8 @@ export function trueDate(world: Clock): number {
 }
 
 interface HostClockOptions {
-  readonly machine: number;
+  /** Selects the wall clock's jumping offsets. Without it, there are none. */
+  readonly machine?: number;
   readonly rate: number;
   /** An injected error of the wall clock. */
   readonly errorMs?: () => number;
@@ -25,37 +26,33 @@ interface HostClockOptions {
 export class HostClock implements Clock {
   readonly #world: Clock;
   readonly #gate: Gate;
-  readonly #rate: number;
-  readonly #machine: number;
-  readonly #errorMs: () => number;
+  readonly #options: HostClockOptions;
   readonly #origin: number;
 
-  /**
-   * Runs at `rate` times the speed of `world`. Timers pass through `gate`; `machine` selects the wall clock's offsets.
-   */
-  constructor(world: Clock, gate: Gate, { errorMs = () => 0, machine, rate }: HostClockOptions) {
-    this.#errorMs = errorMs;
-    this.#machine = machine;
+  /** Runs at `rate` times the speed of `world`. Timers pass through `gate`. */
+  constructor(world: Clock, gate: Gate, options: HostClockOptions) {
+    this.#options = options;
     this.#world = world;
     this.#gate = gate;
-    this.#rate = rate;
     this.#origin = world.now();
   }
 
   now(): number {
-    return (this.#world.now() - this.#origin) * this.#rate;
+    return (this.#world.now() - this.#origin) * this.#options.rate;
   }
 
   /** Wall time, with a per-host error that jumps forward and backward. */
   date(): number {
     const corrections = Math.floor(this.#world.now() / CLOCK_STEP_INTERVAL_MS);
-    return trueDate(this.#world) + this.#errorMs() + MAX_OFFSET_MS * Math.sin(this.#machine * 7 + corrections * 5);
+    const { errorMs, machine } = this.#options;
+    const offsetMs = machine === undefined ? 0 : MAX_OFFSET_MS * Math.sin(machine * 7 + corrections * 5);
+    return trueDate(this.#world) + (errorMs?.() ?? 0) + offsetMs;
   }
 
   after(ms: number, callback: () => void): Cancel {
     let live: (() => void) | null = callback;
     // A tiny delay could round to no time at all, and a timer that rearms until its deadline would then spin forever.
-    const delayMs = ms > 0 ? Math.max(ms / this.#rate, 0.001) : 0;
+    const delayMs = ms > 0 ? Math.max(ms / this.#options.rate, 0.001) : 0;
     const cancel = this.#world.after(delayMs, () => this.#gate.pass(() => live?.()));
     return () => {
       live = null;

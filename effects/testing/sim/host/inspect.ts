@@ -7,7 +7,7 @@ import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../runtime/random/random.ts";
 import { fileStorage } from "../../../runtime/storage/file_storage.ts";
 import { isCorruption } from "../../../runtime/storage/health.ts";
-import type { Found, OpenStorage, StorageError } from "../../../runtime/storage/storage.ts";
+import type { Found, Storage } from "../../../runtime/storage/storage.ts";
 
 /** The data directory of every simulated node. */
 export const DATA_DIR = "data";
@@ -18,8 +18,12 @@ export const SEGMENT_BYTES = 16_384;
 /** The size of a node's volume once its free space is limited. Other programs use the rest. */
 export const VOLUME_BYTES = 80 * SEGMENT_BYTES;
 
-export function openStorage(disk: MemoryDisk, clock: Clock): Promise<Either<StorageError, OpenStorage>> {
-  return fileStorage(DATA_DIR, { disk, clock, segmentBytes: SEGMENT_BYTES }).open();
+export function storageOn(disk: MemoryDisk, clock: Clock): Storage {
+  const space = (folder: string) => {
+    const limited = disk.space?.(folder) ?? null;
+    return limited && { freeBytes: limited.freeBytes, totalBytes: Math.max(limited.totalBytes, VOLUME_BYTES) };
+  };
+  return fileStorage(DATA_DIR, { disk: { ...disk, space }, clock, segmentBytes: SEGMENT_BYTES });
 }
 
 /** Opens a copy of `disk` and returns the recovered state, or an error if its log or snapshot is corrupt. */
@@ -28,7 +32,7 @@ export async function inspectDisk(
   clock: Clock,
 ): Promise<Either<{ readonly message: string }, Found>> {
   const copy = disk.crash(seededRandom(1)); // an exact copy unless there are unsynced writes
-  const opened = await openStorage(copy, clock);
+  const opened = await storageOn(copy, clock).open();
   if (E.isLeft(opened)) return opened;
   const { found } = opened.right;
   const file = O.isSome(found.snapshot) ? O.toNullable(opened.right.openSnapshot(found.snapshot.value)) : null;

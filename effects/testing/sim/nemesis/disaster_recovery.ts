@@ -1,12 +1,13 @@
 // Runs `recover` on one node while the rest of the old cluster comes back.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { planRecovery, runRecovery } from "../../../kv/operations/recover.ts";
-import { systemClock } from "../../../runtime/clock/clock.ts";
-import { seededRandom } from "../../../runtime/random/random.ts";
+import { type KnownConfiguration, planRecovery, runRecovery } from "../../../kv/operations/recover.ts";
+import { type Clock, systemClock } from "../../../runtime/clock/clock.ts";
+import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
+import { type Random, seededRandom } from "../../../runtime/random/random.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { trueDate } from "../host/host_clock.ts";
-import { openStorage } from "../host/inspect.ts";
+import { storageOn } from "../host/inspect.ts";
 import type { FaultyWorld } from "./faulty_world.ts";
 import type { MembershipFaults } from "./membership_faults.ts";
 
@@ -27,14 +28,8 @@ export async function recoverOneNode(
   await world.sleep(world.plan.heartbeatMs); // after a crash, `log` returns the log on disk
   const { host, node } = members.reduce((a, b) => a.host.log().isUpToDate(b.host.log().last) ? b : a);
 
-  const disk = host.disk.crash(seededRandom(1));
-  const storage = orThrow(await openStorage(disk, clock));
-  const [{ snapshot }, applied] = [storage.found, { index: node.applied, configuration: node.configuration }];
-  const known = O.isSome(snapshot) && snapshot.value.index > applied.index ? snapshot.value : applied;
-  const wallClock = { ...systemClock, date: () => trueDate(clock) };
-  await runRecovery(storage, orThrow(planRecovery(storage, known)), world.chance(`recover ${event.at}`), wallClock);
-  await storage.close();
-  host.replaceDisk(disk);
+  const applied = { index: node.applied, configuration: node.configuration };
+  host.replaceDisk(await recoveredCopy(host.disk, clock, world.chance(`recover ${event.at}`), applied));
 
   const others = members.map((member) => member.host).filter((other) => other !== host);
   const refused = others.map(({ disk, id }) => world.lose(id, 0, event.forMs, disk));
@@ -42,7 +37,24 @@ export async function recoverOneNode(
   await membership.addVoters(configuration.voters.length - 1);
 }
 
-function orThrow<A>(result: E.Either<{ readonly message: string }, A>): A {
-  if (E.isLeft(result)) throw new Error(result.left.message);
+/** Returns a copy of `source` on which `recover --force-new-cluster` has run. */
+export async function recoveredCopy(
+  source: MemoryDisk,
+  clock: Clock,
+  random: Random,
+  applied: KnownConfiguration,
+): Promise<MemoryDisk> {
+  const disk = source.crash(seededRandom(1));
+  const storage = orThrow(await storageOn(disk, clock).open());
+  const { snapshot } = storage.found;
+  const known = O.isSome(snapshot) && snapshot.value.index > applied.index ? snapshot.value : applied;
+  const wallClock = { ...systemClock, date: () => trueDate(clock) };
+  await runRecovery(storage, orThrow(planRecovery(storage, known)), random, wallClock);
+  await storage.close();
+  return disk;
+}
+
+export function orThrow<A>(result: E.Either<unknown, A>): A {
+  if (E.isLeft(result)) throw new Error(Object(result.left).message ?? JSON.stringify(result.left));
   return result.right;
 }

@@ -17,7 +17,7 @@ import type { Pair } from "./outcome.ts";
 export interface ObserverParts {
   readonly checks: readonly Check[];
   readonly cluster: ClusterView;
-  readonly trace: Trace;
+  readonly trace?: Trace;
   readonly fail: (check: string, sentence: string) => void;
 }
 
@@ -60,7 +60,7 @@ export class Observer {
     this.counted.steps++;
     this.counted.commits = Math.max(this.counted.commits, after.commit);
     this.#cover(message.type, before.role);
-    trace.stepped(host.id, message, after, outbox);
+    trace?.stepped(host.id, message, after, outbox);
     for (const effect of outbox) {
       if (effect.type === "RoleChanged") this.#roleChanged(host, effect);
       else if (effect.type === "RestoreSnapshot") this.counted.snapshotsRestored++;
@@ -97,7 +97,7 @@ export class Observer {
     if (to === "leader" && from !== "leader") this.counted.elections++;
     const leader = O.isSome(lead) ? `, led by ${lead.value}` : "";
     const what = from === to ? `is ${to}` : `was ${from}, is ${to}`;
-    this.#parts.trace.tell(`Node ${id} ${what} in term ${term}${leader} (${reason.type}).`);
+    this.#parts.trace?.tell(`Node ${id} ${what} in term ${term}${leader} (${reason.type}).`);
   }
 
   // An exception in a check must not propagate into the node under test.

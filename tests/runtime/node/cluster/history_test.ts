@@ -232,6 +232,17 @@ describe("a new epoch", () => {
     assertEquals([fleet.node(3).status().lead, fleet.counter(3).value], [O.none, 101]);
   });
 
+  it("of a recovered copy does not make the running members believe that they were removed", async () => {
+    await using fleet = await Fleet.running();
+    await fleet.stop(3);
+    const storage = right(await fleet.waitFor(fleet.storage(3).open()));
+    const plan = right(planRecovery(storage, knownConfiguration(storage.found, O.none)));
+    await fleet.waitFor(runRecovery(storage, plan, seededRandom(7), fleet.clock).then(() => storage.close()));
+    await fleet.start(3);
+    await fleet.clock.advance(8_000);
+    assertEquals([fleet.node(1).status().removed, alarmsOf(fleet.node(1))], [[], ["OtherCluster"]]);
+  });
+
   it("after recovery outranks and excludes the lost members, and accepts new ones", async () => {
     await using fleet = await Fleet.running();
     await fleet.stop(3);
