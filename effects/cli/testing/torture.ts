@@ -9,7 +9,7 @@ import type { Verdict } from "../../testing/history/linearizable.ts";
 import { OPERATION_NAMES } from "../../testing/history/operation.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../../testing/processes/cluster.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
-import type { Cluster } from "../../testing/trials/cluster.ts";
+import type { TrialCluster } from "../../testing/trials/cluster.ts";
 import { CLUSTER_FAULTS } from "../../testing/trials/faults.ts";
 import { hasPassed, type OutcomeCounts, type TrialReport } from "../../testing/trials/report.ts";
 import { runTrial, type TrialOptions } from "../../testing/trials/trial.ts";
@@ -21,7 +21,7 @@ import { commandLine, faultRows, formatCount, table, unlessDefault } from "./rep
 import { LEGACY_FAULT_NAMES, type TortureOptions } from "./options.ts";
 
 /** A cluster that is closed when the trial is over. */
-export interface OwnedCluster extends Cluster {
+export interface OwnedCluster extends TrialCluster {
   /** Stops the nodes and releases their resources. */
   close(): Promise<void>;
 }

@@ -179,11 +179,11 @@ function sizeOf({ nodes, lines }: Script): number {
 /** Runs a property over the steps of a script. */
 class PropertyRunner {
   readonly #property: StepCheck | Check;
-  readonly #hosts: readonly Host[];
+  readonly #hosts: readonly ScriptHost[];
 
   constructor({ nodes }: Script, property: StepCheck | Check) {
     this.#property = property;
-    this.#hosts = nodes.map((node) => new Host(node));
+    this.#hosts = nodes.map((node) => new ScriptHost(node));
     for (const host of this.#hosts) this.#guarded((check) => check.started?.(host, host.node, [], this.#cluster));
   }
 
@@ -220,7 +220,7 @@ class PropertyRunner {
   }
 }
 
-class Host implements HostView {
+class ScriptHost implements HostView {
   node: Node;
   incarnation = 1;
 

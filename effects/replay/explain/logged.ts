@@ -16,7 +16,7 @@ import { Narrator, type Sentence } from "../common/sentence.ts";
 const MAX_FACTS = 40;
 
 /** A statement and the line that first, or last, supports it. */
-interface Fact {
+interface Statement {
   readonly depth: number;
   readonly text: string;
   readonly line: number;
@@ -24,7 +24,7 @@ interface Fact {
 
 /** The facts of one term by topic, in the order in which the topics came up. */
 class TermFacts {
-  readonly facts = new Map<string, Fact>();
+  readonly facts = new Map<string, Statement>();
   readonly #highest = new Map<string, number>();
   /** The vote requests that were answered, as `candidate voter`. */
   readonly answered = new Set<string>();

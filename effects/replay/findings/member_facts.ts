@@ -1,6 +1,6 @@
 // Relates the facts in recordings to membership. A node that is not a member is not expected to keep up or to be heard.
 import type { NodeId } from "../../../core/entry.ts";
-import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
+import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf, type Span } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
@@ -14,9 +14,9 @@ import type { RecordedCluster } from "./recorded_cluster.ts";
 const CONTACT: readonly Cause["type"][] = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard", "Down"];
 
 /** Trims `facts` to the times when their nodes were members, and adds the removed and the empty nodes. */
-export function withMembership(facts: readonly Fact[], cluster: RecordedCluster): readonly Fact[] {
+export function withMembership(facts: readonly TimedCause[], cluster: RecordedCluster): readonly TimedCause[] {
   const memberships = membershipsIn(cluster);
-  const trimmed = facts.flatMap((one): readonly Fact[] => {
+  const trimmed = facts.flatMap((one): readonly TimedCause[] => {
     const { cause } = one;
     if (!CONTACT.includes(cause.type)) return [one];
     const nodes = "node" in cause ? [cause.node] : nodesOf(cause);
@@ -62,7 +62,7 @@ function membershipsIn({ timeline }: RecordedCluster): ReadonlyMap<NodeId, reado
 function* removedNodes(
   { span, uptimes }: RecordedCluster,
   memberships: ReadonlyMap<NodeId, readonly Span[]>,
-): Iterable<Fact> {
+): Iterable<TimedCause> {
   for (const [node, runs] of uptimes) {
     const removedAt = memberships.get(node)?.at(-1)?.to ?? Infinity;
     const { to } = runs[runs.length - 1];
@@ -78,7 +78,7 @@ function* removedNodes(
 function* emptyNodes(
   { span, steps, timeline, uptimes }: RecordedCluster,
   memberships: ReadonlyMap<NodeId, readonly Span[]>,
-): Iterable<Fact> {
+): Iterable<TimedCause> {
   for (const [node, runs] of uptimes) {
     const firstHeard = steps.from.indexOf(node) + 1;
     for (const [i, { from, run }] of runs.entries()) {
@@ -99,7 +99,7 @@ function* emptyNodes(
 function* replacedNodes(
   { span, timeline }: RecordedCluster,
   memberships: ReadonlyMap<NodeId, readonly Span[]>,
-): Iterable<Fact> {
+): Iterable<TimedCause> {
   for (const { from, node, to } of timeline.replacements ?? []) {
     if (from > span.to || !memberships.get(node)?.some((member) => member.from <= from && from < member.to)) continue;
     const isOngoing = to >= span.to - SHUTDOWN_MS;

@@ -1,6 +1,6 @@
 // Extracts facts about the network from recordings, by comparing sent and received messages.
 import type { NodeId } from "../../../core/entry.ts";
-import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
+import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import {
   coveredMs,
   enclosingSpan,
@@ -23,7 +23,7 @@ const MIN_SHARE = 0.6;
 const MIN_UNANSWERED = 5;
 
 /** Partitions, losses and delays between recorded nodes. */
-export function* linkFacts(cluster: RecordedCluster): Iterable<Fact> {
+export function* linkFacts(cluster: RecordedCluster): Iterable<TimedCause> {
   const { span: whole, steps, timeline, timeoutMs } = cluster;
   for (const link of linksOf(steps.messages, timeline.columns, timeline.nodes)) {
     const { received, sent } = link;
@@ -95,7 +95,7 @@ function silencesOf({ heard, received, sent }: Link, timeoutMs: number): readonl
 /** Silences of members whose recordings are missing. */
 export function* unrecordedSilences(
   { leaderAt, span, steps, timeline, timeoutMs, uptimes }: RecordedCluster,
-): Iterable<Fact> {
+): Iterable<TimedCause> {
   const { columns: { at }, nodes } = timeline;
   const { sent, to: receiver, waits } = steps.messages;
   for (const node of new Set(steps.from)) {

@@ -1,6 +1,6 @@
 // Extracts facts about processes and disks from recordings.
 import * as O from "fp-ts/lib/Option.js";
-import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
+import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, overlaps } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { countUpTo } from "../common/binary_search.ts";
@@ -11,7 +11,7 @@ import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
 
 /** Stalls, wrong clocks, and how each run ended. */
-export function* processFacts(cluster: RecordedCluster): Iterable<Fact> {
+export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
   const { leaderAt, span, timeline, uptimes } = cluster;
   for (const [node, runs] of uptimes) {
     for (const [i, { from, run, stalls, to }] of runs.entries()) {
@@ -62,7 +62,7 @@ export function* processFacts(cluster: RecordedCluster): Iterable<Fact> {
 }
 
 /** Runs that began without log entries because of corruption, until the node had them again. */
-export function* logRepairs({ timeline, uptimes }: RecordedCluster): Iterable<Fact> {
+export function* logRepairs({ timeline, uptimes }: RecordedCluster): Iterable<TimedCause> {
   const { at } = timeline.columns;
   for (const [node, runs] of uptimes) {
     for (const [i, { from, run }] of runs.entries()) {
@@ -87,7 +87,7 @@ function repairStart(timeline: Timeline, run: TimelineRun): number | null {
 }
 
 /** A node sends itself a message when a write is durable, so that message's delay is the fsync latency. */
-export function* slowSyncs({ leaderAt, span, timeline, uptimes }: RecordedCluster): Iterable<Fact> {
+export function* slowSyncs({ leaderAt, span, timeline, uptimes }: RecordedCluster): Iterable<TimedCause> {
   const { columns: { at, cause, node }, nodes } = timeline;
   const stalls = nodes.map((id) => uptimes.get(id)?.flatMap((uptime) => uptime.stalls) ?? []);
   const lastDurable = nodes.map(() => -Infinity);
@@ -104,7 +104,7 @@ export function* slowSyncs({ leaderAt, span, timeline, uptimes }: RecordedCluste
   }
 }
 
-export function* transfers({ elections, timeline }: RecordedCluster): Iterable<Fact> {
+export function* transfers({ elections, timeline }: RecordedCluster): Iterable<TimedCause> {
   for (const { before, node, transferStep } of elections) {
     if (transferStep === null || before === null) continue;
     const { cause } = timeline.step(transferStep);
@@ -115,7 +115,7 @@ export function* transfers({ elections, timeline }: RecordedCluster): Iterable<F
 }
 
 /** A recording shows a nearly full disk only if the node had to ignore entries. */
-export function* fullDisks({ span, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
+export function* fullDisks({ span, timeline, timeoutMs }: RecordedCluster): Iterable<TimedCause> {
   for (const [{ node, number }, { reason }] of ignoredIn(timeline)) {
     if (reason !== "DiskFull") continue;
     const from = timeAt(timeline, number);
@@ -125,8 +125,8 @@ export function* fullDisks({ span, timeline, timeoutMs }: RecordedCluster): Iter
 }
 
 /** Inputs that the reducer rejected, one fact per node and reason. */
-export function invalidInputs({ timeline }: RecordedCluster): Iterable<Fact> {
-  const facts = new Map<string, Fact>();
+export function invalidInputs({ timeline }: RecordedCluster): Iterable<TimedCause> {
+  const facts = new Map<string, TimedCause>();
   for (const [{ message, node, number }, { reason, type }] of objectionsIn(timeline)) {
     if (type === "Fault" && timeline.runs.some(({ last, why }) => last === number && why !== undefined)) continue;
     const what = `${describeObjection(reason)} (${describeMessage(message)})`;

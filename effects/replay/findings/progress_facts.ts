@@ -1,12 +1,12 @@
 // Extracts facts about the progress of the log from recordings: slow writes, backlogs and lagging members.
-import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
+import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { roleAfter, stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
 
 /** Times without an active leader. Recordings do not show requests that wait for one. */
-export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
+export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster): Iterable<TimedCause> {
   let led = span.from;
   for (const step of stepsWhere(timeline, { role: "leader", last: stepsDuring(timeline, span).last })) {
     const at = timeAt(timeline, step);
@@ -19,7 +19,7 @@ export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster)
 }
 
 /** Follows one entry at a time from its append on the leader to its commit, also across a leader change. */
-export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterable<Fact> {
+export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterable<TimedCause> {
   const { columns: { at, commit, node, term }, nodes } = timeline;
   let probe: { readonly from: number; readonly node: number; index: number } | null = null;
   let [committed, committedAt, commitGapMs, leaderTerm] = [0, NaN, NaN, 0];
@@ -58,7 +58,7 @@ export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterabl
 }
 
 /** A leader is overloaded if it keeps a backlog although it commits quickly. A blocked leader has a backlog too. */
-export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
+export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iterable<TimedCause> {
   const { columns: { at, commit, node }, nodes } = timeline;
   const { backlogEntries, largeBacklog, longDelayMs } = THRESHOLDS;
   const minEntriesAt = (i: number): number =>
@@ -80,7 +80,7 @@ export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iter
 }
 
 /** Members that ran but stayed behind the cluster's commit index for a long time. */
-export function* lags({ span, timeline, timeoutMs, uptimes }: RecordedCluster): Iterable<Fact> {
+export function* lags({ span, timeline, timeoutMs, uptimes }: RecordedCluster): Iterable<TimedCause> {
   const { columns: { at, commit, node }, nodes } = timeline;
   for (const [position, id] of nodes.entries()) {
     const periods: { readonly from: number; to: number; entries: number }[] = [];

@@ -4,7 +4,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { nodesOf } from "../findings/affected_nodes.ts";
 import type { Cause, Consequence, Finding } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
-import type { Election, Evidence, Fact } from "./evidence.ts";
+import type { Election, Evidence, TimedCause } from "./evidence.ts";
 import { type Incident, longestDelayMs, mergeFacts } from "./merge_facts.ts";
 import { coveredMs, lengthOf, maxOf, overlaps, type Span, spanFrom } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
@@ -81,13 +81,13 @@ export function diagnose(evidence: Evidence): readonly Finding[] {
   return findings.sort((a, b) => Number(b.to === null) - Number(a.to === null) || impact(b) - impact(a));
 }
 
-function toFinding(fact: Fact, effects: readonly Consequence[]): Finding {
+function toFinding(fact: TimedCause, effects: readonly Consequence[]): Finding {
   const { cause, to } = fact;
   return { cause, ...spanFrom(fact, to), to: to === Infinity ? null : to, effects };
 }
 
 /** A member is silent for a while before an empty node appears in its place. */
-function withExplanation(root: Incident, roots: readonly Incident[]): Fact {
+function withExplanation(root: Incident, roots: readonly Incident[]): TimedCause {
   const { cause } = root;
   if (cause.type !== "Unheard") return root;
   const isEmpty = roots.some((other) =>
@@ -106,10 +106,10 @@ function isSignificant({ activeMs, cause, from, parts, to }: Incident, { end, ti
     (longestMs >= THRESHOLDS.longDelayMs || activeMs >= THRESHOLDS.delayShare * (Math.min(to, end) - from));
 }
 
-function isSideEffect(fault: Fact, candidates: readonly Incident[], evidence: Evidence): boolean {
+function isSideEffect(fault: TimedCause, candidates: readonly Incident[], evidence: Evidence): boolean {
   const nodes = impairedNodes(fault.cause);
   // A fault explains a transfer to its node only if it was still present, having delayed that transfer.
-  const isTransferee = (part: Fact): boolean =>
+  const isTransferee = (part: TimedCause): boolean =>
     fault.cause.type === "HandedOver" && !impairedNodes(part.cause).includes(fault.cause.from);
   const sources = candidates.filter(({ cause }) => SIDE_EFFECTS[cause.type]?.includes(fault.cause.type))
     .flatMap(activeParts)
@@ -119,7 +119,7 @@ function isSideEffect(fault: Fact, candidates: readonly Incident[], evidence: Ev
 }
 
 /** Whether the faults last about as long as `effect`. A fault that has ended never accounts for a lasting problem. */
-function accountFor(faults: readonly Fact[], effect: Span, { end, timeoutMs }: Evidence): boolean {
+function accountFor(faults: readonly TimedCause[], effect: Span, { end, timeoutMs }: Evidence): boolean {
   const recoveryMs = THRESHOLDS.recoveryTimeouts * timeoutMs;
   const reach = faults.map(({ cause, from, to }) => ({
     from: from - (cause.type === "SlowMessages" ? SLOW_LINK_DETECTION_MS : timeoutMs),
@@ -131,8 +131,8 @@ function accountFor(faults: readonly Fact[], effect: Span, { end, timeoutMs }: E
 }
 
 /** A fault delays requests only if it affects the leader, the client's node, or together with others a quorum. */
-function causeOfSymptom(symptom: Fact, roots: readonly Incident[], evidence: Evidence): Incident | undefined {
-  const nearby = (root: Incident): readonly Fact[] =>
+function causeOfSymptom(symptom: TimedCause, roots: readonly Incident[], evidence: Evidence): Incident | undefined {
+  const nearby = (root: Incident): readonly TimedCause[] =>
     activeParts(root).filter((part) => precedes(part, symptom, evidence));
   const present = roots.filter((root) => root.cause.type in SIDE_EFFECTS && precedes(root, symptom, evidence));
   const victims = (root: Incident): readonly NodeId[] => nearby(root).flatMap(({ cause }) => impairedNodes(cause));
@@ -167,7 +167,7 @@ function causeOfElection(election: Election, roots: readonly Incident[], evidenc
 }
 
 /** Whether `fault` began before `effect` ended, and the cluster may not yet have recovered when `effect` began. */
-function precedes(fault: Fact, effect: Span, { timeoutMs }: Evidence): boolean {
+function precedes(fault: TimedCause, effect: Span, { timeoutMs }: Evidence): boolean {
   const timeouts = fault.cause.type === "HandedOver" ? 0.5 : THRESHOLDS.recoveryTimeouts;
   return overlaps({ from: fault.from, to: fault.to + timeouts * timeoutMs }, effect);
 }
@@ -178,7 +178,7 @@ function closestTo(at: number, incidents: readonly Incident[]): Incident | undef
 }
 
 /** Restarts and silences can be far apart, with a healthy cluster between them. Other incidents are continuous. */
-function activeParts(incident: Incident): readonly Fact[] {
+function activeParts(incident: Incident): readonly TimedCause[] {
   return ["Crashed", "Restarted", "Unheard"].includes(incident.cause.type) ? incident.parts : [incident];
 }
 
@@ -206,8 +206,8 @@ function summarizeElections(elections: readonly Election[]): readonly Consequenc
 }
 
 function summarizeSymptoms(
-  symptoms: readonly Fact[],
-  faults: readonly Fact[],
+  symptoms: readonly TimedCause[],
+  faults: readonly TimedCause[],
   evidence: Evidence,
 ): readonly Consequence[] {
   const outages = faults.filter(({ cause }) => OUTAGES.includes(cause.type));

@@ -4,7 +4,7 @@ import type { Cause } from "../findings/finding.ts";
 import { type Span, spanFrom } from "./span.ts";
 
 /** One measurement, such as a slow fsync or a silent link, before it is related to any other. */
-export interface Fact extends Span {
+export interface TimedCause extends Span {
   readonly cause: Cause;
   /** For a series of delays, their total duration. Default: the whole span. */
   readonly activeMs?: number;
@@ -19,7 +19,7 @@ export interface Election {
 }
 
 export interface Evidence {
-  readonly facts: readonly Fact[];
+  readonly facts: readonly TimedCause[];
   /** The leader changes, oldest first. */
   readonly elections: readonly Election[];
   /** The most recent leader known at a time. */
@@ -34,6 +34,6 @@ export interface Evidence {
   readonly end: number;
 }
 
-export function fact(cause: Cause, span: Omit<Fact, "cause">): Fact {
+export function fact(cause: Cause, span: Omit<TimedCause, "cause">): TimedCause {
   return { cause, ...spanFrom(span, span.to), activeMs: span.activeMs };
 }

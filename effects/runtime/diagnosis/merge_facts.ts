@@ -3,17 +3,17 @@ import type { NodeId } from "../../../core/entry.ts";
 import { nodesOf } from "../findings/affected_nodes.ts";
 import type { Cause, Ways } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
-import type { Evidence, Fact } from "./evidence.ts";
+import type { Evidence, TimedCause } from "./evidence.ts";
 import { coveredMs, enclosingSpan, groupNearby, lengthOf, maxOf } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 /** Merged facts. The fault was present during `parts`, but not necessarily between them. */
-export interface Incident extends Fact {
+export interface Incident extends TimedCause {
   readonly activeMs: number;
-  readonly parts: readonly Fact[];
+  readonly parts: readonly TimedCause[];
 }
 
-export function mergeFacts(facts: readonly Fact[], { timeoutMs, end }: Evidence): readonly Incident[] {
+export function mergeFacts(facts: readonly TimedCause[], { timeoutMs, end }: Evidence): readonly Incident[] {
   const groups = [...groupBy(facts, ({ cause }) => subjectOf(cause)).values()]
     .flatMap((same) => groupNearby(same, maxGapMs(same[0].cause, timeoutMs)));
   // Faults of several nodes or links are one incident only if they coincide, as in a power failure or a partition.
@@ -49,7 +49,7 @@ function maxGapMs({ type }: Cause, timeoutMs: number): number {
   return type === "StoodStill" ? timeoutMs : THRESHOLDS.recoveryTimeouts * timeoutMs;
 }
 
-function mergeCauses(parts: readonly Fact[]): Cause {
+function mergeCauses(parts: readonly TimedCause[]): Cause {
   const [{ cause }] = parts;
   const all = <C extends Cause>(like: C): readonly C[] =>
     parts.map((part) => part.cause).filter((other): other is C => other.type === like.type);
@@ -107,7 +107,7 @@ function mergeCauses(parts: readonly Fact[]): Cause {
 }
 
 /** The longest single delay that a fact stands for. */
-export function longestDelayMs({ cause, activeMs, ...span }: Fact): number {
+export function longestDelayMs({ cause, activeMs, ...span }: TimedCause): number {
   if ("slowestMs" in cause && typeof cause.slowestMs === "number") return cause.slowestMs;
   return (activeMs ?? lengthOf(span)) / ("times" in cause ? cause.times ?? 1 : 1);
 }

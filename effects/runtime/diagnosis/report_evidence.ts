@@ -4,7 +4,7 @@ import type { Cause, Finding } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
 import { decodeRefusal } from "../transport/refusal.ts";
 import { diagnose } from "./diagnose.ts";
-import { type Evidence, type Fact, fact } from "./evidence.ts";
+import { type Evidence, fact, type TimedCause } from "./evidence.ts";
 import { type NodeReport, removedIn } from "./node_report.ts";
 import { localCause, type Noticed, type Observation } from "./observation.ts";
 import { enclosingSpan, intersect, maxOf, overlaps, spanFrom } from "./span.ts";
@@ -15,7 +15,7 @@ import { THRESHOLDS } from "./thresholds.ts";
 export type NoReportReason = "refused" | "mute" | "lost" | "empty";
 
 /** An observation of the node `by`, with its times converted to the median clock. */
-type NodeObservation<T = Noticed["type"]> = Extract<Noticed, { type: T }> & Omit<Fact, "cause"> & {
+type NodeObservation<T = Noticed["type"]> = Extract<Noticed, { type: T }> & Omit<TimedCause, "cause"> & {
   readonly by: NodeId;
 };
 
@@ -129,9 +129,9 @@ function clockOffsets({ id, members }: NodeReport): (node: NodeId) => number {
   };
 }
 
-function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }: Context): readonly Fact[] {
+function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }: Context): readonly TimedCause[] {
   const { by } = entry;
-  const report = (cause: Cause | null, to = entry.to): readonly Fact[] =>
+  const report = (cause: Cause | null, to = entry.to): readonly TimedCause[] =>
     cause === null ? [] : [fact(cause, { ...entry, to })];
   switch (entry.type) {
     case "Starved":
@@ -216,7 +216,7 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
 }
 
 /** A node knows whether it crashed. Only a peer that kept running knows since when it was gone. */
-function restartFacts({ entries, leaderAt, removed }: Context): readonly Fact[] {
+function restartFacts({ entries, leaderAt, removed }: Context): readonly TimedCause[] {
   const own = select(entries, "Started");
   const starts = [...own.map((one) => ({ ...one, peer: one.by })), ...select(entries, "PeerStarted")].filter((
     { peer },
@@ -242,7 +242,7 @@ function silentMemberFacts(
   node: NodeId,
   silence: NoReportReason,
   { entries, leaderAt, reports }: Context,
-): readonly Fact[] {
+): readonly TimedCause[] {
   const missed = select(entries, "Unreachable").filter(({ peer, to }) => peer === node && to === Infinity);
   if (silence === "lost" || silence === "empty" || missed.length < (silence === "mute" ? 1 : reports.length)) return [];
   const span = enclosingSpan(missed);
@@ -250,7 +250,7 @@ function silentMemberFacts(
 }
 
 /** Blames the clock that disagrees with the most others. Of two that differ only from each other, either may be wrong. */
-function wrongClockFacts(entries: readonly NodeObservation<"ClockDiffers">[]): readonly Fact[] {
+function wrongClockFacts(entries: readonly NodeObservation<"ClockDiffers">[]): readonly TimedCause[] {
   const disagreements = (id: NodeId): number =>
     new Set(entries.flatMap(({ by, peer }) => by === id ? [peer] : peer === id ? [by] : [])).size;
   return entries.map((entry) => {
@@ -268,7 +268,7 @@ function leaderlessFacts(
   voters: readonly NodeId[],
   silent: ReadonlyMap<NodeId, NoReportReason>,
   { entries, reports }: Context,
-): readonly Fact[] {
+): readonly TimedCause[] {
   const unknown = voters.filter((voter) =>
     !reports.some(({ id }) => id === voter) && (silent.get(voter) ?? "lost") === "lost"
   );

@@ -42,7 +42,7 @@ export interface ClusterSettings {
 }
 
 /** The nodes and the messages in flight between them. */
-export class Cluster {
+export class BenchCluster {
   /** The number of reducer inputs, excluding notifications from a node's own disk and state machine. */
   steps = 0;
   /** Heartbeat responses delivered, or sent to a node that does not exist. */

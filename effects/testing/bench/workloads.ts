@@ -1,6 +1,6 @@
 // Eight workloads for comparing Raft implementations. Each ends with a checksum that all implementations must agree on.
 import { type Message, type NodeId, type Proposal, proposal } from "../../../core/mod.ts";
-import { Cluster, type ClusterSettings } from "./cluster.ts";
+import { BenchCluster, type ClusterSettings } from "./cluster.ts";
 
 const PAYLOADS = 1_024;
 const PAYLOAD_BYTES = 64;
@@ -37,7 +37,7 @@ interface Workload {
   readonly batched?: boolean;
   /** The log is kept whole, and only the end of the run is timed. */
   readonly long?: boolean;
-  run(cluster: Cluster, from: number, to: number): void;
+  run(cluster: BenchCluster, from: number, to: number): void;
 }
 
 /** The workloads by name. */
@@ -111,7 +111,7 @@ function propose(entries: readonly Proposal[]): Message {
 
 // The first election happens before the JIT collects type feedback. Re-electing during the warm-up prevents the
 // measured cluster's election from deoptimizing the reducer.
-function warmUp(workload: Workload, cluster: Cluster, count: number): void {
+function warmUp(workload: Workload, cluster: BenchCluster, count: number): void {
   if (workload.only !== undefined || workload.run === elections) return workload.run(cluster, 0, count);
   const part = BATCH * 16;
   workload.run(cluster, 0, part);
@@ -121,7 +121,7 @@ function warmUp(workload: Workload, cluster: Cluster, count: number): void {
   workload.run(cluster, part + cluster.member(1).machine.index - before, count);
 }
 
-function replicate(cluster: Cluster, from: number, to: number): void {
+function replicate(cluster: BenchCluster, from: number, to: number): void {
   for (let i = from; i < to; i++) {
     cluster.deliver(1, singles[i % PAYLOADS]);
     cluster.drain();
@@ -129,7 +129,7 @@ function replicate(cluster: Cluster, from: number, to: number): void {
   }
 }
 
-function pipeline(cluster: Cluster, from: number, to: number): void {
+function pipeline(cluster: BenchCluster, from: number, to: number): void {
   for (let i = from; i < to; i += BATCH) {
     for (let j = i; j < i + BATCH; j++) cluster.deliver(1, singles[j % PAYLOADS]);
     cluster.drain();
@@ -137,7 +137,7 @@ function pipeline(cluster: Cluster, from: number, to: number): void {
   }
 }
 
-function batch(cluster: Cluster, from: number, to: number): void {
+function batch(cluster: BenchCluster, from: number, to: number): void {
   for (let i = from; i < to; i += BATCH) {
     cluster.deliver(1, batches[Math.floor((i % PAYLOADS) / BATCH)]);
     cluster.drain();
@@ -145,7 +145,7 @@ function batch(cluster: Cluster, from: number, to: number): void {
   }
 }
 
-function elections(cluster: Cluster, from: number, to: number): void {
+function elections(cluster: BenchCluster, from: number, to: number): void {
   for (let i = from; i < to; i++) {
     elect(cluster, ((i + 1) % 3) + 1);
     assertApplied(cluster, i + 2);
@@ -155,14 +155,14 @@ function elections(cluster: Cluster, from: number, to: number): void {
 // W6 and W7 do not depend on randomized election timeouts.
 const tick: Message = { type: "Tick", random: 0.5 };
 
-function heartbeats(cluster: Cluster, from: number, to: number): void {
+function heartbeats(cluster: BenchCluster, from: number, to: number): void {
   for (let i = from; i < to; i++) {
     cluster.deliver(1, tick);
     cluster.drain();
   }
 }
 
-function idle(cluster: Cluster, from: number, to: number): void {
+function idle(cluster: BenchCluster, from: number, to: number): void {
   const heartbeat: Message = { type: "Heartbeat", from: 1, to: 2, term: 1, commit: 0, read: NO_READ };
   const messagesBefore = (operation: number): number => operation + Math.ceil(operation / 5);
   const end = messagesBefore(to);
@@ -174,15 +174,15 @@ function idle(cluster: Cluster, from: number, to: number): void {
 
 const NO_READ: Extract<Message, { type: "Heartbeat" }>["read"] = { _tag: "None" };
 
-function elected(settings: ClusterSettings): Cluster {
-  const cluster = new Cluster(settings);
+function elected(settings: ClusterSettings): BenchCluster {
+  const cluster = new BenchCluster(settings);
   if (settings.only !== 0) return cluster;
   elect(cluster, 1);
   assertApplied(cluster, 1);
   return cluster;
 }
 
-function elect(cluster: Cluster, id: NodeId): void {
+function elect(cluster: BenchCluster, id: NodeId): void {
   for (let attempt = 0; attempt < 10; attempt++) {
     cluster.deliver(id, { type: "Campaign" });
     cluster.drain();
@@ -191,7 +191,7 @@ function elect(cluster: Cluster, id: NodeId): void {
   throw new Error(`Node ${id} did not win an election in ten campaigns.`);
 }
 
-function assertApplied(cluster: Cluster, index: number): void {
+function assertApplied(cluster: BenchCluster, index: number): void {
   const { members } = cluster;
   for (let i = 0; i < members.length; i++) {
     const member = members[i];
@@ -201,7 +201,7 @@ function assertApplied(cluster: Cluster, index: number): void {
   }
 }
 
-function checksum(cluster: Cluster): number {
+function checksum(cluster: BenchCluster): number {
   let sum = cluster.heartbeatResponses;
   for (const member of cluster.members) {
     if (member === undefined) continue;

@@ -12,7 +12,7 @@ import { NodeProcess, type ReadyLine } from "./node_process.ts";
 import { selfCommand } from "./self_command.ts";
 import { type Reservation, reserveAddresses } from "./ports.ts";
 import { RespClient, respConnection } from "./resp_client.ts";
-import { type Cluster, type Connection, startAll } from "../trials/cluster.ts";
+import { type Connection, startAll, type TrialCluster } from "../trials/cluster.ts";
 import { Links } from "../trials/links.ts";
 import { poll } from "../trials/poll.ts";
 
@@ -48,7 +48,7 @@ export interface NodeLocation {
 }
 
 /** A cluster of node processes. */
-export class ProcessCluster implements Cluster {
+export class ProcessCluster implements TrialCluster {
   readonly ids: readonly NodeId[];
   readonly clock: Clock;
   /** The proxies between the nodes, if enabled. */

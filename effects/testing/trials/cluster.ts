@@ -8,7 +8,7 @@ import type { OperationOutcome, OperationRequest } from "../history/operation.ts
 import type { Links } from "./links.ts";
 
 /** A cluster of RaftKV nodes. */
-export interface Cluster {
+export interface TrialCluster {
   readonly ids: readonly NodeId[];
   /** The clock for clients and faults: simulated or real. */
   readonly clock: Clock;
@@ -31,7 +31,7 @@ export interface Cluster {
 }
 
 /** Starts every stopped node. Returns the first error, if any. */
-export async function startAll(cluster: Pick<Cluster, "ids" | "start">): Promise<Either<string, void>> {
+export async function startAll(cluster: Pick<TrialCluster, "ids" | "start">): Promise<Either<string, void>> {
   const started = await Promise.all(cluster.ids.map((id) => cluster.start(id)));
   return started.find(E.isLeft) ?? E.right(undefined);
 }

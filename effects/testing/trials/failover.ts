@@ -5,12 +5,12 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { systemRandom } from "../../runtime/random/random.ts";
 import { HistoryRecorder } from "../history/history.ts";
-import type { Cluster } from "./cluster.ts";
+import type { TrialCluster } from "./cluster.ts";
 import { KvClient } from "./kv_client.ts";
 
 export interface FailoverOptions {
   /** A running cluster. */
-  readonly cluster: Cluster;
+  readonly cluster: TrialCluster;
   readonly electionMs: number;
   /** The number of times to kill the leader. */
   readonly times: number;

@@ -6,12 +6,12 @@ import type { Random } from "../../runtime/random/random.ts";
 import type { HistoryRecorder } from "../history/history.ts";
 import type { OperationOutcome, OperationRequest } from "../history/operation.ts";
 import { Client, type Endpoint, type RequestSource } from "./client.ts";
-import type { Cluster, Connection } from "./cluster.ts";
+import type { Connection, TrialCluster } from "./cluster.ts";
 import { wait } from "../../runtime/clock/clock.ts";
 
 export interface KvClientOptions {
   readonly client: number;
-  readonly cluster: Cluster;
+  readonly cluster: TrialCluster;
   /** The nodes to send requests to. Default: all. */
   readonly among?: readonly NodeId[];
   /** The request timeout in milliseconds. */

@@ -9,7 +9,7 @@ import type { Random } from "../../runtime/random/random.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import { checkLinearizable, type Verdict } from "../history/linearizable.ts";
 import type { Operation } from "../history/operation.ts";
-import type { Cluster } from "./cluster.ts";
+import type { TrialCluster } from "./cluster.ts";
 import { missingWrites } from "./durability.ts";
 import { generateEvents } from "./events.ts";
 import { type ClusterFault, emptyFaultCounts, type FaultName } from "./faults.ts";
@@ -21,7 +21,7 @@ import { randomStream } from "./random_stream.ts";
 import { isPrivateKey, RequestGenerator } from "./request_generator.ts";
 
 export interface RoundOptions {
-  readonly cluster: Cluster;
+  readonly cluster: TrialCluster;
   readonly electionMs: number;
   readonly clients: number;
   /** The kinds of fault to inject. */
@@ -179,13 +179,13 @@ class FaultyNodes implements FaultyCluster {
   readonly links: Links;
   /** The number of injected faults of each kind. */
   readonly counts: Record<FaultName, number> = emptyFaultCounts();
-  readonly #cluster: Cluster;
+  readonly #cluster: TrialCluster;
   readonly #seed: number;
   readonly #signal: AbortSignal;
   readonly #failures = new Set<string>();
 
   /** Aborting `signal` cuts all waits short, which ends the active faults. */
-  constructor(cluster: Cluster, { seed, signal }: { readonly seed: number; readonly signal: AbortSignal }) {
+  constructor(cluster: TrialCluster, { seed, signal }: { readonly seed: number; readonly signal: AbortSignal }) {
     this.#cluster = cluster;
     this.#seed = seed;
     this.#signal = signal;
@@ -235,11 +235,11 @@ class FaultyNode implements FaultyHost {
   up = true;
   frozen = false;
   readonly gone = false;
-  readonly #cluster: Cluster;
+  readonly #cluster: TrialCluster;
   readonly #fail: (failure: string) => void;
   #killed: Promise<void> = Promise.resolve();
 
-  constructor(readonly id: NodeId, cluster: Cluster, fail: (failure: string) => void) {
+  constructor(readonly id: NodeId, cluster: TrialCluster, fail: (failure: string) => void) {
     this.#cluster = cluster;
     this.#fail = fail;
   }
@@ -286,7 +286,7 @@ class FaultyNode implements FaultyHost {
 
 export interface RecoveryOptions {
   /** The healed cluster. */
-  readonly cluster: Cluster;
+  readonly cluster: TrialCluster;
   /** The timeout of each step, in milliseconds. */
   readonly boundMs: number;
   /** The client that reads the keys and records its reads in the history. */

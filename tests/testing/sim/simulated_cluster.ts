@@ -10,7 +10,7 @@ import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import type { RaftNode } from "../../../effects/runtime/node/raft_node.ts";
 import type { MemoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/operation.ts";
-import { type Cluster, type Connection, startAll } from "../../../effects/testing/trials/cluster.ts";
+import { type Connection, startAll, type TrialCluster } from "../../../effects/testing/trials/cluster.ts";
 import type { Links } from "../../../effects/testing/trials/links.ts";
 import { poll } from "../../../effects/testing/trials/poll.ts";
 import { commandOf, outputOf, queryOf, valueFromAnswer } from "../../../effects/testing/sim/clients/kv_history.ts";
@@ -64,7 +64,7 @@ export function runScript(
 }
 
 /** The cluster that a script works with. */
-export class SimulatedCluster implements Cluster {
+export class SimulatedCluster implements TrialCluster {
   readonly ids: readonly NodeId[];
   readonly clock: Clock;
   readonly links: Links;

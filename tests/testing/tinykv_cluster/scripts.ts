@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { ColumnFamily } from "../../../effects/kv/mod.ts";
-import type { Cluster } from "../../../effects/testing/trials/cluster.ts";
+import type { TrialCluster } from "../../../effects/testing/trials/cluster.ts";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { right } from "../../either.ts";
 
@@ -32,7 +32,7 @@ const MAX_POLLS = 1_200;
 const POLL_MS = 50;
 
 /** TestOnePartition2B, with five nodes: a minority neither writes nor reads, and catches up when the partition heals. */
-export async function onePartition(cluster: Cluster, client: StoreClient): Promise<void> {
+export async function onePartition(cluster: TrialCluster, client: StoreClient): Promise<void> {
   const { ids } = cluster;
   const leader = await leaderOf(cluster);
   const others = ids.filter((id) => id !== leader);
@@ -64,7 +64,7 @@ export async function onePartition(cluster: Cluster, client: StoreClient): Promi
  * TestOneSnapshot2C, with three nodes that snapshot every ten entries and retain one: a partitioned node receives a
  * snapshot that replaces its state.
  */
-export async function oneSnapshot(cluster: Cluster, client: StoreClient): Promise<void> {
+export async function oneSnapshot(cluster: TrialCluster, client: StoreClient): Promise<void> {
   const cf = "lock";
   await client.put("k1", "v1", cf);
   await client.put("k2", "v2", cf);
@@ -102,14 +102,14 @@ export async function oneSnapshot(cluster: Cluster, client: StoreClient): Promis
   }
 }
 
-async function leaderOf(cluster: Cluster): Promise<NodeId> {
+async function leaderOf(cluster: TrialCluster): Promise<NodeId> {
   const leader = await cluster.leader({ timeoutMs: MAX_POLLS * POLL_MS });
   assert(O.isSome(leader), "there is a leader");
   return leader.value;
 }
 
 /** Cuts every link between a node of one side and a node of the other. */
-function partition(cluster: Cluster, side: readonly NodeId[], other: readonly NodeId[]): void {
+function partition(cluster: TrialCluster, side: readonly NodeId[], other: readonly NodeId[]): void {
   for (const a of side) {
     for (const b of other) {
       cluster.links.set(a, b, { isCut: true });
@@ -120,7 +120,7 @@ function partition(cluster: Cluster, side: readonly NodeId[], other: readonly No
 
 /** Waits until a node's local store has `value` under a key, or lacks the key if `value` is null. */
 async function mustHave(
-  cluster: Cluster,
+  cluster: TrialCluster,
   client: StoreClient,
   { id, key, value, cf }: {
     readonly id: NodeId;
@@ -132,7 +132,7 @@ async function mustHave(
   await until(cluster, `node ${id} has ${key} = ${value}`, async () => await client.local(id, key, cf) === value);
 }
 
-async function until({ clock }: Cluster, what: string, test: () => Promise<boolean>): Promise<void> {
+async function until({ clock }: TrialCluster, what: string, test: () => Promise<boolean>): Promise<void> {
   for (let look = 0; look < MAX_POLLS; look++) {
     if (await test()) return;
     await wait(POLL_MS, clock);

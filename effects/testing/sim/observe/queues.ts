@@ -3,7 +3,7 @@ import { type Bounds, judgeStatus } from "../../invariants/mod.ts";
 import type { Status } from "../../../runtime/node/raft_node.ts";
 import type { Plan } from "../plan/plan.ts";
 
-interface Cluster {
+interface QueueSource {
   readonly plan: Plan;
   readonly failed: boolean;
   readonly running: readonly { status(): Status }[];
@@ -26,7 +26,7 @@ export function boundsOf({ clients, compaction: { entries, keep } }: Plan): Boun
 }
 
 /** Checks the status of each node once per heartbeat interval until the run fails; throws a `Violation`. */
-export async function watchQueues(cluster: Cluster): Promise<void> {
+export async function watchQueues(cluster: QueueSource): Promise<void> {
   const bounds = boundsOf(cluster.plan);
   while (!cluster.failed) {
     await cluster.sleep(cluster.plan.heartbeatMs);
