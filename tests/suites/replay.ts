@@ -24,6 +24,7 @@ import "../replay/findings/backlogs_test.ts";
 import "../replay/findings/findings_test.ts";
 import "../replay/findings/recovery_test.ts";
 import "../replay/findings/true_reports_test.ts";
+import "../replay/foreign/damage_test.ts";
 import "../replay/foreign/figure2_test.ts";
 import "../replay/foreign/libraries_test.ts";
 import "../replay/foreign/pasted_test.ts";

@@ -20,7 +20,7 @@ import { Survey } from "../checks/safety/survey.ts";
 import { addressed } from "../common/describe.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
 import { isStart, nodesOf } from "./groups.ts";
-import type { LogEvent, NodeNames, NodeStatus } from "./log_event.ts";
+import { isUnreadable, type LogEvent, type NodeNames, type NodeStatus } from "./log_event.ts";
 import { LogFold, type LogStep } from "./log_fold.ts";
 import type { DiskMode } from "./native/log_line.ts";
 import { LatestSends, ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
@@ -113,7 +113,7 @@ class GroupCheck implements GroupResult {
   readonly #fold: LogFold;
   readonly #sends = new LatestSends();
   readonly #reducerCheck: ReducerCheck | null;
-  readonly #steps = new StepChecker();
+  #steps = new StepChecker();
   readonly #isTraced: boolean;
   readonly #reported = new Set<string>();
   readonly #deviationCounts = new Map<string, number>();
@@ -176,6 +176,8 @@ class GroupCheck implements GroupResult {
     if ("status" in happened) this.#checkStatus(node, happened.status, line);
     if ("doubt" in happened) this.#doubt(happened.doubt, line);
     if ("violation" in happened) this.#report(happened.violation);
+    // The line may have held a step, such as a vote, that later steps depend on.
+    if (isUnreadable(event)) this.#steps = new StepChecker();
     if ("step" in happened) this.#steps.check(happened.step).forEach((one) => this.#addDeviation(one));
     if (!("message" in happened)) return;
     for (const input of inputsFor(this.nodes, node, happened.message, this.#survey.usesPreVote)) {
@@ -217,7 +219,7 @@ class GroupCheck implements GroupResult {
         survey.markPartial(`on ${this.#options.describeLine(line)}, ${happened.gap}`);
       } else if (isStart(event)) {
         if (started.has(node) || ("marker" in happened && happened.marker === "restart")) survey.restarted.add(node);
-      } else if ("marker" in happened && happened.marker === "unreadable") unreadableLine ||= line;
+      } else if (isUnreadable(event)) unreadableLine ||= line;
       if ("status" in happened || "sent" in happened) { for (const id of nodesOf(event)) survey.nodes.add(id); }
       if (isStart(event) || "message" in happened || "sent" in happened) started.add(node);
     }

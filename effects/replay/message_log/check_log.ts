@@ -1,5 +1,6 @@
 // Turns the events of a log into its report: splits them into tests and groups, checks each group, and picks what to
 // show for each failed test.
+import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../runtime/group_by.ts";
@@ -11,7 +12,16 @@ import { many } from "../common/describe.ts";
 import { checkGroup, type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks } from "./check_group.ts";
 import { FORMATS } from "./formats.ts";
 import type { GoTest, Section } from "./go_tests.ts";
-import { isUnitTest, nodesOf, playedNodes, splitDeployments, splitGroups, splitRows } from "./groups.ts";
+import {
+  isStart,
+  isUnitTest,
+  nodesOf,
+  playedNodes,
+  splitDeployments,
+  splitGroups,
+  splitRows,
+  splitRuns,
+} from "./groups.ts";
 import { type Hint, type LogEvent, type LogGroup, type NodeNames, peerMessageOf } from "./log_event.ts";
 import { mergeConcatenated } from "./merge.ts";
 
@@ -78,7 +88,11 @@ const TELLING: readonly DeviationKind[] = [
   "vote-refused",
   "match-rejected",
   "leader-not-accepted",
+  "wrong-append",
 ];
+
+/** The test in `docs/guides/tinykv.md` that asserts nothing and leaves all checking to replay. */
+const PROBE = /^TestProbe\//;
 
 /** A node that is being removed may ignore a few heartbeats. */
 const MIN_TIMER_DEVIATIONS = 50;
@@ -130,7 +144,7 @@ function checkSection(
   };
   if (format === "raftfold") return check(logged);
   // Without -v, nothing marks where a test begins.
-  const isUnmarked = isUnit && log.sections.length === 1 && splitRows(logged).length > 1;
+  const isUnmarked = isUnit && test === null && splitRows(logged).length > 1;
   if ((isMixed || isUnmarked) && logged.length > 0) {
     notes.add(
       "The lines of several tests are mixed, so only their traced steps were checked. Run go test with -v -parallel 1.",
@@ -138,9 +152,12 @@ function checkSection(
     return check(logged.filter(({ happened }) => "step" in happened));
   }
   const merged = log.isMerged ? null : mergeConcatenated(logged);
-  if (merged !== null) notes.add("The lines are grouped by node, so they were merged by cause and time.");
+  if (merged?.some((event, i) => event !== logged[i])) {
+    notes.add("The lines are grouped by node, so they were merged by cause and time.");
+  }
+  const split = isUnit ? splitRows : test === null && !logged.some(isStart) ? splitRuns : splitDeployments;
   let doubts: readonly LogEvent[] = [];
-  return (isUnit ? splitRows : splitDeployments)(merged ?? logged).flatMap((own, i) => {
+  return split(merged ?? logged).flatMap((own, i) => {
     // A doubt about the order also holds for the clusters that follow.
     const row = doubts.length === 0 ? own : [...doubts, ...own];
     doubts = row.filter(({ happened }) => "doubt" in happened);
@@ -174,6 +191,11 @@ function hintsOf(groups: readonly CheckedGroup[], tests: readonly GoTest[]): Che
     ];
     return hints.map((hint) => ({ ...hint, test: group.test }));
   });
+  // A probe's last step is the one that it tests.
+  const probed = passed.filter(({ test }) => PROBE.test(test?.name ?? "")).flatMap(({ events, result, test }) => {
+    const last = events.findLast(({ happened }) => "message" in happened)?.line;
+    return result.deviations.filter(({ input }) => input.line === last).map((one) => ({ ...hintOf(one, ""), test }));
+  });
   const explanations = [...suspects.values()].flatMap((rows) => {
     const hints = explainFailure(rows, tolerated);
     const distinct = hints.filter(({ kind }, i) => hints.findIndex((other) => other.kind === kind) === i);
@@ -183,7 +205,7 @@ function hintsOf(groups: readonly CheckedGroup[], tests: readonly GoTest[]): Che
   const stepped = new Set(groups.map(({ test }) => test));
   const withoutSteps = tests.filter((test) => hasFailed(test) && !stepped.has(test))
     .flatMap((test) => hintsFromPassingTests(tolerated).map((hint) => ({ ...hint, test })));
-  return [...explanations, ...withoutSteps, ...despitePassing];
+  return [...explanations, ...withoutSteps, ...probed, ...despitePassing];
 }
 
 /** The hints for the groups of one test, most likely first. `tolerated` has the deviations of the passing tests. */
@@ -208,6 +230,7 @@ function explainFailure(all: readonly CheckedGroup[], tolerated: ReadonlyMap<str
     return [...deviations.filter(({ kind }) => TELLING.includes(kind)).map(explain), ...searched];
   }
   return [
+    ...applyErrorHint(rows.at(0)),
     ...deviations.filter((one) => isTelling(one) && isAdjacent(one)).map(explain),
     ...deviations.filter(isTelling).map(explain),
     ...deviations.filter(isAdjacent).map(explain),
@@ -234,6 +257,28 @@ const ADJACENT_LINES = 8;
 function hintOf({ cause, input, kind, line, message, reducer }: Deviation, caveat: string): Hint {
   const note = reducer === undefined ? "the result" : `the reply. With the reducer: ${reducer}`;
   return { kind, message, evidence: [input, { line, note }], cause: cause + caveat };
+}
+
+/** The 6.5840 tester names the server that applied the wrong entry. That server's last request usually caused it. */
+function applyErrorHint(row: CheckedGroup | undefined): readonly Hint[] {
+  const { line: failure = 0, text = "" } = row?.test?.assertions.at(0) ?? {};
+  const server = /apply error: .{0,99}?server[= ](\d+)/.exec(text)?.[1];
+  const events = row?.events.filter(({ line }) => line < failure) ?? [];
+  const at = events.findLastIndex((event) => row?.nameOf(event.node) === server && peerMessageOf(event) !== null);
+  const [request, reply] = [at, at + 1].map((i) => events[i] && peerMessageOf(events[i]));
+  if (request?.type !== "Append" && request?.type !== "InstallSnapshot") return [];
+  const verb = reply?.type === "AppendResponse" && O.isSome(reply.hint) ? "rejects" : "gets";
+  const [what, cause] = request.type === "Append"
+    ? [
+      `an append that carries commit index ${request.commit}`,
+      "A follower may raise its commit index only after it accepts an append, and only up to that append's last entry. Entries must be applied in order, by one goroutine.",
+    ]
+    : [
+      `a snapshot at index ${request.snapshot.index}`,
+      "A snapshot must be applied in order with the entries, and must raise lastApplied and the commit index.",
+    ];
+  const message = `just before the apply error, node ${request.to} ${verb} ${what}`;
+  return [{ kind: "apply-error", message, evidence: [{ line: events[at].line, note: "its last request" }], cause }];
 }
 
 /** Where the steps show nothing wrong, the last one at least says where to look. */

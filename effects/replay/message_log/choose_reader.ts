@@ -4,7 +4,7 @@ import { ForeignReader } from "./foreign/foreign_reader.ts";
 import { RecordingError } from "../recording/record.ts";
 import { SUPPORTED_FORMATS } from "./formats.ts";
 import { isTraceLine } from "./go_tests.ts";
-import type { NodeNames } from "./log_event.ts";
+import { isUnreadable, type NodeNames } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
 
 /** One pass over the lines of a file, which avoids holding its text in memory. */
@@ -22,13 +22,22 @@ export function noMessagesError(file: string, unreadableLine = 0): BadInput {
   return new BadInput(`${file}: no Raft messages found.${near} ${SUPPORTED_FORMATS}.`);
 }
 
-/** The first message decides the format. Without one, a log that looks native gets the native reader's error. */
+/** A message whose type is written as in the native format. */
+const NATIVE_MESSAGE =
+  /^[\s[]*\{.{0,200}"type": ?"(?:RequestVote|Append|Heartbeat|InstallSnapshot|Campaign|Tick|Propose)/;
+
+/**
+ * The first message decides the format. A log that is meant to be native stays native even if it is invalid, because the
+ * other readers would skip the lines that they do not know and report a clean run.
+ */
 export function* chooseReader(file: string, names: NodeNames): Generator<Pass, LogReader | ForeignReader> {
   const [native, foreign] = [new LogReader(file), new ForeignReader()];
-  let [isValidNative, looksNative, hasHeader, isTraced] = [true, false, false, false];
+  let [isValidNative, looksNative, hasHeader, isNative, hasFinding] = [true, false, false, false, false];
+  let [number, unreadableLine, hasNodes] = [0, 0, false];
   yield {
     isStrict: false,
     take: (line) => {
+      number++;
       try {
         if (isValidNative && native.take(line).length > 0) hasHeader = true;
       } catch (error) {
@@ -36,17 +45,20 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
         isValidNative = false;
       }
       looksNative ||= /^[\s[]*\{?\W?(?:nodes?|type|version|voters)["']?:/.test(line.slice(0, 100));
-      if (!isValidNative) foreign.take(line);
-      if (!isValidNative && hasHeader) return false;
-      isTraced = !isValidNative && isTraceLine(line);
-      return !isTraced && native.messages + foreign.messages === 0;
+      if (isValidNative) return native.messages === 0;
+      const isDamaged = foreign.take(line).some(isUnreadable);
+      if (isDamaged) unreadableLine ||= number;
+      hasNodes ||= /^[\s[{]*"nodes": ?\[/.test(line);
+      // After a header, a line with the paper's fields is a typing error. Only protobuf messages cannot be one.
+      const isProtobuf = foreign.messages > 0 && (foreign.format === "tinykv" || foreign.format === "etcd");
+      isNative = hasHeader ? !isProtobuf : (hasNodes || isDamaged) && NATIVE_MESSAGE.test(line);
+      hasFinding ||= isTraceLine(line) || /^--- FAIL: |"Action":"fail"|^panic: /.test(line);
+      return !hasHeader && !isNative && foreign.messages === 0 && !isTraceLine(line);
     },
   };
-  // After a header, a line with the paper's fields is a typing error. Only protobuf messages cannot be one.
-  if (hasHeader && foreign.format !== "tinykv" && foreign.format !== "etcd") return new LogReader(file);
-  if (native.messages === 0 && (isTraced || foreign.messages > 0 || foreign.format === "etcd-trace")) {
-    return new ForeignReader(names);
-  }
-  if (isValidNative || looksNative || hasHeader) return new LogReader(file);
-  throw noMessagesError(file, foreign.firstUnreadableLine);
+  if (isValidNative || isNative) return new LogReader(file);
+  // A test that fails before its first message still has something to report.
+  if (hasFinding || foreign.messages > 0 || foreign.format === "etcd-trace") return new ForeignReader(names);
+  if (looksNative) return new LogReader(file);
+  throw noMessagesError(file, unreadableLine);
 }

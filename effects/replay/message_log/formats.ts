@@ -19,6 +19,8 @@ export type LogFormat =
 interface FormatTraits {
   /** The name in reports. */
   readonly name: string;
+  /** What to do if a test fails and its log shows no cause. */
+  readonly advice?: string;
   /** Why no log of this format shows every delivery. */
   readonly gap?: string;
   /** The lines are a server's default logging, which has elections but no appends or heartbeats. */
@@ -45,6 +47,7 @@ export const FORMATS: Readonly<Record<LogFormat, FormatTraits>> = {
   "raftfold": { name: "raftfold" },
   "tinykv": {
     name: "TinyKV eraftpb",
+    advice: "The trace lines in docs/guides/tinykv.md show more of a TinyKV test.",
     hasUnitTests: true,
     hasInexactTerms: true,
     needsEmptyEntry: true,
@@ -57,7 +60,11 @@ export const FORMATS: Readonly<Record<LogFormat, FormatTraits>> = {
   "raft-rs": { name: "raft-rs", hidesLostAppends: true },
   "raft-rs-log": { name: "raft-rs's default log", ...DEFAULT_LOG },
   "hashicorp-log": { name: "hashicorp/raft's default log", ...DEFAULT_LOG, hidesFoundLeaders: true },
-  "figure-2": { name: "Figure 2 RPCs", hasWholeCalls: true },
+  "figure-2": {
+    name: "Figure 2 RPCs",
+    advice: "RPCs do not show timers, persistence or the order in which entries are applied.",
+    hasWholeCalls: true,
+  },
 };
 
 /** The neutral line, which any implementation can log. */

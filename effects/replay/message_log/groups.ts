@@ -3,7 +3,9 @@
 // One log can hold many clusters under the same ids: one per test, one per row of a table-driven test, or one per
 // deployment. It can also hold several groups at once, such as TinyKV's regions. Splitting too often only makes a group
 // look like a log whose start is missing, which can hide a violation but not invent one.
+import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
 import { TINYKV_BOOTSTRAP } from "../checks/safety/survey.ts";
 import { pushTo } from "../common/push_to.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
@@ -64,6 +66,45 @@ export function splitDeployments(events: readonly LogEvent[]): readonly (readonl
       active.clear();
       pending = null;
     }
+  }
+  return starts.map((start, i) => events.slice(start, starts[i + 1]));
+}
+
+/**
+ * Splits runs that were concatenated with no line between them. A new run shows as an election from the initial log in
+ * which both the candidate and a voter have forgotten what they did. A single node that forgets is a fault.
+ */
+export function splitRuns(events: readonly LogEvent[]): readonly (readonly LogEvent[])[] {
+  const starts = [0];
+  /** For each node, the lowest term in which it could still campaign with the initial log, and still vote. */
+  const [campaigns, votes] = [new Map<NodeId, number>(), new Map<NodeId, number>()];
+  /** The messages since the latest one that was not part of an election. */
+  let election: PeerMessage[] = [];
+  let [start, initial] = [0, -1];
+  const raise = (terms: Map<NodeId, number>, node: NodeId, term: number): unknown =>
+    terms.set(node, Math.max(term, terms.get(node) ?? 0));
+  for (const [i, event] of events.entries()) {
+    const message = peerMessageOf(event);
+    if (message === null) continue;
+    if (message.type === "RequestVote" && initial < 0) initial = message.last.index;
+    if (message.type.includes("Vote")) {
+      if (election.push(message) === 1) start = i;
+      const isNew = message.type === "RequestVoteResponse" && message.granted &&
+        message.term < Math.min(votes.get(message.from) ?? 0, campaigns.get(message.to) ?? 0) &&
+        election.slice(-MAX_LOOKAHEAD).some((one) =>
+          one.type === "RequestVote" && one.from === message.to && one.to === message.from &&
+          one.term === message.term && one.last.index === initial
+        );
+      if (!isNew) continue;
+      starts.push(start);
+      for (const terms of [campaigns, votes]) terms.clear();
+      continue;
+    }
+    for (const one of election) if (!one.type.includes("PreVote")) raise(votes, one.from, one.term + 1);
+    election = [];
+    const hasEntries = message.type === "AppendResponse" && O.isNone(message.hint) && message.index > initial;
+    raise(campaigns, message.from, hasEntries ? Infinity : message.term + 1);
+    if (hasEntries) raise(votes, message.from, Infinity);
   }
   return starts.map((start, i) => events.slice(start, starts[i + 1]));
 }

@@ -41,8 +41,17 @@ export interface LogEvent {
     | { readonly doubt: string }
     /** The node reported a difficulty. Only hints use it. */
     | { readonly remark: Remark }
-    /** The node started or restarted in an unknown state, a message is unreadable, or the next Go test begins. */
+    /** The node started or restarted in an unknown state, the line is not fully understood, or a test rebuilds its nodes. */
     | { readonly marker: "start" | "restart" | "unreadable" | "newCluster" };
+}
+
+export function isUnreadable({ happened }: LogEvent): boolean {
+  return "marker" in happened && happened.marker === "unreadable";
+}
+
+/** The event for a line that may hold a message, but is not fully understood. */
+export function unreadable(line: number): LogEvent {
+  return { node: 0, at: null, line, happened: { marker: "unreadable" } };
 }
 
 /** The message that the event delivers from one node to another, if any. */
@@ -81,6 +90,8 @@ export type Remark =
   | { readonly type: "unreachable" | "reachable"; readonly peer: NodeId }
   /** The node has no leader, but does not campaign because it is not a voter. */
   | { readonly type: "notVoter" }
+  /** The node and a peer refuse to talk, because of their cluster IDs or certificates, or because one was removed. */
+  | { readonly type: "otherCluster" | "badCertificate" | "removed" }
   /** The leader stepped down for lack of a quorum, the log lacks acknowledged entries, or the disk or CPU is slow. */
   | { readonly type: "lostQuorum" | "lostEntries" | "slow" };
 
@@ -90,6 +101,8 @@ export interface EventReader {
   readonly messages: number;
   /** The number of non-blank lines that were not used. */
   readonly skippedLines: number;
+  /** Whether the latest line was skipped because nothing in it was recognized. */
+  readonly isLineUnknown?: boolean;
   /**
    * Why this log cannot show every delivery in order, although its format could, as a clause. It turns off the rules
    * that argue from a missing message.
@@ -97,9 +110,9 @@ export interface EventReader {
   readonly gap?: string | null;
   /** Whether a positive response may carry another term than its request, because the reader could not pair them. */
   readonly hasInexactTerms?: boolean;
-  /** Remarks for the report, such as lines that were only half understood. */
-  readonly notes?: readonly string[];
   take(text: string): readonly LogEvent[];
+  /** Call when the next Go test begins. */
+  startTest?(): void;
   /** Call after the last line. It may return events that were waiting for further lines. */
   finish(): readonly LogEvent[] | void;
 }

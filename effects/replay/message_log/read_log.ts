@@ -7,13 +7,21 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { splitLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
+import { many } from "../common/describe.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import type { ReplayHooks } from "./check_group.ts";
 import { checkEvents, type LogStory, type ParsedLog } from "./check_log.ts";
 import { chooseReader, noMessagesError, type Pass } from "./choose_reader.ts";
-import { FORMATS } from "./formats.ts";
+import { FORMATS, LINE_TO_ADD } from "./formats.ts";
 import { type GoTest, GoTestReader } from "./go_tests.ts";
-import { type EventReader, type LogEvent, MAX_LINE_CHARS, NodeNames } from "./log_event.ts";
+import {
+  type EventReader,
+  isUnreadable,
+  type LogEvent,
+  MAX_LINE_CHARS,
+  NodeNames,
+  peerMessageOf,
+} from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
 import { mergeStreams } from "./merge.ts";
 import type { Node } from "./native/node.ts";
@@ -33,9 +41,13 @@ export interface LogSource {
 export interface ReplayedLog {
   readonly report: LogReport;
   readonly story: LogStory;
+  /** Whether the log is a native one that a program wrote. */
+  readonly isRecorded: boolean;
   /** The reducer's states after the last line. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }
+
+const MAX_LINES_LISTED = 5;
 
 /** A pass over the file with this index. */
 type FilePass = Pass & { readonly file: number };
@@ -130,9 +142,10 @@ function decodeLines(bytes: Bytes, pass: Pass): readonly string[] {
 }
 
 function requireMessages(replayed: ReplayedLog): ReplayedLog {
-  const { report: { file, isIllustration, messages, violations }, story: { groups } } = replayed;
-  if (messages + violations.length === 0 && !(isIllustration && groups.length > 0)) throw noMessagesError(file);
-  return replayed;
+  const { report: { file, isIllustration, messages, tests, violations }, story: { groups } } = replayed;
+  const hasFailure = tests.some(({ assertions }) => assertions.length > 0);
+  if (messages + violations.length > 0 || hasFailure || (isIllustration && groups.length > 0)) return replayed;
+  throw noMessagesError(file);
 }
 
 function* passesOver(
@@ -209,7 +222,7 @@ function* replayFiles(
     hasTestOutput: goTest.hasOutput,
   };
   const checked = checkEvents(log, hooks);
-  if (checked.groups.length === 0 && (native !== null || events.length === 0)) throw noMessagesError(log.name);
+  if (checked.groups.length === 0 && native !== null) throw noMessagesError(log.name);
   const wanted = citedLines(checked);
   const excerpts = new Map<number, string>();
   for (const [i, { index, lines }] of files.entries()) {
@@ -229,20 +242,29 @@ function* replayFiles(
   const report = buildReport(log, checked, story, excerpts, {
     messages: files.reduce((sum, { goTest, reader }) => sum + reader.messages - goTest.sends, 0),
     skippedLines: files.reduce((sum, { reader }) => sum + reader.skippedLines, 0),
-    notes: [
-      ...notes,
-      ...goTest.notes,
-      ...files.flatMap(({ name, reader }) => (reader.notes ?? []).map((note) => isMerged ? `${name}: ${note}` : note)),
-    ],
+    notes: [...notes, ...describeUnreadable(log)],
   });
-  return { report, story, nodes: checked.nodes };
+  return { report, story, isRecorded: native?.isRecorded ?? false, nodes: checked.nodes };
+}
+
+function describeUnreadable({ describeLine, events, format, isMerged }: ParsedLog): readonly string[] {
+  const lines = events.filter(isUnreadable).map(({ line }) => line);
+  if (lines.length === 0) return [];
+  const listed = lines.slice(0, MAX_LINES_LISTED).map((line) => isMerged ? describeLine(line) : line).join(", ");
+  const where = `${lines.length === 1 ? "line" : "lines"} ${listed}${lines.length > MAX_LINES_LISTED ? ", …" : ""}`;
+  return [
+    `${
+      many(lines.length, "message")
+    } could be read only in part (${where}), so no rule or hint argues from a missing one.` +
+    (FORMATS[format].hasWholeCalls ? ` ${LINE_TO_ADD}.` : ""),
+  ];
 }
 
 function selectTests(tests: readonly GoTest[], wanted: string | undefined): readonly GoTest[] {
   if (wanted === undefined) return tests;
   const selected = tests.filter(({ name }) => name === wanted || name.startsWith(`${wanted}/`));
   if (selected.length > 0) return selected;
-  throw new BadInput(`--run: the log has no Go test named ${wanted}. Test names come from go test -v.`);
+  throw new BadInput(`--run: the log has no Go test named ${wanted}. replay --json lists the names.`);
 }
 
 function shifted(event: LogEvent, offset: number): LogEvent {
@@ -272,9 +294,10 @@ function describeNative(
   const types = new Set(events.map(({ happened }) => "message" in happened ? happened.message.type : null));
   const disk = reader.disk ?? (types.has("Persisted") ? "logged" : "instant");
   const notes: string[] = [];
-  if ((types.has("RequestVote") || types.has("RequestVoteResponse")) && !types.has("Campaign") && !types.has("Tick")) {
+  const vote = events.map(peerMessageOf).find((message) => message?.type === "RequestVoteResponse");
+  if (vote !== undefined && !types.has("Campaign") && !types.has("Tick")) {
     notes.push(
-      'No line starts an election, so the reducer elects no leader. Add {"node":1,"type":"Campaign"} before the vote requests of node 1.',
+      `No line starts an election, so the reducer elects no leader. Add {"node":${vote.to},"type":"Campaign"} before the votes for node ${vote.to}.`,
     );
   }
   if (disk === "logged" && reader.disk === null) {

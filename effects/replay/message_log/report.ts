@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
-import type { ProofLine, SafetyRule, SafetyViolation } from "../checks/safety/rules.ts";
+import { COMPLETE_LOG_RULES, type ProofLine, type SafetyRule, type SafetyViolation } from "../checks/safety/rules.ts";
 import { many } from "../common/describe.ts";
 import { type GroupViolation, MAX_VIOLATIONS } from "./check_group.ts";
 import { type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "./check_log.ts";
@@ -48,7 +48,7 @@ export interface LogReport {
   /** Likely reasons why a test failed or a cluster made no progress, most likely first. They prove no bug. */
   readonly hints:
     readonly (Pick<LogViolation, "cause" | "evidence" | "message" | "test"> & { readonly kind: string })[];
-  /** The tests of `go test -v`, with the first lines that each failed one reported. */
+  /** The Go tests, with the first lines that each failed one reported. */
   readonly tests: readonly {
     readonly name: string;
     readonly outcome: "passed" | "failed" | "skipped" | "unfinished";
@@ -146,15 +146,13 @@ const MAX_LEADERS_SHOWN = 12;
 const MAX_TESTS_SHOWN = 5;
 const MAX_NAMES_SHOWN = 8;
 const MAX_ASSERTIONS_SHOWN = 2;
-const NO_CAUSE = "The log does not show a cause. The trace lines in docs/guides/tinykv.md show more of a TinyKV test.";
+const NO_MESSAGES = "No message is logged before the failure. docs/reference/message-logs.md shows what to log.";
 
 export function describeReport(report: LogReport): readonly Sentence[] {
   const { format, hints, leaders, messages, notes, skippedLines, skippedRules, tests, violations } = report;
   const narrator = new Narrator();
-  narrator.say(
-    0,
-    `Checked ${many(messages, "message")} (${FORMATS[format].name}); skipped ${many(skippedLines, "line")}.`,
-  );
+  const name = messages + violations.length === 0 ? "" : ` (${FORMATS[format].name})`;
+  narrator.say(0, `Checked ${many(messages, "message")}${name}; skipped ${many(skippedLines, "line")}.`);
   if (leaders.length > 0 && tests.length <= 1) {
     const shown = leaders.slice(-MAX_LEADERS_SHOWN).map(({ name, term }) => `node ${name} in term ${term}`);
     const earlier = leaders.length > shown.length ? `${many(leaders.length - shown.length, "earlier one")}, then ` : "";
@@ -195,6 +193,7 @@ function narrateTests(report: LogReport, narrator: Narrator): void {
   const findingOf = (name: string): string => violations.get(name)?.[0].cause ?? hints.get(name)?.[0].kind ?? "";
   const rankOf = (name: string): number =>
     violations.has(name) ? 0 : ["", "last-step"].includes(findingOf(name)) ? 2 : 1;
+  const noCause = `The log does not show a cause. ${FORMATS[report.format].advice ?? ""}`.trim();
   const failedNames = new Set(tests.filter(hasFailed).map(({ name }) => name));
   // A parent test fails with its subtests, and has nothing to add.
   const parents = new Set([...failedNames].map((name) => name.slice(0, Math.max(0, name.lastIndexOf("/")))));
@@ -211,7 +210,7 @@ function narrateTests(report: LogReport, narrator: Narrator): void {
       narrateViolations(report, violations.get(name) ?? [], 1, inner);
       const shown = violations.has(name) ? 0 : tests.length === 1 ? MAX_SHOWN : 1;
       for (const hint of (hints.get(name) ?? []).slice(0, shown)) narrateHint(report, hint, inner);
-      if (findingOf(name) === "") inner.say(0, NO_CAUSE);
+      if (findingOf(name) === "") inner.say(0, report.messages === 0 ? NO_MESSAGES : noCause);
       if (others.length > 0) inner.say(0, `The same finding in ${listTests(others)}.`);
     }
     const rest = alike.slice(MAX_TESTS_SHOWN).flat();
@@ -234,6 +233,7 @@ function narrateViolations(
     narrator.say(0, `${file}:${line}: violation of Raft ${section} (${rule}): ${message}.`);
     narrateEvidence(report, [...evidence, { file, line, note: "the violation", text }], narrator);
     if (reducer !== undefined) narrator.say(1, `With the reducer: ${reducer}.`);
+    if (COMPLETE_LOG_RULES.includes(rule)) narrator.say(1, "This proof assumes that no line was removed from the log.");
     narrator.say(1, `Usual cause: ${cause}`);
   }
   if (violations.length <= max) return;

@@ -3,6 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { describeReport } from "../../../effects/replay/message_log/report.ts";
 import { right } from "../../either.ts";
 import { eventsIn, violationsIn } from "./samples.ts";
 
@@ -17,6 +18,57 @@ function append(from: number, to: number, term: number, [index, prevTerm]: numbe
 
 /** Node 0 leads term 1, and only node 1 gets its entry. */
 const START = [vote(0, 1, 1), vote(0, 2, 1), append(0, 1, 1, [0, -1], "{Term:1 Command:7}")];
+
+describe("the output of a 6.5840 lab", () => {
+  const textOf = (lines: readonly string[]): string =>
+    describeReport(right(checkLog(lines))).map(({ text }) => text).join("\n");
+  const other = [vote(1, 0, 1), vote(1, 2, 1), append(1, 0, 1, [0, -1])];
+
+  it("is split into its tests without -v", () => {
+    const { tests, violations } = right(checkLog([
+      "Test (2A): initial election ...",
+      ...START,
+      "  ... Passed --   3.5  3   58   15272    0",
+      "Test (3A): multiple elections (reliable network)...",
+      ...other,
+      "Fatal: expected one leader, got none",
+      "--- FAIL: TestManyElections3A (5.00s)",
+    ]));
+    assertEquals(violations, []);
+    assertEquals(tests.map(({ assertions, name, outcome }) => [name, outcome, ...assertions.map(({ text }) => text)]), [
+      ["Test (2A): initial election", "passed"],
+      ["TestManyElections3A", "failed", "Fatal: expected one leader, got none"],
+    ]);
+  });
+
+  it("is split into its runs without any line between them, but not within a test", () => {
+    assertEquals(violationsIn([...START, ...other]), []);
+    assertEquals(violationsIn(["=== RUN   TestPersist", ...START, ...other])[0], "5 two-votes");
+  });
+
+  it("has its fatal error quoted, with the request before it", () => {
+    const rejected = append(0, 2, 1, [1, 1], "", 1).replace("true", "false");
+    const error = "2026/01/01 10:00:00 apply error: commit index=1 server=2 8 != server=1 7";
+    assertMatch(
+      textOf(["=== RUN   TestRejoin", ...START, rejected, error]),
+      /apply error: commit.*\n.*node 2 rejects an append that carries commit index 1/,
+    );
+    const fatal = textOf(["=== RUN   TestRejoin", ...START, "2026/01/01 10:00:00 nil snapshot", "exit status 1"]);
+    assertMatch(fatal, /nil snapshot\nThe log does not show a cause. RPCs/);
+  });
+
+  it("gets advice about its code, not about a network", () => {
+    const refused = (term: number): string => vote(2, 1, term).replace("true", "false");
+    const five = [...START, vote(0, 3, 1), vote(0, 4, 1)];
+    const failure = (...lines: string[]): string => textOf(["=== RUN   TestA", ...five, ...lines, "--- FAIL: TestA"]);
+    assertMatch(failure(refused(2)), /no-new-election\): node 2 campaigns once without winning, and never again/);
+    assertMatch(failure(refused(2), refused(3)), /no-quorum[^]*If the test has connected them/);
+  });
+
+  it("is reported if a test panics before its first message", () => {
+    assertMatch(textOf(["=== RUN   TestA", "--- FAIL: TestA (0.00s)", "panic: no entry"]), /TestA failed.*\npanic: no/);
+  });
+});
 
 describe("Figure 2 reader", () => {
   it("reads the same call from each notation", () => {
@@ -58,7 +110,7 @@ describe("Figure 2 reader", () => {
     const late = append(1, 2, 2, [0, -1], "{Term:1 Command:7} {Term:2 Command:8}");
     assertEquals(violationsIn([...START, ...second, append(1, 2, 2, [2, 2]), late]), []);
     const failed =
-      "S1 -> S2 AppendEntries ok=false &{Term:2 LeaderId:1 PrevLogIndex:0 PrevLogTerm:0 LeaderCommit:0} &{Term:0 Success:false}";
+      "S1 -> S2 AppendEntries ok=false &{Term:2 LeaderId:1 PrevLogIndex:0 PrevLogTerm:0 Entries:[] LeaderCommit:0} &{Term:0 Success:false}";
     assertEquals(violationsIn([...START, ...second, failed, append(1, 2, 2, [2, 2])]), []);
     assertEquals(eventsIn([failed]), ["1 sends Append to 2 term 2 after 0 to 0", "1 unreachable", "gap"]);
   });
@@ -147,6 +199,39 @@ describe("Figure 2 reader", () => {
     ]));
     assertMatch(notes.join(), /3 messages .* \(lines 4, 5, 6\).*"request"/);
     assertMatch(skippedRules[0].reason, /line 4/);
+  });
+
+  it("reads or reports a snapshot with other field names, and never skips it", () => {
+    const call = (request: object, response: object): string => JSON.stringify({ to: 2, request, response });
+    const log = (name: string): readonly string[] => [
+      ...START,
+      call({ Term: 1, LeaderId: 0, [name]: 1, LastIncludedTerm: 1 }, { Term: 1 }),
+      append(0, 2, 1, [1, 1]),
+    ];
+    for (const [name, unreadable] of [["LastIncludedLogIndex", 0], ["UpTo", 1]] as const) {
+      const { notes, violations } = right(checkLog(log(name)));
+      assertEquals([violations, notes.length], [[], unreadable], name);
+    }
+  });
+
+  it("finds a node that obeys a request of an older term", () => {
+    const later = (line: string): string => line.replace(/&\{Term:1 (Success|VoteGranted)/, "&{Term:2 $1");
+    for (const line of [append(0, 2, 1, [0, 0]), vote(0, 2, 1)]) {
+      assertEquals(violationsIn([...START, later(line)]), ["4 figure-2"]);
+      assertEquals(violationsIn([...START, later(line).replace("true", "false")]), []);
+    }
+  });
+
+  it("reads a response without a term", () => {
+    assertEquals(eventsIn([vote(0, 1, 3).replace("Term:3 VoteGranted", "VoteGranted")]), [
+      "1 gets RequestVote from 0 term 3",
+      "0 gets RequestVoteResponse from 1 term 3",
+    ]);
+  });
+
+  it("does not trust entries that the handler has trimmed", () => {
+    const entry = (index: number): string => `{Index:${index} Term:1 Command:${index}}`;
+    assertEquals(violationsIn([append(0, 1, 1, [0, 0], entry(1)), append(0, 2, 1, [0, 0], entry(2))]), []);
   });
 
   it("refuses a format whose terms mean something else, and shows a line that it can read", () => {

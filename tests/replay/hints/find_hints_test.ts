@@ -126,6 +126,14 @@ describe("hints about replication", () => {
     }
   });
 
+  it("do not deny an append that was sent and lost, or that may be on an unreadable line", () => {
+    const lagging = [...HEALTHY, ...replicate(2, 2), ...heartbeats(1, 2, 2), ...heartbeats(1, 3, 1)];
+    const [append] = replicate(3, 2, 2);
+    for (const line of [`raft-sent id=1 ${append}`, append.slice(0, 12)]) {
+      assertEquals(hintsIn(inTest("FAIL", [...lagging, line])), [], line);
+    }
+  });
+
   it("name a leader without an entry of its term", () => {
     const second = [
       ...elect(1, 1),
@@ -205,6 +213,22 @@ describe("hints from default logs", () => {
   it("report no outage while the leader was up", () => {
     const cutOff = preVotes.map((line) => line.replace(/^a/, "c").replace("to c", "to a"));
     assertEquals(hintsIn([...cluster, ...cutOff, "a became follower at term 3", ...etcdElection("b", "a", 3)]), []);
+  });
+
+  it("name a peer of another cluster, unless a leader follows", () => {
+    const mismatch = [...starts, "rafthttp: request received was ignored (cluster ID mismatch got c1 want c2)"];
+    assertEquals([mismatch, [...mismatch, ...etcdElection("a", "b", 2)]].map(hintsIn), [["peer-refused"], []]);
+  });
+
+  it("name a node that reaches no peer, also before a line names it", () => {
+    const { hints, notes } = right(checkLog(
+      repeat(3, () => [
+        ...["b", "c"].map((peer) => `[ERR] raft: Failed to make RequestVote RPC to ${peer}:1: i/o timeout`),
+        ...["Candidate", "Follower"].map((role) => `[INFO] raft: Node at a:1 [${role}] entering ${role} state`),
+      ]).slice(0, -1),
+    ));
+    assertMatch(hints[0].message, /^node a:1 campaigns 3 times without winning: nodes b:1 and c:1 do not answer/);
+    assertEquals(notes, []);
   });
 
   it("give the voter's reason", () => {

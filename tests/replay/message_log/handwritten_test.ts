@@ -1,6 +1,7 @@
 /** The shorthand of handwritten logs, and their comparison with the reducer. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
 import { LogReader } from "../../../effects/replay/message_log/native/log_reader.ts";
 import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
@@ -56,7 +57,18 @@ describe("a handwritten log", () => {
     }
   });
 
+  it("may be in a Markdown fence, and is never read as another format", () => {
+    const log = [HEADER, campaign(1), campaign(3), request(1, 2), request(3, 2), vote(2, 1), vote(2, 3)];
+    assertEquals(violations("```jsonl", ...log, "```")[0], "8 two-votes");
+    const quoted = log.map((line) => line.replace(/(?<=(?:node|from|to)":|[[,])\d/g, '"$&"'));
+    for (const lines of [quoted, quoted.slice(1), quoted.slice(3), ["My log:", ...log]]) {
+      const result = checkLog(lines);
+      assertStringIncludes(E.isLeft(result) ? result.left.message : "no error", "log:1: ");
+    }
+  });
+
   it("gets a hint if nothing starts an election", () => {
+    assertEquals(right(checkLog([HEADER, request(1, 2)])).notes, []);
     assertStringIncludes(right(checkLog([HEADER, request(1, 2), vote(2, 1)])).notes[0], '"type":"Campaign"');
   });
 });

@@ -57,6 +57,8 @@ export interface State {
   readonly role?: "Follower" | "Candidate" | "Leader";
   readonly term?: number;
   readonly vote?: number;
+  /** Traces of earlier releases omit it. */
+  readonly lead?: number;
   readonly elapsed?: number;
   readonly commit?: number;
   /** The term of each entry, from index 1. */
@@ -75,9 +77,10 @@ export function traced(before: State, input: string, after: State, ...sent: read
 }
 
 function stateOf(
-  { commit = 0, elapsed = 0, log = [], match = [0, 0, 0], role = "Follower", term = 2, vote = 0 }: State,
+  { commit = 0, elapsed = 0, lead, log = [], match = [0, 0, 0], role = "Follower", term = 2, vote = 0 }: State,
 ): string {
-  return `id=1 role=State${role} term=${term} vote=${vote} elapsed=${elapsed} commit=${commit} last=${log.length} ` +
+  return `id=1 role=State${role} term=${term} vote=${vote}${lead === undefined ? "" : ` lead=${lead}`} ` +
+    `elapsed=${elapsed} commit=${commit} last=${log.length} ` +
     `log=[${log.map((term, i) => `${i + 1}/${term}`).join(" ")}] match=map[${
       match.map((one, i) => `${i + 1}:${one}`).join(" ")
     }]`;

@@ -1,5 +1,5 @@
 /** Traced steps: each wrong one next to the correct step from the same state. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../either.ts";
@@ -56,8 +56,18 @@ const SUSPECT: readonly (readonly [kind: string, before: State, input: string, w
     commit: 1,
   }, ack(1)]],
   ["no-retry", LEADER, kv("AppendResponse", "2>1", 2, { reject: true }), [{}], [{}, APPENDS[0]]],
+  ["leader-not-recorded", { lead: 0 }, kv("Append", "2>1", 2), [{}, ack(0)], [{ lead: 2 }, ack(0)]],
+  ["old-message-obeyed", LEADER, kv("Heartbeat", "2>1", 1), [{ role: "Follower" }], [{}]],
+  ["wrong-append", LEADER, kv("HeartbeatResponse", "2>1", 2), [
+    {},
+    kv("Append", "1>2", 2, { entries: "term:2 index:2 " }),
+  ], [{}, APPENDS[0]]],
   ["follower-left-behind", LEADER, kv("HeartbeatResponse", "2>1", 2), [{}], [{}, APPENDS[0]]],
 ];
+
+function ofNode2(line: string): string {
+  return line.replace("id=1", "id=2");
+}
 
 function check(outcome: "PASS" | "FAIL", lines: readonly string[]): readonly string[] {
   const { hints, violations } = right(checkLog(goTest("TestStep", outcome, ...lines)));
@@ -91,6 +101,40 @@ describe("a traced step", () => {
     );
     assertEquals([after(false, {}), after(false, { role: "Leader" })], ["majority-ignored", "no-entry-of-term"]);
     assertEquals(after(false, { role: "Leader", log: [3] }), "last-step");
+  });
+
+  it("does not count a vote of an older term, unless its voter has voted since", () => {
+    const candidate: State = { role: "Candidate", term: 3, vote: 1 };
+    const campaign = traced({}, kv("Hup", "1>1", 0), candidate, ...[2, 3].map((id) => kv("RequestVote", `1>${id}`, 3)));
+    const win = traced(candidate, kv("RequestVoteResponse", "2>1", 2), { role: "Leader", log: [3] });
+    assertMatch(check("PASS", [...campaign, ...win]).join(), /counts a vote of term 2/);
+    const voter = traced({}, kv("RequestVote", "1>2", 3), { term: 3, vote: 1 }, kv("RequestVoteResponse", "2>1", 2));
+    assertEquals(check("PASS", [...campaign, ...voter.map(ofNode2), ...win]), []);
+  });
+
+  it("finds a heartbeat that commits an entry which the leader does not have", () => {
+    const beat = kv("Heartbeat", "2>1", 2, { commit: 2 });
+    const leader = traced({ role: "Leader", log: [1, 2], commit: 2 }, kv("Beat", "2>2", 0), {}, beat).map(ofNode2);
+    const commit = (log: number[]): readonly string[] =>
+      check("PASS", [...leader, ...traced({ log }, beat, { commit: 2 })]);
+    assertMatch(commit([1, 1]).join(), /node 1 commits its index 2 of term 1 on a heartbeat of leader 2/);
+    assertEquals(commit([1, 2]), []);
+  });
+
+  it("blames the sender of a malformed append, not its receiver", () => {
+    const append = kv("Append", "2>1", 2, { entries: "term:2 index:2  term:2 index:2 " });
+    const leader = traced({ role: "Leader", log: [2, 2] }, kv("HeartbeatResponse", "1>2", 2), {}, append).map(ofNode2);
+    assertEquals(check("FAIL", [...leader, ...traced({}, append, { log: [2, 2, 2] }, ack(3))]), [
+      "leader 2 sends entries with indexes 2, 2 in an append after index 0",
+      "wrong-append",
+      "last-step",
+    ]);
+  });
+
+  it("is a hint in a probe, which always passes", () => {
+    const step = traced({ lead: 0 }, kv("Append", "2>1", 2), {}, ack(0));
+    const { hints } = right(checkLog(goTest("TestProbe/follower", "PASS", ...step)));
+    assertEquals(hints.map(({ kind }) => kind), ["leader-not-recorded"]);
   });
 
   it("shows the reducer's reply, and includes the steps that it calls", () => {

@@ -19,7 +19,7 @@ import { nodesInWords } from "../../../runtime/words.ts";
 import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
 import { addressed } from "../../common/describe.ts";
 import { describePosition, isNewer } from "./leader_logs.ts";
-import type { ProofLine } from "./rules.ts";
+import { type ProofLine, type SafetyViolation, violation } from "./rules.ts";
 
 /**
  * A node's state as a trace line gives it.
@@ -31,11 +31,13 @@ export interface TracedState {
   readonly term: number;
   /** 0 for none. */
   readonly vote: NodeId;
+  /** The known leader, 0 for none, or null if the trace omits it. */
+  readonly lead: NodeId | null;
   /** The ticks of the election timer. */
   readonly elapsed: number;
   readonly commit: number;
   readonly last: number;
-  /** The first and last entry of each term that is in memory. */
+  /** The first entry in memory, and the last one of each term. */
   readonly entries: readonly EntryId[];
   /** The match index of each voter. */
   readonly match: ReadonlyMap<NodeId, number>;
@@ -83,6 +85,8 @@ const UNSAFE = {
     "The log is truncated without a conflict. Delete entries only from the first one whose term differs.",
   "entries-not-stored": "A conflicting entry is kept, or the new entries are not appended (§5.3).",
   "commit-too-high": "A follower commits up to min(m.Commit, m.Index + len(m.Entries)), not up to its own last index.",
+  "conflict-committed":
+    "A heartbeat must carry min(Match, committed), because only entries up to Match are known to be the leader's.",
   "leader-without-majority":
     "Rejections or earlier votes are counted, r.votes is not reset, or the quorum size is wrong.",
   "commit-without-majority": "The quorum size is wrong, or the wrong element of the sorted match indexes is taken.",
@@ -91,6 +95,11 @@ const UNSAFE = {
 
 const SUSPECT = {
   "higher-term-ignored": "Any message with a higher term makes its receiver a follower in that term, in every role.",
+  "old-message-obeyed": "A message with a lower term must not change the role, the vote or the leader.",
+  "leader-not-recorded":
+    "Set r.Lead on every append and heartbeat of the current term, and clear it when the term rises.",
+  "wrong-append":
+    "The entries of an append start at m.Index + 1. Take the address of each entry, not of a loop variable.",
   "vote-cleared": "becomeFollower must keep r.Vote unless the term increases.",
   "vote-refused": "A new term must clear r.Vote, and a log that is exactly as up to date as the voter's is enough.",
   "no-reply": "The message type is not handled in this role, or the handler returns before it replies.",
@@ -125,12 +134,22 @@ const MAX_ENTRIES = 1_024;
 /** `line` defaults to the line of the state after the step. */
 type Report = (kind: DeviationKind, text: string, line?: number, reducer?: string) => void;
 
-/** Checks the steps of one group in order. It remembers only votes. */
+/** The violation of a node that is in `term`, but answers an older request positively. */
+export function requestOfOldTerm(request: Append | RequestVote, term: number, line: number): SafetyViolation {
+  const [kind, verb] = request.type === "Append"
+    ? ["stale-append-applied", "accepts an append"] as const
+    : ["vote-in-old-term", "grants a vote request"] as const;
+  const text = `node ${request.to} ${verb} of term ${request.term}, although it answers in term ${term}`;
+  return { ...violation("figure-2", line, text, []), cause: UNSAFE[kind] };
+}
+
+/** Checks the steps of one group in order. */
 export class StepChecker {
   readonly #votes = new Map<NodeId, { readonly term: number; readonly from: Set<NodeId> }>();
-
   /** Each node's latest vote. */
   readonly #cast = new Map<NodeId, Pick<TracedState, "term" | "vote">>();
+  /** Each node's latest state. */
+  readonly #states = new Map<NodeId, TracedState>();
 
   check(step: TracedStep): readonly Deviation[] {
     const { after, afterLine, before, message, node } = step;
@@ -140,16 +159,31 @@ export class StepChecker {
       const [isUnsafe, cause] = [kind in UNSAFE, CAUSES[kind]];
       deviations.push({ kind, isUnsafe, line, message: `node ${node} ${text}`, input, cause, reducer });
     };
-    // A node that is not a member, or not initialized yet, may ignore everything.
-    if (!before.match.has(node)) return [];
     checkTerm(step, report);
     if (message.type === "RequestVote") checkVoteRequest(step, message, report);
     if (message.type === "Append") checkAppend(step, message, report);
     if (message.type === "Append" || message.type === "Heartbeat") checkLeaderContact(step, message, report);
     if (message.type === "Campaign" && before.role !== "leader") checkCampaign(step, report);
     this.#checkElection(step, report);
+    this.#checkCommit(step, report);
     if (after.role === "leader") checkLeader(step, report);
-    return deviations;
+    this.#states.set(node, after);
+    // A node that is not a member, or not initialized yet, may ignore everything.
+    return before.match.has(node) ? deviations : deviations.filter(({ isUnsafe }) => isUnsafe);
+  }
+
+  /** A leader never changes its own entries, so any of its states in the term shows what a follower may commit. */
+  #checkCommit({ after, before, message }: TracedStep, report: Report): void {
+    if (message.type !== "Heartbeat" || after.commit <= before.commit) return;
+    const leader = this.#states.get(message.from);
+    if (leader?.role !== "leader" || leader.term !== message.term) return;
+    const [own, leaders] = [after, leader].map((state) => termAt(state, after.commit));
+    if (own === null || leaders === null || own === leaders) return;
+    const entry = describePosition({ index: after.commit, term: own });
+    report(
+      "conflict-committed",
+      `commits its ${entry} on a heartbeat of leader ${message.from}, whose entry there has term ${leaders}`,
+    );
   }
 
   #checkElection({ after, before, message, node }: TracedStep, report: Report): void {
@@ -159,9 +193,11 @@ export class StepChecker {
     if (after.vote !== 0) this.#cast.set(node, after);
     const votes = this.#votes.get(node);
     if (before.role !== "candidate" || votes?.term !== before.term || message.type !== "RequestVoteResponse") return;
-    // Some solutions respond with the term that they had before the request, so an old vote may be a valid one.
-    if (message.granted && message.term <= before.term) votes.from.add(message.from);
     const cast = this.#cast.get(message.from);
+    // Some solutions respond with no term, or with the one that they had before the request. Then the voter's own
+    // steps show whether it has voted in the candidate's term.
+    const mayBeCurrent = message.term === before.term || message.term === 0 || (cast?.term ?? 0) >= before.term;
+    if (message.granted && message.term <= before.term && mayBeCurrent) votes.from.add(message.from);
     const isCurrent = message.term === before.term || (cast?.term === before.term && cast.vote === node);
     const quorum = quorumOf(before);
     const tally = `the votes of ${nodesInWords([...votes.from].sort((a, b) => a - b))}`;
@@ -169,7 +205,9 @@ export class StepChecker {
       if (votes.from.size < quorum || !message.granted || !isCurrent) return;
       report("majority-ignored", `has ${tally} out of ${before.match.size} in term ${before.term}, but does not lead`);
     } else if (votes.from.size < quorum) {
-      report("leader-without-majority", `becomes leader of term ${after.term} with only ${tally}, but needs ${quorum}`);
+      const why = message.granted && !mayBeCurrent ? `counts a vote of term ${message.term}, and ` : "";
+      const text = `${why}becomes leader of term ${after.term} with only ${tally}, but needs ${quorum}`;
+      report("leader-without-majority", text);
     } else if (!isCurrent) {
       report("old-response-counted", `becomes leader of term ${after.term} by a vote of term ${message.term}`);
     }
@@ -181,7 +219,12 @@ function checkTerm({ after, before, message }: TracedStep, report: Report): void
   if (after.term === before.term && before.vote !== 0 && after.vote === 0) {
     report("vote-cleared", `forgets its vote for node ${before.vote} in term ${before.term}`);
   }
-  if (!isFromPeer(message) || message.term <= before.term || message.type === "TimeoutNow") return;
+  if (!isFromPeer(message)) return;
+  const isChanged = after.role !== before.role || after.vote !== before.vote || after.lead !== before.lead;
+  if (message.term > 0 && message.term < before.term && isChanged) {
+    report("old-message-obeyed", `is in term ${before.term}, but acts on a ${message.type} of term ${message.term}`);
+  }
+  if (message.term <= before.term || message.type === "TimeoutNow") return;
   if (after.term >= message.term && after.role === "follower") return;
   report(
     "higher-term-ignored",
@@ -224,6 +267,8 @@ function checkAppend(step: TracedStep, append: Append, report: Report): void {
     if (term === 0 || (after.last === before.last && after.commit <= before.commit)) return;
     return report("stale-append-applied", `applies an append of term ${term}, although it is in term ${before.term}`);
   }
+  // The sender is to blame for a malformed append, whatever its receiver makes of it.
+  if (!isConsecutive(append)) return;
   // Only a test sends a previous entry at index 0 with a term, and either answer passes it.
   const log = prev.index === 0 && prev.term > 0 ? null : logFrom(before, Math.min(prev.index, before.last));
   const expected = log === null ? null : runReducer(step, log, append);
@@ -287,6 +332,12 @@ function checkLeaderContact(step: TracedStep, { from, term, type }: PeerMessage,
   if (term === before.term && after.role === "candidate") {
     report("leader-not-accepted", `stays a candidate after node ${from} has shown that it leads term ${term}`);
   }
+  if (
+    after.role === "follower" && after.term === term && after.lead !== null && after.lead !== from &&
+    before.match.has(from)
+  ) {
+    report("leader-not-recorded", `hears from leader ${from} of term ${term}, but has r.Lead = ${after.lead}`);
+  }
   if (type !== "Heartbeat" || after.role !== "follower") return;
   if (after.elapsed > 0) {
     report("timer-not-reset", `gets a heartbeat from leader ${from}, but its election timer stays at ${after.elapsed}`);
@@ -322,6 +373,8 @@ function checkCampaign(step: TracedStep, report: Report): void {
 
 function checkLeader(step: TracedStep, report: Report): void {
   const { after, before, message, node } = step;
+  const wrong = step.sent.find(({ message }) => message.type === "Append" && !isConsecutive(message));
+  if (wrong !== undefined) report("wrong-append", `sends a malformed ${addressed(wrong.message)}`, wrong.line);
   const peers = [...after.match].filter(([id]) => id !== node);
   const replicated = [after.last, ...peers.map(([, match]) => match)].sort((a, b) => b - a)[quorumOf(after) - 1];
   if (after.commit > before.commit) {
@@ -385,6 +438,10 @@ function checkAppendResponse(step: TracedStep, { from, hint, index, term }: Appe
   }
 }
 
+function isConsecutive({ entries, prev }: Append): boolean {
+  return entries.every(({ index }, i) => index === prev.index + 1 + i);
+}
+
 function quorumOf({ match }: TracedState): number {
   return Math.floor(match.size / 2) + 1;
 }
@@ -407,7 +464,7 @@ function termAt({ entries, last }: TracedState, index: number): number | null {
   if (index === 0) return 0;
   const at = entries.findIndex((entry) => entry.index >= index);
   if (at < 0 || entries[entries.length - 1].index !== last || entries[at].term === 0) return null;
-  return entries[at].index === index || entries[at - 1]?.term === entries[at].term ? entries[at].term : null;
+  return entries[at].index === index || at > 0 ? entries[at].term : null;
 }
 
 export function lastEntry(state: TracedState): EntryId | null {

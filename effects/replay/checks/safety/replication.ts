@@ -22,7 +22,7 @@ import { type SafetyViolation, violation } from "./rules.ts";
 export function checkAppend(before: Evidence, message: Append): CheckResult {
   const { entries, from, prev, term, to } = message;
   let evidence = recordRequest(before, message);
-  let violations: readonly SafetyViolation[] = [];
+  let violations = checkEntryOrder(message, evidence.line);
   let last = prev;
   for (const entry of entries) {
     // Term 0 marks a placeholder entry, or a format that does not log the terms of entries.
@@ -42,6 +42,16 @@ export function checkAppend(before: Evidence, message: Append): CheckResult {
   }
   const isDurable = evidence.trustsAppends && !evidence.assumptions.restarted.includes(from);
   return [isDurable ? recordHeld(evidence, from, term, last) : evidence, violations];
+}
+
+/** Indexes that jump ahead prove nothing, because the line may have lost an entry. */
+function checkEntryOrder({ entries, from, prev }: Append, line: number): readonly SafetyViolation[] {
+  const at = entries.findIndex(({ index }, i) => i > 0 && index > 0 && index <= entries[i - 1].index);
+  if (at < 0) return [];
+  const indexes = `${entries[at - 1].index}, ${entries[at].index}`;
+  const text = `leader ${from} sends entries with indexes ${indexes} in an append after index ${prev.index}`;
+  const cause = "The entries of the message all point to one loop variable, or the log has duplicate indexes.";
+  return [{ ...violation("log-matching", line, text, []), cause }];
 }
 
 function checkEntry(evidence: Evidence, entry: Entry, previousTerm: number | null, receiver: NodeId): CheckResult {

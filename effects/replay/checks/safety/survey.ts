@@ -193,6 +193,9 @@ export class Survey {
       term.lastIndex = Math.max(term.lastIndex, message.commit);
     }
     if (message.type === "Heartbeat") return;
+    if (message.type === "Append" && !hasWholeEntries(message)) {
+      this.#markPartialAt(line, "has entries that lack a term or do not follow the previous index");
+    }
     const known = term.overwrites.get(message.to) ?? { minPrevIndex: Infinity, gotSnapshot: false };
     term.overwrites.set(
       message.to,
@@ -266,4 +269,11 @@ export class Survey {
     this.#terms.set(term, known);
     return known;
   }
+}
+
+/** Some implementations repeat the previous entry, or their placeholder at index 0. */
+function hasWholeEntries({ entries, prev }: Append): boolean {
+  return entries.every(({ index, term }, i) =>
+    (index === 0) === (term === 0) && (i === 0 ? index <= prev.index + 1 : index === entries[i - 1].index + 1)
+  );
 }

@@ -14,8 +14,15 @@ const POSITION = String.raw`\[log_?term: ${NUMBER}, index: ${NUMBER}(?:, vote: [
 const VOTE = String.raw`(?:vote|Msg\w{0,10}Vote)`;
 
 /** Every line that is read has one of these words. The test keeps unrelated lines cheap. */
-const KEYWORDS = /became |newRaft|ote|leader|quorum|configuration|out of range|TimeoutNow|sync|tick missed/;
-const SLOW = /send out heartbeat on time|slow fdatasync|sync duration of|A tick missed to fire/;
+const KEYWORDS =
+  /became |newRaft|ote|leader|quorum|configuration|out of range|TimeoutNow|sync|tick missed|mismatch|removed|x509|tls: /;
+/** The warnings of the server around the library. They do not name the node that logs them. */
+const WARNINGS = [
+  [/send out heartbeat on time|slow fdatasync|sync duration of|A tick missed to fire/, "slow"],
+  [/cluster ID mismatch/i, "otherCluster"],
+  [/^(?=.*(?:rafthttp|peer)).*(?:x509: |tls: )/, "badCertificate"],
+  [/member has been permanently removed/, "removed"],
+] as const;
 const LOST_ENTRIES =
   /tocommit\((\d{1,15})\) is out of range \[lastIndex\((\d{1,15})\)|to_commit (\d{1,15}) is out of range \[last_index (\d{1,15})/;
 /** A process with many groups may use the same ids in each. TiKV's ids are unique, so its `region_id` is not needed. */
@@ -128,9 +135,8 @@ export class EtcdLogReader {
   /** Returns null for an unrelated line. */
   read(text: string, number: number): readonly Reading[] | null {
     if (!KEYWORDS.test(text)) return null;
-    if (SLOW.test(text)) {
-      return this.#latest === 0 ? null : [{ node: this.#latest, happened: { remark: { type: "slow" } } }];
-    }
+    const [, type] = WARNINGS.find(([pattern]) => pattern.test(text)) ?? [];
+    if (type !== undefined) return this.#latest === 0 ? null : [{ node: this.#latest, happened: { remark: { type } } }];
     const raftId = text.includes("raft_id") ? attribute(text, "raft_id") : undefined;
     const lineOf = (self: string | undefined): Line | null => {
       const name = raftId ?? self;

@@ -45,10 +45,12 @@ export class TranscriptReader {
     const isNested = this.#isInResponses;
     if (text.trimEnd().endsWith("Responses:[")) this.#isInResponses = true;
     else if (match === null) this.#followScript(text, line);
+    if (match === null && /\w->\w+ Msg[A-Z].{0,60}\b(?:Term|Log):\d/.test(text)) throw MALFORMED;
     if (match === null) return null;
     const [whole, from, to, type, term, logterm, index] = match;
     if (isNested || type.startsWith("MsgStorage")) return [];
     const [prefix, suffix] = [text.slice(0, match.index), text.slice(match.index + whole.length)];
+    if (MESSAGE.test(suffix) && !suffix.includes("Responses:[")) throw MALFORMED;
     const [details = "", rejecthint = "0", commit = "0"] = DETAILS.exec(suffix) ?? [];
     const reject = String(details.includes("Rejected"));
     const values = { type, from, to, term, logterm, index, commit, reject, rejecthint };

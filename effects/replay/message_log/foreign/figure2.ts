@@ -15,6 +15,7 @@ import {
 } from "../../../../core/entry.ts";
 import type { Append, InstallSnapshot, PeerMessage } from "../../../../core/message.ts";
 import { LeftOut } from "../../recording/payload.ts";
+import { requestOfOldTerm } from "../../checks/safety/figure_2.ts";
 import { type Fields, type FieldValue, MALFORMED, type Reading, saysSent, type Struct, textField } from "./fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";
 
@@ -24,11 +25,25 @@ const NAMES = {
   prevIndex: ["prevlogindex", "prevlogentry", "prevlogidx", "previndex", "previdx", "prelogindex", "previouslogindex"],
   prevTerm: ["prevlogterm", "prevterm", "prelogterm", "previouslogterm"],
   entries: ["entries", "logentries", "logs", "log"],
-  commit: ["leadercommit", "leadercommitindex", "leadercommitidx", "commitindex", "commitidx", "commit"],
+  commit: [
+    "leadercommit",
+    "leadercommitindex",
+    "leadercommitidx",
+    "commitindex",
+    "committedindex",
+    "commitidx",
+    "commit",
+  ],
   lastIndex: ["lastlogindex", "lastlogidx", "lastindex"],
   lastTerm: ["lastlogterm", "lastterm"],
-  snapshotIndex: ["lastincludedindex", "lastincludeindex", "snapshotindex"],
-  snapshotTerm: ["lastincludedterm", "lastincludeterm", "snapshotterm"],
+  snapshotIndex: [
+    "lastincludedlogindex",
+    "lastincludedindex",
+    "lastincludeindex",
+    "lastsnapshotindex",
+    "snapshotindex",
+  ],
+  snapshotTerm: ["lastincludedlogterm", "lastincludedterm", "lastincludeterm", "lastsnapshotterm", "snapshotterm"],
   granted: ["votegranted", "granted", "votegrant"],
   success: ["success", "succeeded"],
   sender: ["leaderid", "candidateid", "leader", "candidate"],
@@ -43,7 +58,7 @@ const NAMES = {
 
 /** Every line that is read has one of these words. The test keeps unrelated lines cheap. */
 export const FIGURE_2_WORDS =
-  /log[_-]?term|(?:prev|last|snapshot|included?)[_-]?term|grant|succe|reply[_-]?to|append[_-]?entries|request[_-]?vote/i;
+  /log[_-]?term|(?:prev|last|snapshot|included?)[_-]?term|grant|succe|reply[_-]?to|append[_-]?entries|request[_-]?vote|install[_-]?snap|"(?:response|reply)":/i;
 const RPC_NAME = /append[_-]?entries|request[_-]?(?:pre[_-]?)?vote|install[_-]?snapshot/i;
 const FAILED_CALL = /\} (?:\w{1,20}[=:] ?)?(?:<nil>|null|None)|\berr(?:or)?[=:] ?(?!<nil>)\S/;
 const ARROW = /([\w.:-]{0,255}\w)\]? ?(->|=>|→|<-) ?\[?(\w[\w.:-]{0,255})/;
@@ -95,9 +110,11 @@ export class Figure2Reader {
   /** The `term sender` pairs of this test and of the previous one. */
   #senders = new Set<string>();
   #earlierSenders = new Set<string>();
-  /** Why the lines of this test cannot be complete, and whether an event has said so. */
+  /** What the current line shows to be missing or out of order, and whether the line itself lacks a field. */
   #gap: string | null = null;
-  #isGapReported = false;
+  #isIncomplete = false;
+  /** A program either prints an empty list of entries or omits it. If a log has both, an append has lost its entries. */
+  readonly #emptyLists = new Set<"printed" | "omitted">();
   /** For the lines that hold a whole call: their number, their receivers, and how often the receiver changes. */
   readonly #calls = { count: 0, receivers: new Set<NodeId>(), latest: 0, runs: 0 };
 
@@ -108,10 +125,10 @@ export class Figure2Reader {
   /** The handlers' lines of one node, or of one node after the other, do not show what came first. */
   get gap(): string | null {
     const { count, receivers: { size }, runs } = this.#calls;
-    const isGrouped = runs === size && (size === 1 || count > 2 * size);
-    return isGrouped && count > 0
-      ? "its calls are grouped by receiver; sort all nodes' lines into one file by time"
-      : null;
+    if (this.#emptyLists.size > 1) return "an append does not show its entries";
+    if (size === 1) return "it has the calls to only one node";
+    const isGrouped = runs === size && count > 2 * size;
+    return isGrouped ? "its calls are grouped by receiver; sort all nodes' lines into one file by time" : null;
   }
 
   /** Call when the next test begins. */
@@ -120,35 +137,37 @@ export class Figure2Reader {
     this.#senders = new Set();
     this.#progress = new Map();
     this.#maxIndex = this.#maxTerm = 0;
-    this.#hasElection = this.#isGapReported = false;
-    this.#gap = null;
+    this.#hasElection = false;
   }
 
   /** Returns null if `structs` hold no RPC. Throws {@linkcode MALFORMED} for an RPC that is only partly understood. */
-  read(text: string, structs: readonly Struct[]): readonly Reading[] | null {
-    const readings = this.#read(text, structs);
-    if (readings === null || this.#gap === null || this.#isGapReported) return readings;
-    this.#isGapReported = true;
-    return [...readings, { node: 0, happened: { gap: this.#gap } }];
+  read(text: string, structs: readonly Struct[], line: number): readonly Reading[] | null {
+    [this.#gap, this.#isIncomplete] = [null, false];
+    const readings = this.#read(text, structs, line);
+    if (readings === null || readings.length === 0) return readings;
+    if (this.#isIncomplete) return [...readings, { node: 0, happened: { marker: "unreadable" } }];
+    return this.#gap === null ? readings : [...readings, { node: 0, happened: { gap: this.#gap } }];
   }
 
-  #read(text: string, structs: readonly Struct[]): readonly Reading[] | null {
+  #read(text: string, structs: readonly Struct[], line: number): readonly Reading[] | null {
     const parts = structs.flatMap(({ fields, start }) => findParts(fields, [], start));
     const [request, second] = parts.filter(({ kind }) => kind !== "response");
-    if (second !== undefined) throw MALFORMED;
+    if (second !== undefined || parts.length > (request === undefined ? 1 : 2)) throw MALFORMED;
     const first = request ?? parts[0];
     if (first === undefined) {
-      if (structs.some(({ fields }) => namesRpc(fields, 0))) throw MALFORMED;
+      const isCall = structs.length > 1 && RPC_NAME.test(text) && pick(structs[0].fields, NAMES.term) !== undefined;
+      if (isCall || structs.some(({ fields }) => holdsRpc(fields, 0))) throw MALFORMED;
       return null;
     }
     const prefix = text.slice(Math.max(0, structs[0].start - 500), structs[0].start).replace(TIMESTAMP, "");
-    if (request === undefined) return this.#readResponse(first, prefix);
+    if (request === undefined) return this.#readResponse(first, prefix, line);
     const route = this.#routeOf(request, prefix);
     const message = this.#translateRequest(request, route, prefix);
     const slot = request.envelopes.map((fields) => pick(fields, NAMES.response)).find((values) => values !== undefined);
     const following = structs.find(({ start }) => start > request.start)?.fields;
+    const isAnswer = message.type === "InstallSnapshot" || (following !== undefined && hasVerdict(following));
     const response = parts.find(({ kind }) => kind === "response")?.fields ??
-      [slot?.[0], message.type === "InstallSnapshot" ? following : undefined].find((value) => value instanceof Map);
+      [slot?.[0], isAnswer ? following : undefined].find((value) => value instanceof Map);
     const outcome = lookUp(request.envelopes, ["ok"]) ?? /\bok[=:] ?(true|false)\b/.exec(text)?.[1];
     const hasFailed = outcome === "false" || slot?.length === 0 || (response === undefined && FAILED_CALL.test(text)) ||
       (route.isFromSender && response !== undefined && integer(response, NAMES.term) === 0 && !isPositive(response));
@@ -170,23 +189,30 @@ export class Figure2Reader {
       if (calls.latest !== route.to) calls.runs++;
       calls.receivers.add(calls.latest = route.to);
       calls.count++;
-      return [delivery(message), delivery(answer(message, response, request.fields))];
+      const reply = answer(message, response, request.fields);
+      return [delivery(message), delivery(reply), ...checkTerms(message, response, line)];
     }
-    if (following !== undefined && pick(following, NAMES.term) !== undefined) throw MALFORMED;
     const id = lookUp(request.envelopes, NAMES.id);
+    // In a log of whole calls, a request alone has lost its response.
+    if (id === undefined && this.#calls.count > 0 && !saysSent(prefix)) throw MALFORMED;
+    if (following !== undefined && pick(following, NAMES.term) !== undefined) throw MALFORMED;
     if (id !== undefined) this.#remember(`${route.from} ${route.to} ${id}`, message);
     return [saysSent(prefix) ? { node: route.from, happened: { sent: message } } : delivery(message)];
   }
 
-  #readResponse({ envelopes, fields }: Part, prefix: string): readonly Reading[] {
+  #readResponse({ envelopes, fields }: Part, prefix: string, line: number): readonly Reading[] {
     const [from, to] = [NAMES.from, NAMES.to].map((names) => this.#nodeOf(lookUp(envelopes, names), envelopes));
+    if (envelopes.some(hasRequest)) throw MALFORMED;
     const key = `${to} ${from} ${lookUp(envelopes, NAMES.replyTo)}`;
     const request = this.#pending[0].get(key) ?? this.#pending[1].get(key);
     const message = request === undefined ? this.#unpairedAnswer(fields, from, to) : answer(request, fields, null);
-    return [saysSent(prefix) ? { node: from, happened: { sent: message } } : delivery(message)];
+    const reading = saysSent(prefix) ? { node: from, happened: { sent: message } } : delivery(message);
+    return request === undefined ? [reading] : [reading, ...checkTerms(request, fields, line)];
   }
 
   #unpairedAnswer(fields: Fields, from: NodeId, to: NodeId): PeerMessage {
+    // In a log of whole calls, a response alone has lost its request.
+    if (pick(fields, NAMES.term) === undefined || this.#calls.count > 0) throw MALFORMED;
     const header = { from, to, term: integer(fields, NAMES.term) };
     this.hasInexactTerms = true;
     if (pick(fields, NAMES.granted) !== undefined) {
@@ -247,7 +273,11 @@ export class Figure2Reader {
       return { type: "InstallSnapshot", ...header, snapshot: { ...last, configuration: NO_MEMBERS, data: NO_BYTES } };
     }
     const prev = this.#position(fields, NAMES.prevIndex, NAMES.prevTerm);
-    if (pick(fields, NAMES.commit) === undefined) this.#markGap("an append has no commit index");
+    const listed = pick(fields, NAMES.entries);
+    if (!listed?.length) this.#emptyLists.add(listed === undefined ? "omitted" : "printed");
+    const mayHaveEntries = this.#emptyLists.has("printed") ||
+      [...fields].some(([name, [value]]) => value instanceof Map && name !== "rpcheader");
+    this.#isIncomplete = pick(fields, NAMES.commit) === undefined || (listed === undefined && mayHaveEntries);
     const commit = integer(fields, NAMES.commit);
     const entries = this.#entriesOf(fields, header.term);
     return isHashicorp(fields) && prev.index + entries.length + commit === 0
@@ -269,15 +299,15 @@ export class Figure2Reader {
     const terms = structs.map((entry) => integer(entry, ["term", "logterm"]));
     // If the request shares memory with the log, a later leader's entries may have replaced the ones that were sent.
     const isIntact = terms.every((term, i) => term <= leaderTerm && term >= (terms[i - 1] ?? 0));
+    // The handler may have trimmed the entries, or their index may count something else.
+    const isInPlace = structs.every((entry, i) => [0, first + i].includes(integer(entry, ["logindex", "index"])));
     const entries = values.map((entry, i): Entry => {
-      if (!(entry instanceof Map) || !isIntact || terms[i] === 0) {
-        this.#markGap("the terms of entries are not shown");
+      if (!(entry instanceof Map) || !isIntact || !isInPlace || terms[i] === 0) {
+        this.#markGap(isInPlace ? "the terms of entries are not shown" : "entries do not follow the previous index");
         return entryAt(proposal(UNKNOWN_PAYLOAD), first + i, 0);
       }
-      const index = integer(entry, ["index", "logindex"]) || first + i;
-      if (index !== first + i) this.#markGap("entries do not follow the previous index");
       const isConfChange = isHashicorp(request) && /^5$|Configuration/.test(textField(entry, "type") ?? "");
-      return entryAt(proposal(payloadOf(entry), isConfChange ? "confChange" : "normal"), index, terms[i]);
+      return entryAt(proposal(payloadOf(entry), isConfChange ? "confChange" : "normal"), first + i, terms[i]);
     });
     return entries.filter(({ index }) => index > 0);
   }
@@ -341,8 +371,10 @@ function findParts(fields: Fields, outer: readonly Fields[], start: number): rea
 
 function kindOf(fields: Fields): Kind | null {
   const has = (names: readonly string[]): boolean => pick(fields, names) !== undefined;
+  // Other programs also report a success, but not a vote.
+  if (fields.has("votegranted")) return "response";
   if (!has(NAMES.term)) return null;
-  if (has(NAMES.granted) || has(NAMES.success)) return "response";
+  if (hasVerdict(fields)) return "response";
   if (has(NAMES.prevIndex) && has(NAMES.prevTerm)) return "append";
   if (fields.has("inreplyto")) return "response";
   const hasLast = has(NAMES.lastIndex) && has(NAMES.lastTerm);
@@ -354,19 +386,37 @@ function kindOf(fields: Fields): Kind | null {
   return hasLast && !isNamed(/snap/i) && (hasCandidate || isNamed(/vote/i) || fields.size === 3) ? "vote" : null;
 }
 
-/** Whether an envelope calls its content a Raft RPC. */
-function namesRpc(fields: Fields, depth: number): boolean {
+/** Whether an envelope calls its content a Raft RPC, or has a response with a term. */
+function holdsRpc(fields: Fields, depth: number): boolean {
+  const response = pick(fields, NAMES.response)?.[0];
   return RPC_NAME.test(lookUp([fields], NAMES.type) ?? "") ||
+    (response instanceof Map && response.has("term") && hasRequest(fields)) ||
     (depth < MAX_ENVELOPES &&
-      [...fields.values()].some(([value]) => value instanceof Map && namesRpc(value, depth + 1)));
+      [...fields.values()].some(([value]) => value instanceof Map && holdsRpc(value, depth + 1)));
+}
+
+function hasRequest(envelope: Fields): boolean {
+  return envelope.has("request") || envelope.has("args");
+}
+
+function hasVerdict(fields: Fields): boolean {
+  return (pick(fields, NAMES.granted) ?? pick(fields, NAMES.success)) !== undefined;
+}
+
+/** A positive response with a higher term than its request proves that the receiver obeyed an outdated request. */
+function checkTerms(request: PeerMessage, response: Fields, line: number): readonly Reading[] {
+  const term = integer(response, NAMES.term);
+  if (term <= request.term || !isPositive(response) || (request.type !== "Append" && request.type !== "RequestVote")) {
+    return [];
+  }
+  return [{ node: request.to, happened: { violation: requestOfOldTerm(request, term, line) } }];
 }
 
 /** The response to `request`. A positive one counts for the request's term, whichever term it carries. */
 function answer(request: PeerMessage, response: Fields, requestFields: Fields | null): PeerMessage {
   const term = integer(response, NAMES.term);
-  const hasVerdict = (pick(response, NAMES.granted) ?? pick(response, NAMES.success)) !== undefined;
-  if (!hasVerdict && request.type !== "InstallSnapshot") throw MALFORMED;
-  const granted = hasVerdict ? isPositive(response) : term <= request.term;
+  if (!hasVerdict(response) && request.type !== "InstallSnapshot") throw MALFORMED;
+  const granted = hasVerdict(response) ? isPositive(response) : term <= request.term;
   const header = { from: request.to, to: request.from, term: granted ? request.term : term };
   const ack = (index: number): PeerMessage => ({
     type: "AppendResponse",

@@ -2,10 +2,9 @@
 // lines are skipped.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import { FORMATS, LINE_TO_ADD, type LogFormat } from "../formats.ts";
-import { type EventReader, type LogEvent, MAX_LINE_CHARS, NodeNames, withoutColors } from "../log_event.ts";
+import type { LogFormat } from "../formats.ts";
+import { type EventReader, type LogEvent, MAX_LINE_CHARS, NodeNames, unreadable, withoutColors } from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
-import { many } from "../../common/describe.ts";
 import { EtcdLogReader } from "./etcd_log.ts";
 import { isTraceEvent, translateTraceEvent } from "./etcd_trace.ts";
 import { TranscriptReader } from "./etcd_transcript.ts";
@@ -21,16 +20,18 @@ import { timeOf } from "./timestamp.ts";
 const MAX_WRAPPERS = 2;
 /** A library's own lines are short. The rest of a longer line is a stack trace or a payload. */
 const MAX_DEFAULT_LINE_CHARS = 4_096;
-const MAX_LINES_LISTED = 5;
 
 /** A number before an ellipsis or a pager's mark may have lost digits. */
 const CUT_NUMBER = /(?<!\d)\d+(?=\.\.\.|…|>\s*$)/g;
 /** raft-rs logs a message before it sets the sender and, except in votes, the term. */
 const RAFT_RS_SEND = /\bSending from (\d{1,20}) to \d/;
+/** A second match means that a line break was lost. */
+const MESSAGE_TYPE = /type\\?"?: ?\\?"?(?:Msg\w{1,40}|\d{1,2})\\?"?[ ,]{1,2}\\?"?(?:to|from)\\?"?: ?\\?"?\d/gi;
 const FIGURE_2_FIELD = /\b(?:prev_?log_?(?:index|entry)|last_?log_?index|vote_?granted)["']?[:=]/i;
 
 export class ForeignReader implements EventReader {
   skippedLines = 0;
+  isLineUnknown = false;
   readonly #names: NodeNames;
   readonly #transcript: TranscriptReader;
   readonly #figure2: Figure2Reader;
@@ -43,8 +44,6 @@ export class ForeignReader implements EventReader {
   #defaultLines = 0;
   #hasDeliveries = false;
   #isGoTest = false;
-  readonly #unreadable: number[] = [];
-  #unreadableCount = 0;
   #line = 0;
   /** The length of the longest line so far, and whether a line of that length was cut short. */
   #longest = { length: 0, wasCut: false };
@@ -75,23 +74,9 @@ export class ForeignReader implements EventReader {
     return this.#figure2.hasInexactTerms;
   }
 
-  /** The first line that looks like a message but cannot be read, or 0. */
-  get firstUnreadableLine(): number {
-    return this.#unreadable[0] ?? 0;
-  }
-
-  get notes(): readonly string[] {
-    const count = this.#unreadableCount;
-    if (count === 0) return [];
-    const lines = `${count === 1 ? "line" : "lines"} ${this.#unreadable.join(", ")}${
-      count > MAX_LINES_LISTED ? ", …" : ""
-    }`;
-    const advice = FORMATS[this.format].hasWholeCalls ? ` ${LINE_TO_ADD}.` : "";
-    return [`Skipped ${many(count, "message")} that could be read only in part (${lines}).${advice}`];
-  }
-
   take(raw: string): readonly LogEvent[] {
     const line = ++this.#line;
+    this.isLineUnknown = false;
     if (raw.length > this.#longest.length) this.#longest = { length: raw.length, wasCut: false };
     try {
       if (raw.length >= MAX_LINE_CHARS) throw MALFORMED;
@@ -101,35 +86,27 @@ export class ForeignReader implements EventReader {
       const isAtCut = this.#longest.wasCut && raw.length >= this.#longest.length - 1;
       const readings = this.#readMessages(text, isAtCut) ??
         this.#readDefaultLine(text.slice(0, MAX_DEFAULT_LINE_CHARS));
-      if (readings === null) return this.#skip(text);
+      if (readings === null) {
+        if (text.trim() !== "") this.skippedLines++;
+        return [];
+      }
       const at = readings.length === 0 ? null : timeOf(text);
       return readings.map((reading) => ({ at, line, ...reading }));
     } catch (error) {
       if (error !== MALFORMED) throw error;
       if (raw.length === this.#longest.length) this.#longest.wasCut = true;
       this.skippedLines++;
-      this.#noteUnreadable();
-      return [{ node: 0, at: null, line, happened: { marker: "unreadable" } }];
+      return [unreadable(line)];
     }
   }
 
-  finish(): readonly LogEvent[] {
-    if (this.#transcript.isOpen) this.#noteUnreadable();
-    return [];
-  }
-
-  #noteUnreadable(): void {
-    if (++this.#unreadableCount <= MAX_LINES_LISTED) this.#unreadable.push(this.#line);
-  }
-
-  #skip(text: string): readonly LogEvent[] {
-    if (text.trim() !== "") this.skippedLines++;
-    const isTest = text.startsWith("=== RUN ");
-    // Without -v, only the tests of MIT 6.5840 announce themselves.
-    if (!isTest && (this.#isGoTest || !/^Test(?: \(\w{1,3}\))?: /.test(text))) return [];
-    this.#isGoTest ||= isTest;
+  startTest(): void {
+    this.#isGoTest = true;
     this.#figure2.startCluster();
-    return [{ node: 0, at: null, line: this.#line, happened: { marker: "newCluster" } }];
+  }
+
+  finish(): readonly LogEvent[] {
+    return this.#transcript.isOpen ? [unreadable(this.#line)] : [];
   }
 
   #readMessages(text: string, isAtCut: boolean): readonly Reading[] | null {
@@ -140,6 +117,9 @@ export class ForeignReader implements EventReader {
     const protobuf = findProtobuf(text, objects, 0);
     // Protobuf text has no closing bracket, so a message that has lost its last fields looks complete.
     if (protobuf !== null && isAtCut && objects.length === 0) throw MALFORMED;
+    if (protobuf !== null && (text.match(MESSAGE_TYPE)?.length ?? 0) > 1 && !text.includes("MsgStorage")) {
+      throw MALFORMED;
+    }
     if (protobuf !== null) return this.#readProtobuf(protobuf, text);
     const rpc = FIGURE_2_WORDS.test(text) ? this.#readRpc(text, objects, 0) : null;
     if (rpc === null) return null;
@@ -158,7 +138,7 @@ export class ForeignReader implements EventReader {
     } catch (error) {
       if (looksLikeRpc || error !== MALFORMED) throw error;
     }
-    const found = this.#figure2.read(text, structs);
+    const found = this.#figure2.read(text, structs, this.#line);
     if (found !== null) return found;
     // A structured logger may hold the whole line in a string.
     const inner = objects.flatMap(({ fields }) => [...fields.values()].flat()).find((value) =>
@@ -217,6 +197,7 @@ export class ForeignReader implements EventReader {
     const etcd = this.#etcdLog.read(text, this.#line);
     const readings = etcd ?? this.#hashicorpLog.read(text);
     if (readings === null && text !== whole && / at term (?!\d)/.test(text)) throw MALFORMED;
+    this.isLineUnknown = readings === null && text.trim() !== "";
     if (readings === null) return null;
     this.#defaultFormat ??= etcd === null ? "hashicorp-log" : this.#etcdLog.isRaftRs ? "raft-rs-log" : "etcd-log";
     if (readings.length === 0) return null;

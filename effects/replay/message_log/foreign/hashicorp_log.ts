@@ -40,8 +40,8 @@ const REFUSALS: Readonly<Record<string, RefusalReason>> = {
 interface Source {
   /** What to call its node until a line names it. */
   readonly label: string;
-  /** The node that stepped down before any line named it, or 0. Its next role line has the name. */
-  steppedDown: NodeId;
+  /** Its node under that label, or 0. The next role line has the real name. */
+  unnamed: NodeId;
   /** The node that the source named last. */
   node: NodeId;
   /** Whether it has named several nodes, so that `node` is only a guess. */
@@ -88,10 +88,7 @@ export class HashicorpLogReader {
     const hasPeer = servers.length > 0 || name !== undefined;
     const remark = (remark: Remark): readonly Reading[] => [{ node: this.#nodeOf(source), happened: { remark } }];
     if (excluded !== undefined) return remark({ type: "notVoter" });
-    if (quorum !== undefined) {
-      if (source.node === 0) source.steppedDown = this.#nodeOf(source);
-      return remark({ type: "lostQuorum" });
-    }
+    if (quorum !== undefined) return remark({ type: "lostQuorum" });
     if (refusal !== undefined && hasPeer) {
       return remark({ type: "refusedVote", peer: peer(), why: REFUSALS[refusal.toLowerCase()] });
     }
@@ -114,10 +111,8 @@ export class HashicorpLogReader {
 
   #readRole(source: Source, role: string, text: string, term: number): readonly Reading[] {
     const address = /Node at (\S{1,255}) \[/.exec(text)?.[1];
-    if (source.steppedDown !== 0 && address !== undefined && role === "follower") {
-      this.#names.rename(source.steppedDown, address);
-    }
-    source.steppedDown = 0;
+    if (source.unnamed !== 0 && address !== undefined) this.#names.rename(source.unnamed, address);
+    source.unnamed = 0;
     const node = address === undefined ? this.#nodeOf(source) : this.#idOf(address);
     source.isShared ||= source.node !== 0 && source.node !== node;
     source.node = node;
@@ -138,7 +133,7 @@ export class HashicorpLogReader {
   }
 
   #nodeOf(source: Source): NodeId {
-    return source.node || this.#idOf(source.label);
+    return source.node || (source.unnamed = this.#idOf(source.label));
   }
 
   #sourceOf(text: string, end: number): Source {
@@ -151,7 +146,7 @@ export class HashicorpLogReader {
     // The Z of a time in UTC is not part of the timestamp's pattern.
     const label = pod ?? (host === undefined || host === "Z" ? "(unnamed)" : host);
     const source = this.#sources.get(key) ??
-      { label, steppedDown: 0, node: 0, isShared: false, candidates: new Map(), starting: null };
+      { label, unnamed: 0, node: 0, isShared: false, candidates: new Map(), starting: null };
     this.#sources.set(key, source);
     return source;
   }

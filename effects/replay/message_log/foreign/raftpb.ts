@@ -49,6 +49,17 @@ function typeTableOf(table: TypeTable): ReadonlyMap<string, MessageType> {
 
 const TYPES = { etcd: typeTableOf(RAFTPB), tinykv: typeTableOf(ERAFTPB) };
 
+/** The named types that have no bearing on safety. Any other unknown name may be a damaged one. */
+const IGNORED_TYPES =
+  /^(?:\d+|Msg(?:Unreachable|SnapStatus|CheckQuorum|TransferLeader|ForgetLeader|(?:ReadIndex|Storage|(?:De)?Fortify)\w*))$/;
+
+/** The fields of messages and entries in any dialect, and the numbers that loggers add beside them. */
+const KNOWN_FIELDS =
+  /^(?:(?:msg|entry)?type|to|from|(?:log|commit)?term|index|entries|commit|snapshot|metadata|data|reject(?:hint)?|context|vote|responses|requestsnapshot|\w*priority|synclog|xxx\w+|node|at|ts|time\w*|\w*id)$/;
+
+/** A message with this many fields, some of them zero, comes from a printer that omits none. */
+const MIN_FULL_FIELDS = 9;
+
 /** The dialect of a message, or null if `fields` is not a message. */
 export function dialectOf(fields: Fields): "etcd" | "tinykv" | null {
   const [from, to] = [textField(fields, "from"), textField(fields, "to")];
@@ -68,10 +79,8 @@ export function translateMessage(
 ): { readonly node: NodeId; readonly message: Message } | null {
   const [name = "0", second] = fields.get("msgtype") ?? fields.get("type") ?? [];
   const type = TYPES[fields.has("msgtype") ? "tinykv" : "etcd"].get(String(name));
-  // A second type belongs to a second message on the line. An unknown kind of append or vote cannot be ignored.
-  if (/^Msg/.test(String(second)) || (type === undefined && /^Msg(?!Storage)\w*(?:App|Vote)/.test(String(name)))) {
-    throw MALFORMED;
-  }
+  // A second type belongs to a second message on the line.
+  if (/^Msg/.test(String(second)) || (type === undefined && !IGNORED_TYPES.test(String(name)))) throw MALFORMED;
   if (type === undefined) return null;
   const [from, to] = [idOf(textField(fields, "from") ?? "0"), idOf(textField(fields, "to") ?? "0")];
   const node = to || from;
@@ -85,9 +94,10 @@ export function translateMessage(
 }
 
 function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields): Message {
-  const number = (name: string): number => integerField(fields, name);
+  const number = (name: string): number => integerField(checked(fields, name), name);
   const term = number("term");
-  const reject = textField(fields, "reject") ?? "false";
+  const hasVerdict = type === "AppendResponse" || type.endsWith("VoteResponse");
+  const reject = textField(hasVerdict ? checked(fields, "reject") : fields, "reject") ?? "false";
   if (reject !== "true" && reject !== "false") throw MALFORMED;
   switch (type) {
     case "Append":
@@ -97,7 +107,7 @@ function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields
         to,
         term,
         prev: { index: number("index"), term: number("logterm") },
-        entries: entriesOf(fields),
+        entries: entriesOf(checked(fields, "entries")),
         commit: number("commit"),
       };
     case "AppendResponse":
@@ -133,6 +143,24 @@ function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields
   }
 }
 
+/**
+ * Returns `fields`, unless the field `name` is missing and that may not mean zero: the printer omits no zeros, or an
+ * unknown field could be this one under another name.
+ */
+function checked(fields: Fields, name: string): Fields {
+  if (fields.has(name)) return fields;
+  const couldBe = (value: FieldValue | undefined): boolean =>
+    name === "data" ||
+    (name === "entries" ? value instanceof Map : (name === "reject" ? /^true$/ : /^[1-9]\d*$/).test(String(value)));
+  for (const [other, [value]] of fields) {
+    // Some printers omit an empty list but not a zero.
+    const isZero = name === "entries" ? value === undefined : value === "0" || value === "false";
+    if (fields.size >= MIN_FULL_FIELDS && isZero) throw MALFORMED;
+    if (!KNOWN_FIELDS.test(other) && couldBe(value)) throw MALFORMED;
+  }
+  return fields;
+}
+
 function hintField(fields: Fields, name: string): number {
   return /^\d{1,15}$/.test(textField(fields, name) ?? "") ? integerField(fields, name) : 0;
 }
@@ -142,7 +170,7 @@ function entriesOf(fields: Fields): readonly Entry[] {
     if (!(entry instanceof Map)) throw MALFORMED;
     const type = textField(entry, "entrytype") ?? textField(entry, "type") ?? "";
     const content = proposal(
-      bytesOf(entry.get("data") ?? []),
+      bytesOf(checked(entry, "data").get("data") ?? []),
       /^[12]$|ConfChange/.test(type) ? "confChange" : "normal",
     );
     return entryAt(content, integerField(entry, "index"), integerField(entry, "term"));

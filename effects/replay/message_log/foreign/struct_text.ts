@@ -114,6 +114,8 @@ class Parser {
       name = normalizeName(this.#isLoose ? label.replace(/\W/g, "") : label.slice(0, -1));
       if (close === "]" && (spaces > 1 || fields.has(name))) return fields;
       this.#at += label.length;
+      // An empty field is kept, because only a missing one suggests that the line is damaged.
+      if (!fields.has(name)) fields.set(name, []);
       const isSpaced = this.#accept(" ");
       if (this.#accept("[")) {
         for (const value of this.#list("]", depth + 1)) pushTo(fields, name, value);

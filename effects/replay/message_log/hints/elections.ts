@@ -13,8 +13,8 @@ import {
   isFromLeader,
   majorityOf,
   NO_ANSWER_CAUSE,
-  NO_QUORUM_CAUSE,
   nodesIn,
+  noQuorumCause,
   type Quote,
 } from "./hint.ts";
 
@@ -100,7 +100,7 @@ export function findElectionHints(group: LogGroup): readonly Hint[] {
   const current = elections.diagnose(elections.outage);
   // Operators often bring the log of an outage that has ended.
   const ended = current.length > 0 ? null : elections.longestOutage;
-  return [...ended === null ? current : elections.diagnose(ended), ...elections.nonVoterHints()];
+  return ended === null ? current : elections.diagnose(ended);
 }
 
 function newOutage(): Outage {
@@ -126,8 +126,6 @@ class Elections {
   /** The last line on which the latest leader got a response from a follower. */
   #leaderActiveLine = 0;
   #voters: readonly NodeId[] | null = null;
-  /** The nodes whose latest word is that they may not campaign, with that line. */
-  readonly #nonVoters = new Map<NodeId, number>();
   /** An upper bound on each node's last entry. A node that is absent has shown no log. */
   readonly #logs = new Map<NodeId, EntryId>();
 
@@ -152,8 +150,6 @@ class Elections {
 
   #takeStatus(node: NodeId, { leader, role, term = 0, voters }: NodeStatus, line: number): void {
     if (voters !== undefined && voters.length > 0) this.#voters = voters;
-    if (role === "leader" || leader) this.#nonVoters.clear();
-    else if (role === "candidate") this.#nonVoters.delete(node);
     if (role === "leader" || leader) {
       this.#noteLeader(leader || node, term, line);
       this.outage.candidacies.delete(node);
@@ -169,7 +165,6 @@ class Elections {
   #takeRemark(node: NodeId, remark: Remark, line: number): void {
     // A leader that was cut off may step down after its successor is elected.
     if (remark.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
-    if (remark.type === "notVoter") this.#nonVoters.set(node, line);
     if (remark.type === "refusedVote") {
       const voter = this.#voter(this.#countRound(remark.peer, `refused by ${node}`, 0, line), node);
       Object.assign(voter, { sent: 0, delivered: 0, failed: 0, answer: { line, term: 0, verdict: remark.why } });
@@ -178,6 +173,7 @@ class Elections {
     if (remark.type === "unreachable" && candidacy !== undefined) {
       const voter = this.#voter(candidacy, remark.peer);
       voter.failed++;
+      candidacy.hasYielded = false;
       voter.requestLine = line;
     }
   }
@@ -313,20 +309,8 @@ class Elections {
       "no-quorum",
       `leader ${group.nameOf(node)} steps down for lack of a quorum, and the log shows no later leader`,
       [[line, "it steps down"]],
-      NO_QUORUM_CAUSE,
+      noQuorumCause(group),
     )];
-  }
-
-  nonVoterHints(): readonly Hint[] {
-    return [...this.#nonVoters].slice(0, 1).map(([node, line]) =>
-      hint(
-        "not-a-voter",
-        `${nodesIn(this.#group, node)} hears from no leader, and does not campaign because it is not a voter`,
-        [[line, "it does not campaign"]],
-        "This is normal for a non-voter, and for a node that is still joining. Otherwise the node was removed, or its " +
-          "id or address differs from the one in its stored configuration, as when a container gets a new host name.",
-      )
-    );
   }
 
   #unclaimedWin({ node, term, voters, wonTerms }: Candidacy): readonly Hint[] {
@@ -386,7 +370,9 @@ class Elections {
     const unexplained = refusing.find(({ reason }) => reason === "unexplained");
     const isSuspicious = hasFailed(group) && (deaf.length > 0 || unexplained !== undefined);
     const isCutOff = isDefaultLog(group) && blocks(peers.filter(({ failed }) => failed > 0).length) && peers.length > 1;
-    const minRounds = isSuspicious || isCutOff ? 1 : hasFailed(group) || isDefaultLog(group) ? 2 : 6;
+    // A test that runs servers waits for several election timeouts before it fails.
+    const hasGivenUp = hasFailed(group) && rounds === 1 && deaf.length === 0 && FORMATS[group.format].hasWholeCalls;
+    const minRounds = isSuspicious || isCutOff || hasGivenUp ? 1 : hasFailed(group) || isDefaultLog(group) ? 2 : 6;
     const opposed = deaf.length + silent.length + refusing.length;
     if (
       rounds < minRounds ||
@@ -404,17 +390,25 @@ class Elections {
         : [],
       ...refusing.slice(0, 4).map(({ id, reason }) => `${nodesIn(group, id)} refuses${REASONS[reason][0]}`),
     ];
-    const [kind, cause] = deaf.length > 0
-      ? ["unanswered-requests", `${NO_ANSWER_CAUSE} etcd also ignores vote requests while it has a leader.`]
+    const [kind, cause] = hasGivenUp
+      ? [
+        "no-new-election",
+        "A candidate that neither wins nor hears from a leader must campaign again after its next timeout.",
+      ]
+      : deaf.length > 0
+      ? [
+        "unanswered-requests",
+        `${NO_ANSWER_CAUSE} A node with CheckQuorum also ignores vote requests while it has a leader.`,
+      ]
       : refusing.length > 0 && (silent.length === 0 || !blocks(silent.length))
       ? ["votes-refused", REASONS[(unexplained ?? refusing[0]).reason][1]]
       : silent.length > 0
-      ? ["no-quorum", NO_QUORUM_CAUSE]
+      ? ["no-quorum", noQuorumCause(group)]
       : ["lost-elections", "This log does not show the answers. Replay it together with the logs of the other nodes."];
     const hasSteppedDown = stepDown?.node === node;
     const campaigns = `${hasSteppedDown ? "steps down for lack of a quorum, then " : ""}campaigns ${
       rounds === 1 ? "once" : `${rounds} times`
-    } without winning`;
+    } without winning${hasGivenUp ? ", and never again" : ""}`;
     return [hint(
       kind,
       `${nodesIn(group, node)} ${campaigns}${clauses.length > 0 ? `: ${clauses.join("; ")}` : ""}`,

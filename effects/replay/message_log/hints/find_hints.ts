@@ -3,16 +3,13 @@
 // Lost messages, partitions and a log that stops in mid-flight are all normal. So a hint needs a pattern that repeats,
 // and most hints also need it to last until the end of the log. A failed test lowers the thresholds.
 import { FORMATS } from "../formats.ts";
-import type { Hint, LogGroup } from "../log_event.ts";
+import { type Hint, isUnreadable, type LogGroup, peerMessageOf } from "../log_event.ts";
 import { findElectionHints } from "./elections.ts";
 import { findLeaderChangeHints } from "./leader_changes.ts";
-import { findLostDataHints } from "./lost_data.ts";
 import { findReplicationHints } from "./replication.ts";
+import { findComplaints, findLostDataHints } from "./self_reports.ts";
 
 const MAX_HINTS = 4;
-
-/** Most hints argue from a missing message, which could be on an unreadable line. */
-const MAX_UNREADABLE_SHARE = 0.02;
 
 /** Returns the hints for one group, most important first. */
 export function findHints(group: LogGroup): readonly Hint[] {
@@ -21,16 +18,24 @@ export function findHints(group: LogGroup): readonly Hint[] {
   const played = new Set([...group.played, ...group.nodes.filter((node) => !logged.has(node))]);
   // The lines of merged files are not in event order, so the finders get positions as line numbers.
   const events = group.events.map((event, i) => ({ ...event, line: i + 1 }));
-  const unreadable = events.filter(({ happened }) => "marker" in happened && happened.marker === "unreadable");
-  // Without times or complete causes, merging cannot restore the order of the nodes' messages.
-  const isUnordered = group.gap !== null && FORMATS[group.format].hasWholeCalls &&
-    group.events.some(({ at, line }, i) => at === null && line < (group.events[i - 1]?.line ?? 0));
-  if (isUnordered || unreadable.length > Math.max(1, MAX_UNREADABLE_SHARE * events.length)) return [];
-  return [findLostDataHints, findLeaderChangeHints, findElectionHints, findReplicationHints]
+  const finders = showsAbsence(group) ? [findLeaderChangeHints, findElectionHints, findReplicationHints] : [];
+  return [findLostDataHints, findComplaints, ...finders]
     .flatMap((find) => find({ ...group, events, played }))
     .slice(0, MAX_HINTS)
     .map((hint) => {
       const notes = new Map(hint.evidence.map(({ line, note }) => [group.events[line - 1].line, note]));
       return { ...hint, evidence: [...notes].map(([line, note]) => ({ line, note })) };
     });
+}
+
+/** Whether the log can show that a message is missing. Most hints argue from one. */
+function showsAbsence({ events, format, gap }: LogGroup): boolean {
+  if (events.some(isUnreadable)) return false;
+  if (!FORMATS[format].hasWholeCalls) return true;
+  // Without times or complete causes, merging cannot restore the order of the nodes' messages.
+  const isUnordered = gap !== null &&
+    events.some(({ at, line }, i) => at === null && line < (events[i - 1]?.line ?? 0));
+  // Every handler of an RPC returns a response, so a log without any has left them out.
+  return !isUnordered &&
+    events.some((event) => "remark" in event.happened || peerMessageOf(event)?.type.endsWith("Response"));
 }

@@ -10,14 +10,23 @@ export type Quote = readonly [line: number, note: string];
 
 const MAX_QUOTES = 6;
 
-export const NO_QUORUM_CAUSE: string =
-  "A node can lead only while it reaches a majority of the voters. Either the others are down, or this node is cut off " +
-  "from them: check their processes, peer addresses, firewalls and certificates.";
 export const NO_ANSWER_CAUSE =
   "The handler sends no response or addresses it wrongly, or the link drops one direction.";
-export const LOST_DATA_CAUSE: string =
-  "The data directory was wiped or replaced, or writes were not fsynced. Raft cannot repair such a member under its " +
-  "old id: it must be removed from the cluster and added again as a new member.";
+
+/** A test simulates its network and disks, so the advice for operators does not apply to it. */
+export function noQuorumCause({ test }: LogGroup): string {
+  return "A node can lead only while it reaches a majority of the voters. " +
+    (test === null
+      ? "Either the others are down, or this node is cut off from them: check their processes, peer addresses, firewalls and certificates."
+      : "If the test has connected them, look for a lock that is held during an RPC, or for requests that are sent one after the other.");
+}
+
+export function lostDataCause({ test }: LogGroup): string {
+  return test === null
+    ? "The data directory was wiped or replaced, or writes were not fsynced. Raft cannot repair such a member under its " +
+      "old id: it must be removed from the cluster and added again as a new member."
+    : "The node does not persist its log before it replies, or it truncates entries that do not conflict.";
+}
 
 export function hint(kind: string, message: string, quotes: readonly Quote[], cause: string): Hint {
   const notes = new Map(quotes.filter(([line]) => line > 0).slice(0, MAX_QUOTES).reverse());

@@ -93,6 +93,7 @@ function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
   const deposed = ended.filter(({ wasReachable }) => wasReachable);
   const heard = deposed.filter(({ challenge, silenceRatio }) => challenge?.heard && (silenceRatio ?? 0) <= 2);
   const sendsHeartbeats = ended.some(({ hasHeartbeats }) => hasHeartbeats);
+  const isSilent = !group.events.some(({ happened }) => "sent" in happened && happened.sent.type === "Heartbeat");
   // When timers are never reset, many terms end before their first heartbeat. The number of terms makes up for that.
   const isChronic = sendsHeartbeats && heard.length >= 20 && 5 * heard.length >= 3 * ended.length;
   const despite = isChronic ? heard : heard.filter(({ hasHeartbeats }) => hasHeartbeats);
@@ -112,7 +113,7 @@ function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
     )];
   }
   // Unit tests start elections directly and tick no clock, but they do not run for this many terms.
-  if (isTypical(deposed) && deposed.length >= 5 && !sendsHeartbeats) {
+  if (isTypical(deposed) && deposed.length >= 5 && !sendsHeartbeats && isSilent) {
     return [hint(
       "no-heartbeats",
       `${deposed.length} leaders send no heartbeats, and are replaced while they are still reachable`,

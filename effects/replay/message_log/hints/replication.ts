@@ -11,11 +11,11 @@ import {
   hint,
   isDefaultLog,
   isFromLeader,
-  LOST_DATA_CAUSE,
+  lostDataCause,
   majorityOf,
   NO_ANSWER_CAUSE,
-  NO_QUORUM_CAUSE,
   nodesIn,
+  noQuorumCause,
   type Quote,
 } from "./hint.ts";
 
@@ -44,8 +44,9 @@ class Follower {
   /** The previous index of the latest append, and its line. */
   prev = 0;
   appendLine = 0;
-  /** The line of a rejection that no append has followed yet. */
+  /** The line of a rejection after which the leader has sent no append, and whether none has arrived. */
   openRejection = 0;
+  isRejecting = false;
   /** Whether the follower lagged when the latest heartbeat or empty append reached it. */
   wasLagging = false;
   lastResponseLine = 0;
@@ -119,6 +120,9 @@ class Leader {
       if (remark.type === "unreachable") this.#follower(remark.peer).failedCalls.add(line);
       if (remark.type === "reachable") this.#follower(remark.peer).failedCalls.reset();
     }
+    if ("sent" in happened && isFromLeader(happened.sent) && node === this.id && happened.sent.term === this.term) {
+      this.#takeSend(happened.sent, this.#follower(happened.sent.to), line);
+    }
     if (!("message" in happened)) return;
     const { message } = happened;
     if (message.type === "Propose" && node === this.id) this.#unsent.add(line);
@@ -146,54 +150,59 @@ class Leader {
     }
   }
 
+  /** What the leader has done, even if the network drops the message. */
+  #takeSend(message: Append | Heartbeat | InstallSnapshot, follower: Follower, line: number): void {
+    if (message.type !== "Heartbeat") {
+      const { entries, prev } = message.type === "Append" ? message : { entries: [], prev: message.snapshot };
+      const last = prev.index + entries.length;
+      if (last > this.#lastIndex && message.type === "Append") {
+        [this.#lastIndex, this.#lastIndexLine] = [last, line];
+        this.#unsent.reset();
+      }
+      // Formats that omit the terms of entries give them as 0.
+      const own = prev.term === this.term ? prev : entries.find(({ term }) => term === this.term || term === 0);
+      this.#ownIndex = Math.min(this.#ownIndex, own?.index ?? Infinity);
+      if (message.type !== "Append" || entries.length > 0 || last >= this.#lastIndex) follower.idle.reset();
+      if (prev.index < follower.prev) follower.repeats.reset();
+      follower.openRejection = 0;
+    }
+    if (message.type === "InstallSnapshot" || message.commit <= this.#commit) return;
+    this.#commit = message.commit;
+    for (const { sinceProgress, staleCommits } of this.#followers.values()) {
+      sinceProgress.reset();
+      staleCommits.reset();
+    }
+  }
+
   #takeRequest(message: Append | Heartbeat | InstallSnapshot, follower: Follower, line: number): void {
+    this.#takeSend(message, follower, line);
     follower.unanswered.add(line);
     if (message.type === "Heartbeat") follower.unansweredBeats.add(line);
-    if (message.type === "Append" && message.entries.length > 0) follower.unansweredAppends.add(line);
     this.#sendsHeartbeats ||= message.type === "Heartbeat";
     if (message.type === "InstallSnapshot") {
       if (message.snapshot.index <= follower.reached) follower.snapshots.add(line);
-      if (message.snapshot.term === this.term) this.#ownIndex = Math.min(this.#ownIndex, message.snapshot.index);
-      Object.assign(follower, { reached: message.snapshot.index, openRejection: 0, wasLagging: false });
-      return follower.idle.reset();
-    }
-    if (message.commit > this.#commit) {
-      this.#commit = message.commit;
-      for (const { sinceProgress, staleCommits } of this.#followers.values()) {
-        sinceProgress.reset();
-        staleCommits.reset();
-      }
+      return void Object.assign(follower, { reached: message.snapshot.index, isRejecting: false, wasLagging: false });
     }
     // Some implementations put no commit index in heartbeats.
     const hasCommit = message.type === "Append" || message.commit > 0;
     if (hasCommit && this.#commit < this.#replicated && follower.match >= this.#replicated) {
       follower.staleCommits.add(line);
     }
-    if (message.type === "Append") this.#takeAppend(message, follower, line);
+    if (message.type === "Append") {
+      const { entries, prev } = message;
+      if (entries.length > 0) follower.unansweredAppends.add(line);
+      if (follower.isRejecting && prev.index >= follower.prev) follower.repeats.add(line);
+      const reached = Math.max(follower.reached, prev.index + entries.length);
+      Object.assign(follower, { reached, prev: prev.index, appendLine: line, isRejecting: false });
+    }
     follower.wasLagging = Math.max(follower.match, follower.reached) < this.#lastIndex &&
       (message.type === "Heartbeat" || message.entries.length === 0);
   }
 
-  #takeAppend({ entries, prev }: Append, follower: Follower, line: number): void {
-    const last = prev.index + entries.length;
-    if (last > this.#lastIndex) {
-      [this.#lastIndex, this.#lastIndexLine] = [last, line];
-      this.#unsent.reset();
-    }
-    // Formats that omit the terms of entries give them as 0.
-    const own = prev.term === this.term ? prev : entries.find(({ term }) => term === this.term || term === 0);
-    this.#ownIndex = Math.min(this.#ownIndex, own?.index ?? Infinity);
-    if (prev.index < follower.prev) follower.repeats.reset();
-    else if (follower.openRejection > 0) follower.repeats.add(line);
-    if (entries.length > 0 || last >= this.#lastIndex) follower.idle.reset();
-    const reached = Math.max(follower.reached, last);
-    Object.assign(follower, { reached, prev: prev.index, appendLine: line, openRejection: 0 });
-  }
-
   #takeAppendResponse({ hint, index }: AppendResponse, follower: Follower, line: number): void {
-    if (O.isSome(hint)) return void Object.assign(follower, { reached: 0, openRejection: line });
+    if (O.isSome(hint)) return void Object.assign(follower, { reached: 0, openRejection: line, isRejecting: true });
     follower.repeats.reset();
-    follower.openRejection = 0;
+    Object.assign(follower, { openRejection: 0, isRejecting: false });
     if (index <= follower.match) return follower.wasLagging ? follower.idle.add(line) : undefined;
     Object.assign(follower, { match: index, matchLine: line, wasLagging: false });
     follower.idle.reset();
@@ -238,7 +247,7 @@ class Leader {
         ? [hint("lost-data", `${node} keeps rejecting appends after index ${prev}, which it had acknowledged`, [
           [matchLine, `${node} acknowledges index ${match}`],
           ...quotes,
-        ], LOST_DATA_CAUSE)]
+        ], lostDataCause(this.#group))]
         : [hint(
           "appends-rejected",
           `${node} rejects ${repeats.count} appends in a row, and ${leader} does not go back from index ${prev}`,
@@ -340,7 +349,7 @@ class Leader {
         "no-quorum",
         `${leader} cannot commit index ${this.#lastIndex}, because it hears nothing from ${nodesIn(group, ...silent)}`,
         [[this.#lastIndexLine, "it sends the entry"], [waiting.last, "only a minority answers"]],
-        NO_QUORUM_CAUSE,
+        noQuorumCause(group),
       )];
     }
     const answersLater = followers.some(({ lastResponseLine }) => lastResponseLine > this.#unsent.first);

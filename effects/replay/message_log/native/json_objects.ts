@@ -1,4 +1,4 @@
-// Splits handwritten text into JSON objects. Besides JSON Lines it accepts comments, objects that span lines, commas
+// Splits handwritten text into JSON objects. Besides JSON Lines it accepts comments, Markdown fences, objects that span lines, commas
 // between objects, and an enclosing array. It only finds the boundaries; `JSON.parse` does the parsing.
 import { reasonOf } from "../../../runtime/problem.ts";
 import { MAX_LINE_CHARS } from "../log_event.ts";
@@ -39,7 +39,7 @@ export class JsonObjectSplitter {
         continue;
       }
       if (this.#inComment || (this.#depth === 0 && /[\s,[\]]/.test(char))) continue;
-      if (char === "#" || text.startsWith("//", at)) break;
+      if (char === "#" || text.startsWith("//", at) || text.startsWith("```", at)) break;
       if (this.#depth === 0) {
         if (char !== "{") throw this.#fail(`expected a JSON object, got ${previewJson(text.slice(at))}`, line);
         [this.#pending, this.#firstLine] = ["", line];
