@@ -12,6 +12,7 @@ import { attempt, type Problem } from "../../runtime/problem.ts";
 import { SUPPORTED_FORMATS } from "../message_log/formats.ts";
 import type { FileKind } from "./content_kind.ts";
 import { kindOfFile } from "./file_kind.ts";
+import { expandPatterns, foreignLogsIn } from "./log_files.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
 
@@ -24,12 +25,12 @@ interface ClassifiedPath {
 
 /**
  * Finds the recordings at `paths`. A directory of segments is one recording, and a directory of such directories is
- * several. Segments named individually are grouped by directory, in the given order.
+ * several. Segments named individually are grouped by directory, in the given order. A path may be a pattern.
  */
 export function findAll(paths: readonly string[]): TaskEither<Problem, readonly FoundRecording[]> {
   return pipe(
-    attempt(() =>
-      Promise.all(paths.map(async (path): Promise<ClassifiedPath> => ({ path, kind: await classifyPath(path) })))
+    attempt(async () =>
+      Promise.all((await expandPatterns(paths)).map(async (path) => ({ path, kind: await classifyPath(path) })))
     ),
     TE.flatMap((named) => {
       const segments = named.flatMap(({ kind, path }) => kind === "segment" ? [path] : []);
@@ -78,15 +79,21 @@ const RUN_NEEDS_ETCD =
 function recordingsAt({ kind, path }: ClassifiedPath): TaskEither<Problem, readonly FoundRecording[]> {
   if (kind === "other") return pipe(attempt(() => noRecordingError(path)), TE.flatMap(TE.left));
   return kind === "folder" || kind === "segment"
-    ? attempt(() => recordingsIn(path))
+    ? attempt(() => recordingsOrLogsIn(path))
     : TE.right([{ name: path, format: kind, files: [path] }]);
+}
+
+async function recordingsOrLogsIn(folder: string): Promise<readonly FoundRecording[]> {
+  const recordings = await recordingsIn(folder);
+  if (recordings.length > 0) return recordings;
+  return (await foreignLogsIn(folder)).map((name) => ({ name, format: "log", files: [name] }));
 }
 
 /** Classifies `path`. Returns "other" if it holds no recording. */
 export async function classifyPath(path: string): Promise<PathKind> {
   const info = await stat(path).catch(() => null);
   if (info === null) return "other";
-  if (info.isDirectory()) return (await recordingsIn(path)).length > 0 ? "folder" : "other";
+  if (info.isDirectory()) return (await recordingsOrLogsIn(path)).length > 0 ? "folder" : "other";
   return await kindOfFile(path);
 }
 
@@ -123,7 +130,7 @@ async function describeEmptyDirectory(folder: string): Promise<string> {
   }
   return `${folder}: there is no recording in this folder. It was searched ${MAX_SEARCH_DEPTH} levels down for files such as ` +
     "00000001.recording. Nodes write them with serve --record <folder>, and start records automatically " +
-    "(in <data>/<node>/recording, unless --no-view is given). Name the logs of other implementations directly.";
+    "(in <data>/<node>/recording, unless --no-view is given). No log file in it has Raft messages either.";
 }
 
 /** Finds directories with recordings near a path that does not exist. */

@@ -1,10 +1,11 @@
-// Finds and reads node logs, which may be rotated, compressed, truncated or in UTF-16.
+// Finds and reads logs, which may be rotated, compressed, truncated or in UTF-16.
 import { readdir, stat } from "node:fs/promises";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeFileError } from "../../runtime/input/file_error.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
+import { ForeignReader } from "../message_log/foreign/foreign_reader.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;
@@ -17,7 +18,7 @@ const LOG_NAME_PATTERN = /log|\.(?:txt|out|err|json|jsonl|ndjson)\b|^(?:messages
 /** Returns the named files, and the text files with log-like names in the named directories. */
 export async function findLogs(paths: readonly string[]): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const path of paths) {
+  for (const path of await expandPatterns(paths)) {
     const info = await stat(path).catch((error) => {
       throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
     });
@@ -28,6 +29,40 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
     found.push(...inFolder);
   }
   return [...new Set(found)];
+}
+
+/** The logs of other implementations in a directory and its direct subdirectories. */
+export async function foreignLogsIn(folder: string): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const path of await logsIn(folder.replace(/[\\/]+$/, ""), 1).catch(() => [])) {
+    const reader = new ForeignReader();
+    for await (const lines of readLogLines(path)) {
+      if (!lines.some((line) => reader.take(line).length > 0 && reader.messages > 0)) continue;
+      found.push(path);
+      break;
+    }
+  }
+  return found;
+}
+
+/** Expands `*` and `?`, which Windows shells leave to the program. A path that exists or matches nothing is kept. */
+export async function expandPatterns(paths: readonly string[]): Promise<readonly string[]> {
+  const expanded = await Promise.all(paths.map(matchesOf));
+  return expanded.flatMap((matches, i) => matches.length > 0 ? matches : [paths[i]]);
+}
+
+async function matchesOf(path: string): Promise<readonly string[]> {
+  if (await stat(path).catch(() => null) !== null) return [path];
+  const wildcard = path.search(/[*?]/);
+  if (wildcard < 0) return [];
+  const folder = path.slice(0, Math.max(path.lastIndexOf("/", wildcard), path.lastIndexOf("\\", wildcard)) + 1);
+  const [part] = path.slice(folder.length).split(/[\\/]/);
+  const source = part.replace(/[^\w*?]/g, "\\$&").replace(/\*+/g, ".*").replaceAll("?", ".");
+  // As in a shell, a wildcard does not match a hidden file.
+  const pattern = new RegExp(`^${part.startsWith(".") ? "" : "(?!\\.)"}${source}$`);
+  const names = (await readdir(folder || ".").catch(() => [])).filter((name) => pattern.test(name)).sort();
+  const rest = path.slice(folder.length + part.length);
+  return (await Promise.all(names.map((name) => matchesOf(folder + name + rest)))).flat();
 }
 
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
