@@ -8,7 +8,12 @@ import { describeNode } from "../../replay/explain/step.ts";
 import { linesOfSentences } from "../../replay/common/sentence.ts";
 import { type LogSource, replayLogs as replayFiles } from "../../replay/message_log/read_log.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
-import { type EventSample, LogSummary, type NotableEvent } from "../../replay/message_log/log_summary.ts";
+import {
+  type EventSample,
+  LogSummary,
+  MAX_FOLDED_LINES,
+  type NotableEvent,
+} from "../../replay/message_log/log_summary.ts";
 import { addSummary, emptySummary, summaryToJson } from "../../replay/recording/summary.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { many } from "../../replay/common/describe.ts";
@@ -28,6 +33,8 @@ const MAX_LISTED_NODES = 12;
 interface FoldedLog {
   readonly name: string;
   readonly story: LogSummary;
+  /** Whether a program wrote the log. Its many lines are better read with `explain` or `view`. */
+  readonly isRecorded: boolean;
   readonly report: LogReport;
   /** The final states of the nodes that received a message. */
   readonly nodes: readonly Node[];
@@ -100,7 +107,7 @@ async function foldFiles(
       },
     };
   });
-  return logs.map(({ nodes: all, report, story: { groups, names } }, i) => {
+  return logs.map(({ isRecorded, nodes: all, report, story: { groups, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
     const ids = report.isIllustration
       ? new Set(
@@ -115,11 +122,11 @@ async function foldFiles(
       : sorted.length > MAX_LISTED_NODES
       ? many(sorted.length, "node")
       : names.inText(nodesInWords(sorted));
-    return { name: report.file, story: folds[i].story, report, nodes, receivers };
+    return { name: report.file, isRecorded, story: folds[i].story, report, nodes, receivers };
   });
 }
 
-function formatResult({ name, nodes, receivers, report, story }: FoldedLog): readonly string[] {
+function formatResult({ isRecorded, name, nodes, receivers, report, story }: FoldedLog): readonly string[] {
   const verdict = linesOfSentences(describeReport(report)).map((line) => `  ${line}`);
   if (report.isIllustration) return [receivers === "" ? `${name}:` : `${name}: messages to ${receivers}`, ...verdict];
   return [
@@ -127,8 +134,20 @@ function formatResult({ name, nodes, receivers, report, story }: FoldedLog): rea
     ...describeSample(story.events),
     ...describeSample(story.ignored),
     ...describeSample(story.objections),
+    ...isRecorded ? [] : describeFold(story),
     ...nodes.map((node) => `  At the end node ${node.id} is ${describeNode(node)}.`),
     ...verdict,
+  ];
+}
+
+function describeFold({ fold }: LogSummary): readonly string[] {
+  return [
+    fold.length < MAX_FOLDED_LINES ? "  Line by line:" : `  The first ${MAX_FOLDED_LINES} inputs:`,
+    ...fold.flatMap(({ changes, input, line, node, sent: [first = "nothing", ...others] }) => [
+      `    line ${line}: node ${node} gets ${input} and sends ${first}`,
+      ...others.map((other) => `      and ${other}`),
+      ...changes.length > 0 ? [`      ${changes.join(", ")}`] : [],
+    ]),
   ];
 }
 
@@ -149,6 +168,7 @@ function toJson({ name, nodes, report, story }: FoldedLog): object {
     ...details,
     summary: summaryToJson(story.summary),
     nodes: nodes.map(({ commit, id, log: { last }, role, term }) => ({ id, role, term, commit, last })),
+    fold: story.fold,
     events: story.events,
     ignored: story.ignored,
     objections: story.objections,

@@ -1,16 +1,22 @@
-// Summarizes a replayed log: elections, commits, and ignored or refused messages. Memory use is bounded.
+// Summarizes a replayed log: elections, commits, ignored or refused messages, and what the reducer did on each of the
+// first lines. Memory use is bounded.
+import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect } from "../../../core/outbox.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "../recording/summary.ts";
 import {
+  addressed,
   describeMessage,
+  describeNoVote,
   describeObjection,
   describeRejection,
   describeRoleChange,
+  position,
   roleInWords,
   whyVoteIgnored,
 } from "../common/describe.ts";
+import { forEachSent, isFromPeer } from "../common/message_origin.ts";
 import type { LogStep } from "./log_fold.ts";
 import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./native/message.ts";
@@ -30,6 +36,30 @@ export interface EventSample {
   readonly count: number;
 }
 
+/** What the reducer does with the input on one line. */
+export interface FoldedLine {
+  readonly line: number;
+  readonly node: NodeId;
+  /** The type of the message. */
+  readonly input: string;
+  /** The messages to other nodes. */
+  readonly sent: readonly string[];
+  /** The changes of state, such as `term 1 → 2`. */
+  readonly changes: readonly string[];
+}
+
+/** The number of lines whose steps are kept. */
+export const MAX_FOLDED_LINES = 50;
+
+const STATE_FIELDS: Readonly<Record<string, (node: Node) => string | number>> = {
+  "role": ({ role }) => roleInWords(role),
+  "term": ({ term }) => term,
+  "vote": ({ vote }) => O.toNullable(vote) ?? "none",
+  "leader": ({ lead }) => O.toNullable(lead) ?? "none",
+  "last entry": ({ log }) => position(log.last),
+  "commit": ({ commit }) => commit,
+};
+
 /** The number of events kept at each end of a list. */
 const MAX_EVENTS_PER_END = 25;
 
@@ -40,6 +70,13 @@ export class LogSummary {
   readonly #ignored = new EventSampler();
   /** Each node's commits since the last reported event, merged into one range of indexes and lines. */
   readonly #commits = new Map<NodeId, { readonly line: number; readonly first: number; last: number; until: number }>();
+
+  /** The steps of each of the first lines. A line may repeat a tick, and an instant disk adds steps of its own. */
+  readonly #lines: LogStep[][] = [];
+
+  get fold(): readonly FoldedLine[] {
+    return this.#lines.slice(0, MAX_FOLDED_LINES).map(foldLine);
+  }
 
   /** Elections and commits, in order. */
   get events(): EventSample {
@@ -64,7 +101,13 @@ export class LogSummary {
     countState(this.summary, happened.state);
   }
 
-  take({ after, before, line, message, outbox }: LogStep, isExact: boolean): void {
+  take(step: LogStep, isExact: boolean): void {
+    const { after, before, line, message, outbox } = step;
+    if (isExact && this.#lines.length <= MAX_FOLDED_LINES) {
+      const latest = this.#lines.at(-1);
+      if (latest?.[0].line === line && latest[0].after.id === after.id) latest.push(step);
+      else this.#lines.push([step]);
+    }
     countStep(this.summary, before, message, after, outbox);
     for (const effect of outbox) {
       // In an illustration, an objection only shows that the inferred state is wrong.
@@ -105,6 +148,21 @@ export class LogSummary {
     }
     this.#commits.clear();
   }
+}
+
+function foldLine(steps: readonly LogStep[]): FoldedLine {
+  const [{ before, line, message }, { after }] = [steps[0], steps[steps.length - 1]];
+  const why = message.type === "RequestVote" ? describeNoVote(before, message) : null;
+  const sent = new Set<string>();
+  for (const { outbox } of steps) {
+    forEachSent(outbox, (one) => {
+      if (isFromPeer(one) && one.to !== before.id) sent.add(addressed(one) + (why === null ? "" : `: ${why}`));
+    });
+  }
+  const changes = Object.entries(STATE_FIELDS).flatMap(([name, of]) =>
+    of(before) === of(after) ? [] : [`${name} ${of(before)} → ${of(after)}`]
+  );
+  return { line, node: before.id, input: message.type, sent: [...sent], changes };
 }
 
 /** Why a message without effects was ignored. Null if it was used, or is routine like a vote after the election is won. */

@@ -39,6 +39,42 @@ test("replay reports elections with their reasons, and commits", async () => {
   });
 });
 
+test("replay shows the replies and changes for each line of a handwritten log", async () => {
+  await inFolder(async (_, log) => {
+    await Deno.writeTextFile(log, [LOG[0], LOG[2], LOG[2].replace('"from":1', '"from":3')].join("\n"));
+    assertStringIncludes(
+      (await run("replay", log)).out,
+      `  Line by line:
+    line 2: node 2 gets RequestVote and sends RequestVoteResponse to 1, term 1, granted
+      term 0 → 1, vote none → 1
+    line 3: node 2 gets RequestVote and sends RequestVoteResponse to 3, term 1, refused: it has voted for 1
+  At the end`,
+    );
+  });
+});
+
+test("the commands take a directory of logs, or a pattern that the shell has not expanded", async () => {
+  await inFolder(async (folder, log) => {
+    await Deno.remove(log);
+    for (const [to, from] of [[1, 2], [2, 3]]) {
+      await Deno.mkdir(`${folder}/host${to}`);
+      await Deno.writeTextFile(
+        `${folder}/host${to}/node (${to}).log`,
+        `type:MsgHeartbeat to:${to} from:${from} term:4`,
+      );
+    }
+    await Deno.writeTextFile(`${folder}/notes.txt`, "no messages");
+    for (const path of [folder, `${folder}/host?/node (*).log`, `${folder}/host*`]) {
+      for (const command of ["replay", "explain"]) {
+        assertStringIncludes((await run(command, path)).out, "both lead term 4", `${command} ${path}`);
+      }
+    }
+    const { code, err } = await run("replay", `${folder}/other*.log`);
+    assertEquals(code, 2);
+    assertStringIncludes(err, "other*.log: there is no such file");
+  });
+});
+
 test("replay says in which lines a node has committed", async () => {
   await inFolder(async (_, log) => {
     await Deno.writeTextFile(log, '{"nodes":[1]}\n{"type":"Campaign"}\n{"type":"Propose","entries":["a"]}\n');
@@ -80,10 +116,9 @@ test("replay prints only the first and last events of a long log", async () => {
 
 test("the README shows what replay prints for its example", async () => {
   const readme = await Deno.readTextFile(`${ROOT}/README.md`);
-  const [, file, shown] = /^\$ deno task replay (\S+)\n…(.+)$/m.exec(readme) ?? [];
-  const { code, out } = await run("replay", `${ROOT}/${file}`);
-  assertEquals(code, 1);
-  assertStringIncludes(out, shown);
+  const [, file, shown] = /^\$ deno task replay (\S+)\n…\n([^…]+)…/m.exec(readme) ?? [];
+  assertStringIncludes(readme, await Deno.readTextFile(`${ROOT}/${file}`));
+  assertStringIncludes((await run("replay", `${ROOT}/${file}`)).out, shown);
 });
 
 test("explain does not deny an entry to a node whose acknowledgement is in the log", async () => {
