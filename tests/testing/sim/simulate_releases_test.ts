@@ -67,7 +67,7 @@ describe("simulateReleases", () => {
   });
 
   it("names the path of an invalid value in the program's own state", async () => {
-    await fails([{ ...first, reducer: (state) => ({ ...state, user: undefined }) }], "invalid: state.user must be");
+    await fails([{ ...first, reducer: (state) => ({ ...state, user: NaN }) }], "invalid: state.user must be");
     await fails([first, { ...third, migrate: () => ({ cents: NaN }) }], "unchanged: state.cents must be");
   });
 
