@@ -4,7 +4,6 @@ import { NO_BYTES } from "../../../core/entry.ts";
 import { systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { ARRIVAL_VERSION } from "../node/cluster_record.ts";
-import type { Status } from "../node/raft_node.ts";
 import type { Codec, StateMachine } from "../node/state_machine.ts";
 import { reasonOf } from "../problem.ts";
 import {
@@ -116,9 +115,7 @@ export async function runOnLeader(
       node.setLeaderPriority(0); // or leadership, and with it the job, would come straight back
       await wait(RESTART_DELAY_MS, clock, leading);
       // The cause may be local to this process. If the transfer fails, the job restarts here.
-      for (const successor of successorsOf(node.status())) {
-        if (leading.aborted || E.isRight(await node.transferLeadership(successor, { signal: closing.signal }))) break;
-      }
+      if (!leading.aborted) await node.transferLeadership(undefined, { signal: closing.signal });
     }
   }
 
@@ -148,13 +145,6 @@ export async function runOnLeader(
     closing.abort();
     return wait(ABORT_GRACE_MS, clock, finished.signal);
   }).handle({});
-}
-
-/** The other connected voters in rotation. Choosing the best one could pass a job back and forth between two. */
-function successorsOf({ id, members }: Status): readonly number[] {
-  const ids = members.filter(({ connected, part }) => connected && part === "voter").map((member) => member.id);
-  ids.sort((a, b) => a - b);
-  return [...ids.filter((other) => other > id), ...ids.filter((other) => other < id)];
 }
 
 const STUCK_RUN = "The leader job has not returned five seconds after its abort. This process cannot run the job " +
