@@ -94,6 +94,11 @@ export class Journal {
     );
   }
 
+  /** @deprecated Use `recordOngoing`. */
+  goesOn(noticed: Noticed, ms = 0): void {
+    this.recordOngoing(noticed, ms);
+  }
+
   /** Records an ongoing alarm, and reports it at once if it is new. */
   raise(alarm: Alarm): void {
     const [subject, now] = [subjectOf(alarm), this.now];
