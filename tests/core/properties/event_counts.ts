@@ -52,7 +52,7 @@ export function countEvents(counts: EventCounts): Check {
     name: "census",
     acting(action, world) {
       if (action.type !== "crash") return;
-      const { node, writes } = world.resolve(action.node);
+      const { node, queue: { length: writes } } = world.resolve(action.node);
       if (node !== null && writes > 0) count("writes lost in a crash", writes);
     },
     started(host) {

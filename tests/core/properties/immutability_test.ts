@@ -11,8 +11,9 @@ import { assertAlways, budget } from "./run.ts";
 import { anySchedule } from "./schedule.ts";
 import { pastOf } from "./scenario.ts";
 import { PLAIN, type Setup } from "./setup.ts";
-import { type Reducer, World } from "./world.ts";
+import { World } from "./world.ts";
 import { times } from "../../long.ts";
+import type { Reducer } from "../cluster/cluster.ts";
 
 describe("A run whose nodes, messages and outboxes are all frozen", () => {
   it("equals the unfrozen run", () => {

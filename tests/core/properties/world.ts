@@ -1,35 +1,21 @@
-// A deterministic cluster for property tests. Unlike in the public test cluster, actions also decide when each write
-// becomes durable and when each entry is applied.
-import {
-  type ConfChange,
-  type Entry,
-  type EntryId,
-  type Message,
-  type NodeId,
-  type Outbox,
-  type Proposal,
-  proposal,
-  proposeConfChange,
-  type Snapshot,
-  step,
-} from "../../../core/mod.ts";
-import { isForPeer } from "../../../effects/runtime/host/host.ts";
+// Performs the actions of property tests on a reducer cluster. Every write and apply waits for an action.
+import { type ConfChange, type NodeId, type Proposal, proposal, proposeConfChange, step } from "../../../core/mod.ts";
+import { DISK_INVARIANTS } from "../../../effects/replay/checks/invariants/disks.ts";
+import { type Reducer, ReducerCluster } from "../cluster/cluster.ts";
 import type { Action, Target } from "./action.ts";
-import type { Check } from "./check.ts";
+import { type Check, violated } from "./check.ts";
 import { deepFreeze } from "./freeze.ts";
 import { Host } from "./host.ts";
-import { type Envelope, isIn, Network, shuffled } from "./network.ts";
+import { type Envelope, Network } from "../cluster/network.ts";
 import { type Setup, sizeOf } from "./setup.ts";
 
-/** `step`, or a wrapper around it. */
-export type Reducer = typeof step;
+/** The maximum number of queued messages per receiver. */
+const NETWORK_CAPACITY = 64;
 
 /** `step` with frozen arguments and results, so that any write to them throws. */
 const frozenStep: Reducer = (node, message) => deepFreeze(step(deepFreeze(node), deepFreeze(message)));
 
-export class World {
-  readonly hosts: readonly Host[];
-  readonly network = new Network();
+export class World extends ReducerCluster<Host> {
   #tickets = 0;
   #commands = 0;
   #rounds = 0;
@@ -37,10 +23,12 @@ export class World {
   constructor(
     readonly setup: Setup,
     readonly checks: readonly Check[] = [],
-    readonly reducer: Reducer = frozenStep,
+    reducer: Reducer = frozenStep,
     hosts?: readonly Host[],
   ) {
-    this.hosts = hosts ?? Array.from({ length: sizeOf(setup) }, (_, i) => new Host(i + 1, setup));
+    super(reducer, new Network(NETWORK_CAPACITY));
+    this.observers.push(...checks);
+    this.hosts.push(...hosts ?? Array.from({ length: sizeOf(setup) }, (_, i) => new Host(i + 1, setup)));
     if (hosts === undefined) { for (const host of this.hosts) this.#start(host); }
   }
 
@@ -51,16 +39,12 @@ export class World {
 
   /** Delivers, flushes and applies until nothing is left. Throws if the nodes never stop sending. */
   quiesce(): void {
-    const isBusy = ({ id, pending, writes }: Host) => pending + writes + this.network.deliverable(id).length > 0;
+    const isBusy = ({ id, pending, queue }: Host) =>
+      pending.length + queue.length + this.network.deliverable(id).length > 0;
     for (let rounds = 0; this.hosts.some(isBusy); rounds++) {
       if (rounds === 1_000) throw new Error("The nodes exchange messages without end.");
       this.#settle({ type: "settle", rounds: 1, slow: 0, idle: 0, shuffle: 0, ticking: false });
     }
-  }
-
-  /** The host of node `id`. */
-  host(id: NodeId): Host {
-    return this.hosts[id - 1];
   }
 
   /** The host that `target` currently refers to. */
@@ -80,16 +64,6 @@ export class World {
     for (const check of this.checks) check.acting?.(action, this);
     this.#perform(action);
     for (const check of this.checks) check.acted?.(this);
-  }
-
-  /** Steps a running node and executes its outbox. */
-  tell(host: Host, message: Message): void {
-    const before = host.node;
-    if (before === null) return;
-    const [after, outbox] = this.reducer(before, message);
-    host.become(after);
-    for (const check of this.checks) check.stepped?.({ host, before, message, after, outbox }, this);
-    this.#runEffects(host, outbox);
   }
 
   /** Delivers a message in flight. */
@@ -138,23 +112,22 @@ export class World {
       case "read":
         return this.#read(this.resolve(action.node));
       case "flush":
-        return this.#flush(this.#first(action.node, ({ writes }) => writes > 0), action.count);
+        return this.flush(this.#first(action.node, ({ queue }) => queue.length > 0), action.count);
       case "apply":
-        return this.#apply(this.#first(action.node, ({ pending }) => pending > 0), action.count);
+        return this.apply(this.#first(action.node, ({ pending }) => pending.length > 0), action.count);
       case "snapshot":
         return this.#snapshot(this.resolve(action.node), action.keep);
       case "crash": {
         const host = this.resolve(action.node);
-        host.crash();
-        for (const check of this.checks) check.crashed?.(host, this);
+        this.crash(host);
         return action.restart ? this.#start(host) : undefined;
       }
       case "restart":
         return this.#restart(action.node);
       case "partition":
-        return this.network.partition(action.mask, action.lossy);
+        return this.#partition(action.mask, action.lossy);
       case "heal":
-        return this.network.partition(0, false);
+        return this.#partition(0, false);
       case "unreachable":
         return this.tell(this.resolve(action.node), { type: "Unreachable", peer: this.resolve(action.peer).id });
       case "snapshotStatus": {
@@ -212,8 +185,8 @@ export class World {
     const envelopes = this.hosts.flatMap((host) => this.network.deliverable(host.id));
     for (const envelope of shuffle === 0 ? envelopes : shuffled(envelopes, shuffle)) this.arrive(envelope);
     for (const host of this.hosts) {
-      if (!isIn(slow, host.id)) this.#flush(host, host.writes);
-      if (!isIn(idle, host.id)) this.#apply(host, host.pending);
+      if (!isIn(slow, host.id)) this.flush(host, host.queue.length);
+      if (!isIn(idle, host.id)) this.apply(host, host.pending.length);
     }
   }
 
@@ -238,50 +211,6 @@ export class World {
     this.tell(host, { type: "ReadIndex", ticket, context });
   }
 
-  #runEffects(host: Host, outbox: Outbox): void {
-    for (const effect of outbox) {
-      if (effect.type === "Apply") this.#hand(host, effect.entries, effect.entries[effect.entries.length - 1]);
-      if (effect.type === "RestoreSnapshot") this.#hand(host, effect.snapshot, effect.snapshot);
-    }
-    for (const message of host.run(outbox)) this.#deliver(host, message);
-  }
-
-  // Sends a message over the network, or delivers it directly if it is self-addressed.
-  #deliver(host: Host, message: Message): void {
-    if ("to" in message) { for (const check of this.checks) check.released?.(message, host, this); }
-    if (isForPeer(message, host.id)) this.network.send(message);
-    else this.tell(host, message);
-  }
-
-  #hand(host: Host, work: readonly Entry[] | Snapshot, { index }: EntryId): void {
-    for (const check of this.checks) check.handed?.(work, host, this);
-    host.handed = index;
-  }
-
-  #flush(host: Host, count: number): void {
-    let last: Message | null = null;
-    for (let i = 0; i < count && host.writes > 0; i++) {
-      for (const message of host.flush()) {
-        if (message.type === "Persisted" && this.setup.groupCommit) last = message;
-        else this.#deliver(host, message);
-      }
-    }
-    if (last !== null) this.tell(host, last);
-  }
-
-  #apply(host: Host, count: number): void {
-    let last: Message | null = null;
-    for (let i = 0; i < count && host.pending > 0; i++) {
-      for (const report of host.apply()) {
-        if (report.type === "Applied") last = report;
-        else this.tell(host, report);
-      }
-      for (const check of this.checks) check.applied?.(host, this);
-    }
-    if (this.setup.durableApplies) host.keep();
-    if (last !== null) this.tell(host, last);
-  }
-
   #snapshot(host: Host, keep: number): void {
     for (const message of host.snapshot(keep)) this.tell(host, message);
   }
@@ -292,8 +221,27 @@ export class World {
   }
 
   #start(host: Host): void {
-    const [node, outbox] = host.start();
-    for (const check of this.checks) check.started?.(host, node, outbox, this);
-    this.#runEffects(host, outbox);
+    const error = this.start(host);
+    if (error !== null) violated(DISK_INVARIANTS.start, JSON.stringify(error));
   }
+
+  /** Partitions the nodes in `mask` from the rest; 0 heals. */
+  #partition(mask: number, isLossy: boolean): void {
+    this.network.isCut = ({ from, to }) => isIn(mask, from) !== isIn(mask, to);
+    this.network.isLossy = isLossy;
+  }
+}
+
+/** Whether the bit of node `id` is set. */
+function isIn(mask: number, id: NodeId): boolean {
+  return ((mask >> (id - 1)) & 1) === 1;
+}
+
+/** Shuffles deterministically by the seed `number`, and omits about a quarter of the messages to delay them. */
+function shuffled(envelopes: readonly Envelope[], number: number): readonly Envelope[] {
+  const keyed = envelopes.map((envelope) => ({
+    envelope,
+    key: Math.imul(envelope.number, 0x9e3779b1 * number) >>> 16,
+  }));
+  return keyed.filter(({ key }) => key % 4 > 0).sort((a, b) => a.key - b.key).map(({ envelope }) => envelope);
 }

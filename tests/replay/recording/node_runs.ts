@@ -24,7 +24,7 @@ import { setups } from "../../core/properties/setups.ts";
 import { World } from "../../core/properties/world.ts";
 import { right } from "../../either.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
-import { InstantHost, type NodeRunStep } from "./instant_host.ts";
+import { InstantCluster, type NodeRunStep } from "./instant_cluster.ts";
 
 /** One run of a node, with the outcome of every step. */
 export interface NodeRun {
@@ -111,12 +111,12 @@ export function singleNodeRun(
   { commands, bytes = 20, compactEvery = Infinity, first = newNode() }: SingleNodeWorkload,
 ): NodeRun {
   const steps: NodeRunStep[] = [];
-  const host = new InstantHost(first, (step) => steps.push(step));
-  host.tell({ type: "Campaign" });
+  const cluster = new InstantCluster([first], (step) => steps.push(step));
+  cluster.receive(first.id, { type: "Campaign" });
   for (let i = 1; i <= commands; i++) {
     const data = Uint8Array.from({ length: bytes }, (_, at) => i + at);
-    host.tell({ type: "Propose", ticket: i, entries: [proposal(data)] });
-    if (i % compactEvery === 0) host.compact(Uint8Array.of(i & 255), 3);
+    cluster.receive(first.id, { type: "Propose", ticket: i, entries: [proposal(data)] });
+    if (i % compactEvery === 0) cluster.compact(first.id, Uint8Array.of(i & 255), 3);
   }
   return { id: 1, first, outbox: [], steps };
 }

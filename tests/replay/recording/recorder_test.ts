@@ -20,7 +20,7 @@ import type { Recorder } from "../../../effects/runtime/node/settings.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
 import { type PlacedRecord, type ReplayedStep, replayRecords } from "../../../effects/replay/recording/mod.ts";
-import type { NodeRunStep } from "./instant_host.ts";
+import type { NodeRunStep } from "./instant_cluster.ts";
 import { type NodeRun, record, recordOn, recordsOn, replayed, serializeSteps, singleNodeRun } from "./node_runs.ts";
 
 /** A recorder with its own disk and captured log lines. */

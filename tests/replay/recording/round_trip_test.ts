@@ -5,7 +5,7 @@ import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { LeftOut, type Payloads, type PlacedRecord } from "../../../effects/replay/recording/mod.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { canonical } from "../../core/properties/canonical.ts";
-import type { NodeRunStep } from "./instant_host.ts";
+import type { NodeRunStep } from "./instant_cluster.ts";
 import { type NodeRun, randomNodeRuns, record, recordsOn, replayed, serializeSteps } from "./node_runs.ts";
 import { longTest, times } from "../../long.ts";
 

@@ -29,7 +29,7 @@ import { idsOf } from "../../../effects/runtime/host/host.ts";
 import { anyMessage } from "../../runtime/wire/arbitraries.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { MESSAGES } from "../../runtime/wire/samples.ts";
-import type { NodeRunStep } from "./instant_host.ts";
+import type { NodeRunStep } from "./instant_cluster.ts";
 import { nodeRunsOf, randomNodeRuns, record, recordsOn } from "./node_runs.ts";
 import { longTest, times } from "../../long.ts";
 

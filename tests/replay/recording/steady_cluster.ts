@@ -8,7 +8,7 @@ import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
 import { right } from "../../either.ts";
-import { InstantHost } from "./instant_host.ts";
+import { InstantCluster } from "./instant_cluster.ts";
 
 /** The workload. */
 export interface SteadyWorkload {
@@ -101,7 +101,7 @@ class Cluster {
   readonly #clock = new ManualClock();
   readonly #random: Random = seededRandom(1);
   readonly #ids: readonly NodeId[];
-  readonly #hosts: readonly InstantHost[];
+  readonly #cluster: InstantCluster;
   readonly #counts: number[];
   readonly #disks: readonly ChunkDisk[];
   readonly #recorders: readonly Recorder[];
@@ -116,14 +116,12 @@ class Cluster {
     this.#counts = this.#ids.map(() => 0);
     this.#disks = this.#ids.map(() => new ChunkDisk());
     this.#recorders = this.#disks.map(({ disk }) => fileRecorder({ disk, clock: this.#clock, ...recorder }));
-    this.#hosts = this.#ids.map((id, i) => {
-      const node = right(bootstrap({ id, options: settings }, this.#ids));
-      this.#recorders[i].begin(node, []);
-      return new InstantHost(node, ({ after, message, outbox }) => {
-        this.#recorders[i].folded(message, after, outbox);
-        this.steps++;
-        this.#counts[i]++;
-      });
+    const states = this.#ids.map((id) => right(bootstrap({ id, options: settings }, this.#ids)));
+    states.forEach((node, i) => this.#recorders[i].begin(node, []));
+    this.#cluster = new InstantCluster(states, ({ after, message, outbox }) => {
+      this.#recorders[after.id - 1].folded(message, after, outbox);
+      this.steps++;
+      this.#counts[after.id - 1]++;
     });
   }
 
@@ -133,13 +131,13 @@ class Cluster {
     this.tell(1, { type: "Propose", ticket: i, entries: [proposal(data)] });
     if (i % 8 === 0) this.#clock.pass(1);
     if (i % 64 === 0) { for (const id of this.#ids) this.tell(id, { type: "Tick", random: this.#random.next() }); }
-    if (i % this.#compactEvery === 0) { for (const host of this.#hosts) host.compact(Uint8Array.of(1), 16); }
+    if (i % this.#compactEvery === 0) { for (const id of this.#ids) this.#cluster.compact(id, Uint8Array.of(1), 16); }
   }
 
   /** Delivers a message and executes all resulting effects. */
   tell(id: NodeId, message: Message): void {
-    const inFlight = [...this.#hosts[id - 1].tell(message)];
-    for (const next of inFlight) if ("to" in next) inFlight.push(...this.#hosts[next.to - 1].tell(next));
+    this.#cluster.receive(id, message);
+    this.#cluster.stabilize();
   }
 
   async close(): Promise<readonly Recorded[]> {

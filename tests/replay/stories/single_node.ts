@@ -3,15 +3,15 @@ import { bootstrap, type Bytes, DEFAULT_OPTIONS as options, type Message, propos
 import { type Run, runOf } from "../../../effects/replay/recording/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { right } from "../../either.ts";
-import { InstantHost } from "../recording/instant_host.ts";
+import { InstantCluster } from "../recording/instant_cluster.ts";
 import { timelineOf } from "./chaos.ts";
 
 /** Runs the node on the given messages. Disk writes and applies complete immediately. */
 export function singleNodeRun(inputs: readonly Message[]): Run {
   const first = right(bootstrap({ id: 1, options }, [1]));
   const messages: Message[] = [];
-  const host = new InstantHost(first, ({ message }) => messages.push(message));
-  for (const message of inputs) host.tell(message);
+  const cluster = new InstantCluster([first], ({ message }) => messages.push(message));
+  for (const message of inputs) cluster.receive(first.id, message);
   return runOf(first, messages);
 }
 

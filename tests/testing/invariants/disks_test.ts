@@ -6,9 +6,9 @@ import {
   assertDurableCommit,
   assertDurableLog,
   assertDurablePromise,
-  assertDurableVotes,
   assertValidWrite,
 } from "../../../effects/replay/checks/invariants/disks.ts";
+import { assertDurableVotes } from "../../core/properties/checks/disks.ts";
 import { ack, assertViolation, entry, follower, leader, logOf, vote } from "./history.ts";
 
 function hard(term: number, vote = 0, commit = 0): HardState {

@@ -85,19 +85,6 @@ export function assertValidWrite(id: NodeId, { hardState: before, log }: Durable
   violated(ONE_VOTE, `in term ${term}, node ${id} overwrote its vote for node ${before.vote.value} with ${now}`);
 }
 
-/** Asserts that a new leader has durable votes from a quorum (§5.2, §6). */
-export function assertDurableVotes({ id, term, configuration }: Node, diskOf: DiskLookup): void {
-  const missing = describeMissingMajority(configuration, diskOf, ({ hardState }) =>
-    // A node in a later term has overwritten its vote, so assume that it granted it.
-    hardState !== null &&
-    (hardState.term > term || (hardState.term === term && O.isSome(hardState.vote) && hardState.vote.value === id)));
-  if (missing === null) return;
-  violated(
-    DISK_INVARIANTS.elections,
-    `node ${id} leads term ${term} without durable votes from a majority of ${missing}`,
-  );
-}
-
 /** Asserts that a committed entry is on the disks of a quorum (§5.3, §6). */
 export function assertDurableCommit(
   id: NodeId,
@@ -115,7 +102,7 @@ export function assertDurableCommit(
 export type DiskLookup = (id: NodeId) => DurableState | undefined;
 
 /** Describes the voter set in which no majority satisfies the predicate, or returns null. */
-function describeMissingMajority(
+export function describeMissingMajority(
   { voters, votersOutgoing }: ConfigurationIds,
   diskOf: DiskLookup,
   predicate: (disk: DurableState) => boolean,

@@ -6,19 +6,8 @@ import { describeEntry, isSameEntry, position } from "./entries.ts";
 import { firstMismatch, firstReplaced } from "./logs.ts";
 import { COMMITTED_STAYS } from "./monotonic.ts";
 
-/** The name of {@linkcode wholeLogsMatch}. */
+/** The name of the invariant that {@linkcode assertLogsMatch} checks. */
 export const WHOLE_LOGS_MATCH = "Whole logs match";
-
-/** If two logs have an entry with the same index and term, they are identical up to there (§5.3). */
-export function wholeLogsMatch(): Check {
-  return {
-    name: WHOLE_LOGS_MATCH,
-    stepped({ host, before, after }, { hosts }) {
-      if (before.log === after.log) return;
-      for (const other of hosts) if (other !== host) assertLogsMatch(host.id, after.log, other.id, other.log());
-    },
-  };
-}
 
 /** Asserts Log Matching for two nodes. */
 export function assertLogsMatch(id: NodeId, log: Log, otherId: NodeId, other: Log): void {

@@ -2,12 +2,14 @@
 import * as O from "fp-ts/lib/Option.js";
 import { sameId } from "../../../../core/entry.ts";
 import type { AppendResponse, Log } from "../../../../core/mod.ts";
+import type { Node } from "../../../../core/node.ts";
 import {
   assertDurableCommit,
   assertDurableLog,
   assertDurablePromise,
-  assertDurableVotes,
+  describeMissingMajority,
   DISK_INVARIANTS,
+  type DiskLookup,
 } from "../../../../effects/replay/checks/invariants/disks.ts";
 import { describeEntry, isSameEntry, position } from "../../../../effects/testing/invariants/mod.ts";
 import { type Check, violated } from "../check.ts";
@@ -108,4 +110,17 @@ export function writesAddUp(): Check {
       }
     },
   };
+}
+
+/** Asserts that a new leader has durable votes from a quorum (§5.2, §6). */
+export function assertDurableVotes({ id, term, configuration }: Node, diskOf: DiskLookup): void {
+  const missing = describeMissingMajority(configuration, diskOf, ({ hardState }) =>
+    // A node in a later term has overwritten its vote, so assume that it granted it.
+    hardState !== null &&
+    (hardState.term > term || (hardState.term === term && O.isSome(hardState.vote) && hardState.vote.value === id)));
+  if (missing === null) return;
+  violated(
+    DISK_INVARIANTS.elections,
+    `node ${id} leads term ${term} without durable votes from a majority of ${missing}`,
+  );
 }

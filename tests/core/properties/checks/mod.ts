@@ -1,7 +1,12 @@
 // All checks: those of `effects/replay/checks/invariants/`, and those that need the disks and state machines of this simulation.
 import { allChecks as checksOfNodes, oneLeaseAtATime } from "../../../../effects/testing/invariants/mod.ts";
 import type { Check } from "../check.ts";
-import { logWritesAreReported, wholeLogsMatch } from "../../../../effects/replay/checks/invariants/whole_logs.ts";
+import type { Check as LogCheck } from "../../../../effects/replay/checks/check.ts";
+import {
+  assertLogsMatch,
+  logWritesAreReported,
+  WHOLE_LOGS_MATCH,
+} from "../../../../effects/replay/checks/invariants/whole_logs.ts";
 import { commitsAreDurable, electionsAreDurable, promisesAreDurable, stableIsDurable, writesAddUp } from "./disks.ts";
 import { appliesAreContiguous, configurationsAgree, statesAgree } from "./state_machines.ts";
 
@@ -21,4 +26,15 @@ export function allChecks(): readonly Check[] {
     appliesAreContiguous(),
     configurationsAgree(),
   ];
+}
+
+/** If two logs have an entry with the same index and term, they are identical up to there (§5.3). */
+export function wholeLogsMatch(): LogCheck {
+  return {
+    name: WHOLE_LOGS_MATCH,
+    stepped({ host, before, after }, { hosts }) {
+      if (before.log === after.log) return;
+      for (const other of hosts) if (other !== host) assertLogsMatch(host.id, after.log, other.id, other.log());
+    },
+  };
 }

@@ -9,11 +9,11 @@ import { readId, readPeerMessage } from "./peer_message.ts";
 export const INPUT_COMMANDS: Commands = {
   // tick 1 times=10 random=0.5. Without an ID, ticks every running node. Ticks without effects are hidden.
   tick(cluster, args) {
-    const ids = args.nodes(cluster.servers.filter(({ running }) => running).map(({ id }) => id));
+    const ids = args.nodes(cluster.hosts.filter(({ node }) => node !== null).map(({ id }) => id));
     const times = args.numberSetting("times", 1);
     const random = args.numberSetting("random", 0);
     for (let time = 1; time <= times; time++) {
-      for (const id of ids) cluster.tick(id, random, times === 1 ? "" : ` ${time} of ${times}`);
+      for (const id of ids) cluster.receive(id, { type: "Tick", random }, times === 1 ? "" : ` ${time} of ${times}`);
     }
   },
 
@@ -42,7 +42,7 @@ export const INPUT_COMMANDS: Commands = {
   },
 
   read(cluster, args) {
-    const server = cluster.server(args.number());
+    const server = cluster.host(args.number());
     const ticket = cluster.ticket();
     const context = `${server.id}.${server.incarnation}.${ticket}`;
     server.asked = new Map([...server.asked, [context, ticket]]);
@@ -73,25 +73,24 @@ export const INPUT_COMMANDS: Commands = {
 
   // snapshot 1: node 1 snapshots its state machine. snapshot 1 none: it discards its snapshot.
   snapshot(cluster, args) {
-    const server = cluster.server(args.number());
-    const { host, host: { disk }, state } = server;
+    const server = cluster.host(args.number());
+    const { disk, state } = server;
     if (args.hasMore && args.word() === "none") {
-      server.host = { ...host, disk: { ...disk, snapshot: null } };
+      server.disk = { ...disk, snapshot: null };
       cluster.receive(server.id, { type: "SnapshotUnavailable" });
       return;
     }
     const snapshot = { ...state.machine, data: state.save() };
-    server.host = { ...host, disk: { ...disk, snapshot } };
+    server.disk = { ...disk, snapshot };
     cluster.receive(server.id, { type: "SnapshotAvailable", ...snapshot });
   },
 
   // compact 1 7: compacts the log of node 1 up to index 7, in memory and on disk.
   compact(cluster, args) {
-    const server = cluster.server(args.number());
+    const server = cluster.host(args.number());
     const index = args.number();
     cluster.receive(server.id, { type: "Compact", index });
-    const { host, host: { disk } } = server;
-    if (server.running) server.host = { ...host, disk: { ...disk, log: disk.log.compact(index) } };
+    if (server.node !== null) server.disk = { ...server.disk, log: server.disk.log.compact(index) };
   },
 
   // message 2 Heartbeat from=1 term=1 commit=9: injects a peer message.

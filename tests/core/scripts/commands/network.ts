@@ -1,24 +1,20 @@
 // Commands that deliver, drop, duplicate and reorder messages.
 import type { PeerMessage } from "../../../../core/mod.ts";
-import type { Cluster } from "../host/cluster.ts";
-import type { Selection } from "../host/network.ts";
+import type { Selection } from "../../cluster/network.ts";
 import { peerMessageText } from "../text/message.ts";
 import type { Arguments } from "./arguments.ts";
 import type { Commands } from "./command.ts";
-
-// Exceeds the rounds that any scenario needs, so that an endless message exchange is detected.
-const MAX_ROUNDS = 100;
 
 /** `deliver`, `stabilize`, `network`, `drop`, `double`, `reverse`, `cut`, `heal`. */
 export const NETWORK_COMMANDS: Commands = {
   // deliver 2 from=1 type=Append: delivers matching messages, but not their replies.
   deliver(cluster, args) {
-    cluster.deliver(cluster.network.take(readSelection(args)));
+    cluster.deliver(cluster.network.takeAll(readSelection(args)));
   },
 
   // Delivers until no message is in flight.
   stabilize(cluster, _args) {
-    stabilize(cluster);
+    cluster.stabilize();
   },
 
   // elect 1: node 1 campaigns, all messages are delivered, and it must win.
@@ -26,26 +22,27 @@ export const NETWORK_COMMANDS: Commands = {
     const id = args.number();
     cluster.trace.level = "silent";
     cluster.receive(id, { type: "Campaign" });
-    stabilize(cluster);
+    cluster.stabilize();
     cluster.trace.level = "all";
-    const { node } = cluster.server(id);
-    if (node.role !== "leader") throw new Error(`Cannot elect node ${id}: it is a ${node.role}.`);
+    const { node } = cluster.host(id);
+    if (node?.role !== "leader") throw new Error(`Cannot elect node ${id}: it is a ${node?.role}.`);
     cluster.trace.print(`${id} leads term ${node.term}`);
   },
 
   // Prints the messages in flight.
   network(cluster, _args) {
-    for (const message of cluster.network.waiting) cluster.trace.print(routeText(message));
+    for (const { message } of cluster.network.select()) cluster.trace.print(routeText(message));
   },
 
   drop(cluster, args) {
-    for (const message of cluster.network.take(readSelection(args))) {
+    for (const message of cluster.network.takeAll(readSelection(args))) {
       cluster.trace.print(`lost: ${routeText(message)}`);
     }
   },
 
   double(cluster, args) {
-    for (const message of cluster.network.double(readSelection(args))) {
+    for (const { message } of cluster.network.select(readSelection(args))) {
+      cluster.network.send(message);
       cluster.trace.print(`doubled: ${routeText(message)}`);
     }
   },
@@ -62,26 +59,18 @@ export const NETWORK_COMMANDS: Commands = {
     if (args.hasMore) {
       const ids = args.nodes([]);
       for (const id of ids) {
-        for (const { id: other } of cluster.servers) {
+        for (const { id: other } of cluster.hosts) {
           if (ids.includes(other)) continue;
-          cluster.network.cut(id, other);
-          cluster.network.cut(other, id);
+          cluster.blocked.add(`${id} ${other}`).add(`${other} ${id}`);
         }
       }
-    } else cluster.network.cut(args.numberSetting("from", 0), args.numberSetting("to", 0));
+    } else cluster.blocked.add(`${args.numberSetting("from", 0)} ${args.numberSetting("to", 0)}`);
   },
 
   heal(cluster, _args) {
-    cluster.network.heal();
+    cluster.blocked.clear();
   },
 };
-
-function stabilize(cluster: Cluster): void {
-  for (let round = 0; cluster.network.waiting.length > 0; round++) {
-    if (round === MAX_ROUNDS) throw new Error(`Messages are still in flight after ${MAX_ROUNDS} rounds.`);
-    cluster.deliver(cluster.network.take({}));
-  }
-}
 
 function readSelection(args: Arguments): Selection {
   const from = args.numberSetting("from", undefined);

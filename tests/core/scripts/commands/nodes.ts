@@ -19,19 +19,19 @@ export const NODE_COMMANDS: Commands = {
   // empty: starts it without one, so that it needs a snapshot.
   node(cluster, args) {
     const id = args.number();
-    const [{ options }] = cluster.servers;
+    const [{ options }] = cluster.hosts;
     const empty = args.hasMore && args.word() === "empty";
     cluster.add(id, readOptions(options, args), empty ? NO_MEMBERS : cluster.first);
   },
 
   crash(cluster, args) {
-    cluster.crash(args.number());
+    cluster.crash(cluster.host(args.number()));
   },
 
   // restart 2 applied=3: the state machine of node 2 says that it has only applied 3. Options can be changed.
   restart(cluster, args) {
     const id = args.number();
-    const server = cluster.server(id);
+    const server = cluster.host(id);
     const applied = args.numberSetting("applied", undefined);
     if (applied !== undefined) server.state.rollBack(applied);
     server.options = readOptions(server.options, args);
@@ -40,31 +40,35 @@ export const NODE_COMMANDS: Commands = {
 
   // disk 2 manual: writes of node 2 wait for `flush`. disk 2 instant: restores the default.
   disk(cluster, args) {
-    const id = args.number();
-    const server = cluster.server(id);
+    const server = cluster.host(args.number());
     server.slowDisk = isManual(args);
-    if (!server.slowDisk) cluster.flush(id, Infinity);
+    cluster.finish(server);
   },
 
   // flush 2 writes=1: the oldest write of node 2 becomes durable; without `writes`, all of them.
   flush(cluster, args) {
-    cluster.flush(args.number(), args.numberSetting("writes", Infinity));
+    const server = cluster.host(args.number());
+    for (let left = args.numberSetting("writes", Infinity); left > 0 && server.queue.length > 0; left--) {
+      cluster.flush(server, 1);
+      cluster.finish(server);
+    }
   },
 
   // machine 2 manual: committed entries of node 2 wait for `apply`. machine 2 instant: restores the default.
   machine(cluster, args) {
-    const id = args.number();
-    const server = cluster.server(id);
+    const server = cluster.host(args.number());
     server.slowMachine = isManual(args);
-    if (!server.slowMachine) cluster.apply(id, false);
+    cluster.finish(server);
   },
 
   // apply 2 veto: applies configuration changes as no-ops.
   apply(cluster, args) {
-    const id = args.number();
-    const veto = args.hasMore;
-    if (veto && args.word() !== "veto") throw new Error("Cannot apply: the only other word is veto.");
-    cluster.apply(id, veto);
+    const server = cluster.host(args.number());
+    server.vetoes = args.hasMore;
+    if (server.vetoes && args.word() !== "veto") throw new Error("Cannot apply: the only other word is veto.");
+    cluster.apply(server, Infinity);
+    server.vetoes = false;
+    cluster.finish(server);
   },
 };
 

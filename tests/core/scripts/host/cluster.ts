@@ -1,7 +1,10 @@
-// The cluster that transcripts drive. Unlike the public test cluster, it has slow disks and can misbehave as a host.
-import * as E from "fp-ts/lib/Either.js";
+// Prints what a reducer cluster does, for transcripts.
+//
+// By default, writes and applies complete immediately, while messages wait for a delivery command. A node's messages to
+// itself are printed only if they have effects.
 import {
   type ConfigurationIds,
+  type Effect,
   type Message,
   NO_MEMBERS,
   type NodeId,
@@ -9,49 +12,62 @@ import {
   type PeerMessage,
   type Ticket,
 } from "../../../../core/mod.ts";
-import type { ClusterView, HostView } from "../../../../effects/testing/invariants/mod.ts";
+import { electionSafety, stateMachineSafety } from "../../../../effects/testing/invariants/mod.ts";
+import { effectLines } from "../text/effect.ts";
+import { contextText, messageText, peerMessageText } from "../text/message.ts";
+import type { Line, Trace } from "../text/trace.ts";
+import { abandon, answer, serveReads } from "./clients.ts";
+import { explain } from "./explain.ts";
 import { reasonText } from "../text/effect.ts";
-import { peerMessageText } from "../text/message.ts";
-import type { Trace } from "../text/trace.ts";
-import { type Display, Driver, QUIETLY, SHOWN } from "./driver.ts";
-import { Network } from "./network.ts";
+import { ReducerCluster } from "../../cluster/cluster.ts";
+import { wholeLogsMatch } from "../../properties/checks/mod.ts";
 import { Server } from "./server.ts";
 
-/** The nodes, and the network between them. */
-export class Cluster implements ClusterView {
-  readonly network = new Network();
+export class Cluster extends ReducerCluster<Server> {
   /** The initial configuration, at index 0. */
   first: ConfigurationIds = NO_MEMBERS;
-  readonly #servers = new Map<NodeId, Server>();
-  readonly #driver: Driver;
+  /** The blocked links, as `from to`. */
+  readonly blocked = new Set<string>();
   #tickets = 0;
+  /** The message that a command passed to a node. It is printed even without effects, unless it has a note. */
+  #input: { readonly message: Message; readonly note?: string } | null = null;
 
   /** A cluster without nodes that prints to `trace`. */
   constructor(readonly trace: Trace) {
-    this.#driver = new Driver(this.network, this, trace);
-  }
-
-  /** The nodes in the order of their ids. */
-  get servers(): readonly Server[] {
-    return [...this.#servers.values()].sort((a, b) => a.id - b.id);
-  }
-
-  /** The servers, for the invariant checks. */
-  get hosts(): readonly HostView[] {
-    return this.servers;
-  }
-
-  /** Node `id`, which must exist. */
-  server(id: NodeId): Server {
-    const server = this.#servers.get(id);
-    if (server === undefined) throw new Error(`Cannot use node ${id}: it does not exist.`);
-    return server;
+    super();
+    this.network.isCut = ({ from, to }) => this.blocked.has(`${from} ${to}`);
+    this.observers.push(electionSafety(), stateMachineSafety(), wholeLogsMatch(), {
+      started: (server, _, outbox) => {
+        const lines = outbox.flatMap((effect) => this.#perform(server, effect));
+        if (server.incarnation > 1) trace.step(server.id, "start", lines);
+      },
+      stepped: ({ after, before, host, message, outbox }) => {
+        const lines: readonly Line[] = [
+          ...explain(before, message, after, outbox).map((text) => ({ text, essential: false })),
+          ...outbox.flatMap((effect) => this.#perform(host, effect)),
+        ];
+        const input = this.#input?.message === message ? this.#input : null;
+        const isAlwaysShown = input === null ? message.type === "ApplyConfChange" : input.note === undefined;
+        if (isAlwaysShown || lines.length > 0) {
+          trace.step(host.id, `${messageText(host.id, message)}${input?.note ?? ""}`, lines);
+        }
+      },
+      applied: (server) => {
+        const entry = server.applying;
+        server.applying = null;
+        if (entry === null) return;
+        server.state.apply(entry, server.machine);
+        answer(server, entry, trace);
+      },
+    });
   }
 
   /** Starts a new node. */
   add(id: NodeId, options: Options, configuration: ConfigurationIds): void {
-    if (this.#servers.has(id)) throw new Error(`Cannot start node ${id}: it exists.`);
-    this.#servers.set(id, new Server(id, options, configuration));
+    if (this.hosts.some((host) => host.id === id)) throw new Error(`Cannot start node ${id}: it exists.`);
+    this.hosts.push(new Server(id, options, configuration, this.trace, this.network));
+    this.hosts.sort((a, b) => a.id - b.id);
+    this.restart(id);
   }
 
   /** Allocates a request ticket. */
@@ -59,52 +75,75 @@ export class Cluster implements ClusterView {
     return ++this.#tickets;
   }
 
-  /** Steps a node and prints the effects. */
-  receive(id: NodeId, message: Message): void {
-    this.#receive(id, message, SHOWN);
+  /** Steps a node and prints the effects. With a `note`, the step is printed only if it has effects. */
+  override receive(id: NodeId, message: Message, note?: string): void {
+    if (this.host(id).node === null) throw new Error(`Cannot use node ${id}: it is down.`);
+    this.#input = { message, note };
+    super.receive(id, message);
   }
 
-  /** Ticks a node. The tick is printed, with `note`, only if it has effects. */
-  tick(id: NodeId, random: number, note: string): void {
-    this.#receive(id, { type: "Tick", random }, { ...QUIETLY, note });
-  }
-
-  /** Delivers messages taken from the network. Messages to crashed nodes are lost. */
-  deliver(messages: readonly PeerMessage[]): void {
+  /** Messages to crashed nodes are lost. */
+  override deliver(messages: readonly PeerMessage[]): void {
     for (const message of messages) {
-      if (this.#servers.get(message.to)?.running) this.receive(message.to, message);
+      if (this.hosts.some(({ id, node }) => id === message.to && node !== null)) this.receive(message.to, message);
       else this.trace.print(`${message.to} is down: ${peerMessageText(message)} from ${message.from} is lost`);
     }
   }
 
-  /** Makes the oldest `count` writes of node `id` durable. */
-  flush(id: NodeId, count: number): void {
-    this.#driver.flush(this.server(id), count);
+  override finish(server: Server): void {
+    super.finish(server);
+    serveReads(server, this.trace);
   }
 
-  /** Applies a node's pending entries. With `veto`, configuration changes become no-ops. */
-  apply(id: NodeId, veto: boolean): void {
-    this.#driver.apply(this.server(id), veto);
-  }
-
-  crash(id: NodeId): void {
-    const lost = this.server(id).crash();
+  override crash(server: Server): void {
+    const { id, queue: { length: lost } } = server;
+    super.crash(server);
     const writes = lost === 1 ? "a write" : `${lost} writes`;
     this.trace.print(lost === 0 ? `${id} crashes` : `${id} crashes and loses ${writes}`);
   }
 
   /** Starts node `id` from its disk. */
   restart(id: NodeId): void {
-    const server = this.server(id);
-    if (server.running) throw new Error(`Cannot start node ${id}: it is already running.`);
-    const started = server.restart();
-    if (E.isLeft(started)) this.trace.answer(`${id} cannot start: ${reasonText(started.left)}`);
-    else this.#driver.begin(server, started.right);
+    const server = this.host(id);
+    if (server.node !== null) throw new Error(`Cannot start node ${id}: it is already running.`);
+    const error = this.start(server);
+    if (error !== null) this.trace.answer(`${id} cannot start: ${reasonText(error)}`);
+    else this.finish(server);
   }
 
-  #receive(id: NodeId, message: Message, display: Display): void {
-    const server = this.server(id);
-    if (!server.running) throw new Error(`Cannot use node ${id}: it is down.`);
-    this.#driver.receive(server, message, display);
+  /** Tracks the requests of clients, and returns the lines of an effect. */
+  #perform(server: Server, effect: Effect): readonly Line[] {
+    switch (effect.type) {
+      case "Send":
+        return [{ text: server.describeSend(effect.message), essential: false }];
+      case "Appended": {
+        const { ticket, first, count } = effect;
+        server.proposed = [...server.proposed, { ticket, index: first + count - 1, term: server.node?.term ?? 0 }];
+        break;
+      }
+      case "ReadReady":
+        server.reads = [...server.reads, effect];
+        break;
+      case "ForwardedReadReady": {
+        const ticket = server.asked.get(contextText(effect.context));
+        if (ticket !== undefined) server.reads = [...server.reads, { ticket, index: effect.index }];
+        break;
+      }
+      case "Rejected":
+        abandon(server, effect);
+        break;
+      case "Fault":
+        server.crash(); // fail-stop
+        break;
+      case "Persist":
+      case "Apply":
+      case "RestoreSnapshot":
+      case "SnapshotWanted":
+      case "RoleChanged":
+      case "Refused":
+        break;
+    }
+    const essential = effect.type === "RoleChanged" || effect.type === "Refused" || effect.type === "Fault";
+    return effectLines(effect, server.slowDisk).map((text) => ({ text, essential }));
   }
 }
