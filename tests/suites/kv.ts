@@ -57,6 +57,7 @@ import "../kv/redis/upgrade_test.ts";
 import "../kv/serve/announced_addresses_test.ts";
 import "../kv/serve/client_limit_test.ts";
 import "../kv/serve/open_files_test.ts";
+import "../kv/serve/worker_files_test.ts";
 import "../kv/store/memory_store_test.ts";
 import "../kv/store/memtable_test.ts";
 import "../kv/store/old_node_test.ts";
