@@ -9,7 +9,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { TINYKV_BOOTSTRAP } from "../checks/safety/survey.ts";
 import { pushTo } from "../common/push_to.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
-import { type LogEvent, peerMessageOf } from "./log_event.ts";
+import { type LogEvent, messageOf, peerMessageOf } from "./log_event.ts";
 
 /** Whether the events of a Go test may come from a test that calls `Step` itself, rather than from running servers. */
 export function isUnitTest(format: LogFormat, events: readonly LogEvent[]): boolean {
@@ -130,7 +130,7 @@ function isFreshStart(event: LogEvent): boolean {
 /** The nodes that an event names. */
 export function nodesOf(event: LogEvent): readonly NodeId[] {
   const { happened, node } = event;
-  const message = "sent" in happened ? happened.sent : peerMessageOf(event);
+  const message = messageOf(event);
   const status = "status" in happened ? happened.status : {};
   const peer = "remark" in happened && "peer" in happened.remark ? happened.remark.peer : status.leader ?? 0;
   const others = message !== null ? [message.from, message.to] : [peer, ...status.voters ?? []];

@@ -59,6 +59,11 @@ export function peerMessageOf({ happened }: LogEvent): PeerMessage | null {
   return "message" in happened && isFromPeer(happened.message) ? happened.message : null;
 }
 
+/** The message between two nodes that the event sends or delivers, if any. */
+export function messageOf(event: LogEvent): PeerMessage | null {
+  return "sent" in event.happened ? event.happened.sent : peerMessageOf(event);
+}
+
 /** What a node says about itself. A field that the line does not give is omitted. */
 export interface NodeStatus {
   /** The process started, or restarted, in this state. */

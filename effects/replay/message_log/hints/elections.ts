@@ -1,16 +1,14 @@
 // Finds candidates that keep losing, and what each of their peers does instead of voting for them.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import type { PeerMessage } from "../../../../core/message.ts";
 import { FORMATS } from "../formats.ts";
-import type { Hint, LogEvent, LogGroup, NodeStatus, RefusalReason, Remark } from "../log_event.ts";
-import { isFromPeer } from "../../common/message_origin.ts";
+import { type Hint, type LogEvent, type LogGroup, messageOf, type RefusalReason } from "../log_event.ts";
 import { isNewer } from "../../checks/safety/leader_logs.ts";
+import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } from "./campaigns.ts";
 import {
   entryOf,
   hasFailed,
   hint,
   isDefaultLog,
-  isFromLeader,
   majorityOf,
   NO_ANSWER_CAUSE,
   nodesIn,
@@ -30,7 +28,7 @@ interface Voter {
     readonly line: number;
     readonly term: number;
     /** `unexplained` means that the log shows no ground for the refusal. */
-    readonly verdict: "granted" | "refused" | "unexplained" | RefusalReason;
+    readonly verdict: Vote["verdict"] | "unexplained";
   } | null;
 }
 
@@ -133,107 +131,89 @@ class Elections {
     this.#group = group;
   }
 
-  take({ happened, line, node }: LogEvent): void {
+  take(event: LogEvent): void {
+    const { happened, line, node } = event;
+    const [reign, campaign, vote] = [leaderOf(event), campaignOf(event), voteOf(event)];
+    const { isStart, role, term = 0, voters = [] } = "status" in happened ? happened.status : {};
     // A leader that crashes logs nothing until it restarts. One that is deposed was up until then.
-    if (this.#isLeading && node === this.#leader && "status" in happened && happened.status.role !== "leader") {
-      const { isStart, role, term = 0 } = happened.status;
+    if (this.#isLeading && node === this.#leader && "status" in happened && role !== "leader") {
       if (!isStart && role !== undefined && term > this.#leaderTerm) this.outage.leadingLine = line;
       this.#isLeading = !isStart && role === undefined;
     }
-    if ("status" in happened) this.#takeStatus(node, happened.status, line);
-    else if ("remark" in happened) this.#takeRemark(node, happened.remark, line);
-    else if ("sent" in happened) this.#takeMessage(happened.sent, false, line);
-    else if (!("message" in happened)) return;
-    else if (isFromPeer(happened.message)) this.#takeMessage(happened.message, true, line);
-    else if (happened.message.type === "Campaign") this.#countRound(node, "timeout", 0, line);
-  }
-
-  #takeStatus(node: NodeId, { leader, role, term = 0, voters }: NodeStatus, line: number): void {
-    if (voters !== undefined && voters.length > 0) this.#voters = voters;
-    if (role === "leader" || leader) {
-      this.#noteLeader(leader || node, term, line);
-      this.outage.candidacies.delete(node);
-      this.outage.stepDown = null;
-    } else if (role === "candidate" || role === "preCandidate") {
-      this.#countRound(node, role, role === "candidate" ? term : 0, line).hasYielded = false;
-    } else if (role === "follower") {
-      const candidacy = this.outage.candidacies.get(node);
-      if (candidacy !== undefined) candidacy.hasYielded = true;
-    }
-  }
-
-  #takeRemark(node: NodeId, remark: Remark, line: number): void {
-    // A leader that was cut off may step down after its successor is elected.
-    if (remark.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
-    if (remark.type === "refusedVote") {
-      const voter = this.#voter(this.#countRound(remark.peer, `refused by ${node}`, 0, line), node);
-      Object.assign(voter, { sent: 0, delivered: 0, failed: 0, answer: { line, term: 0, verdict: remark.why } });
-    }
+    if (voters.length > 0) this.#voters = voters;
+    if (reign !== null) this.#takeLeader(reign, event);
+    if (campaign !== null) this.#takeCampaign(campaign, line);
+    if (vote !== null) this.#takeVote(vote, line);
     const candidacy = this.outage.candidacies.get(node);
-    if (remark.type === "unreachable" && candidacy !== undefined) {
+    if (candidacy !== undefined && role !== undefined) candidacy.hasYielded = role === "follower";
+    const remark = "remark" in happened ? happened.remark : null;
+    // A leader that was cut off may step down after its successor is elected.
+    if (remark?.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
+    if (remark?.type === "unreachable" && candidacy !== undefined) {
       const voter = this.#voter(candidacy, remark.peer);
-      voter.failed++;
-      candidacy.hasYielded = false;
-      voter.requestLine = line;
+      [voter.failed, voter.requestLine, candidacy.hasYielded] = [voter.failed + 1, line, false];
+    }
+    const message = "message" in happened ? happened.message : null;
+    const isAnswer = message?.type === "AppendResponse" || message?.type === "HeartbeatResponse";
+    if (isAnswer && message.term === this.#leaderTerm) this.#leaderActiveLine = line;
+  }
+
+  #takeLeader({ leader, line, term }: Reign, event: LogEvent): void {
+    if (term >= this.#leaderTerm) this.#leader = leader;
+    if (term > this.#leaderTerm) {
+      const ended = Object.assign(this.outage, { endLine: line });
+      const minRounds = this.longestOutage === null ? 3 : roundsOf(this.longestOutage);
+      if (isDefaultLog(this.#group) && this.#leaderTerm > 0 && roundsOf(ended) >= minRounds) this.longestOutage = ended;
+      [this.#isLeading, this.#leaderTerm, this.outage] = [true, term, newOutage()];
+    }
+    const [{ candidacies }, message] = [this.outage, messageOf(event)];
+    if (message === null) {
+      candidacies.delete(event.node);
+      this.outage.stepDown = null;
+      return;
+    }
+    if (message.type === "Append") this.#noteLog(message.to, message.entries.at(-1) ?? message.prev);
+    if (message.type === "InstallSnapshot") this.#noteLog(message.to, message.snapshot);
+    // The leader may hold entries of its term that it never delivered.
+    this.#noteLog(leader, { index: Infinity, term });
+    if ("message" in event.happened && term >= (candidacies.get(message.to)?.term ?? Infinity)) {
+      candidacies.delete(message.to);
     }
   }
 
-  #takeMessage(message: PeerMessage, isDelivered: boolean, line: number): void {
-    const { from, term, to } = message;
-    if (isFromLeader(message)) {
-      this.#noteLeader(from, term, line);
-      if (message.type !== "Heartbeat") {
-        const last = message.type === "Append" ? message.entries.at(-1) ?? message.prev : message.snapshot;
-        this.#noteLog(to, last);
-      }
-      // The leader may hold entries of its term that it never delivered.
-      this.#noteLog(from, { index: Infinity, term });
-      if (isDelivered && term >= (this.outage.candidacies.get(to)?.term ?? Infinity)) {
-        this.outage.candidacies.delete(to);
-      }
-    } else if (message.type === "AppendResponse" || message.type === "HeartbeatResponse") {
-      if (isDelivered && term === this.#leaderTerm) this.#leaderActiveLine = line;
-    } else if (message.type === "RequestVote" || message.type === "RequestPreVote") {
-      const isReal = message.type === "RequestVote";
-      if (isReal && term <= this.#leaderTerm) return;
-      const candidacy = this.#countRound(from, `${message.type} ${to} ${isDelivered}`, isReal ? term : 0, line);
-      candidacy.last = message.last;
-      this.#logs.set(from, message.last);
-      const voter = this.#voter(candidacy, to);
-      voter[isDelivered ? "delivered" : "sent"]++;
-      if (isDelivered || voter.delivered + voter.failed === 0) voter.requestLine = line;
-    } else if (message.type === "RequestVoteResponse" || message.type === "RequestPreVoteResponse") {
-      this.#takeAnswer(message, message.granted, isDelivered, line);
-    }
+  #takeCampaign(campaign: Campaign, line: number): void {
+    const { candidate, request, term } = campaign;
+    if (request !== undefined && term > 0 && term <= this.#leaderTerm) return;
+    const candidacy = this.#countRound(campaign, line);
+    if (request === undefined) return;
+    this.#logs.set(candidate, candidacy.last = request.last);
+    const voter = this.#voter(candidacy, request.to);
+    voter[request.isDelivered ? "delivered" : "sent"]++;
+    if (request.isDelivered || voter.delivered + voter.failed === 0) voter.requestLine = line;
   }
 
-  #takeAnswer({ from, term, to, type }: PeerMessage, granted: boolean, isDelivered: boolean, line: number): void {
-    const candidacy = this.outage.candidacies.get(to);
+  #takeVote(vote: Vote, line: number): void {
+    const { isDelivered, term, verdict } = vote;
+    const candidacy = this.outage.candidacies.get(vote.candidate);
     if (candidacy === undefined) return;
-    const voter = this.#voter(candidacy, from);
+    const voter = Object.assign(this.#voter(candidacy, vote.voter), { sent: 0, delivered: 0, failed: 0 });
     const earlier = voter.answer?.verdict ?? "granted";
     // The voter's own line gives the reason, and the candidate's line only repeats the refusal.
-    const isRepeated = !granted && isDefaultLog(this.#group) && earlier !== "granted" && earlier !== "refused";
-    if (!isRepeated) {
-      voter.answer = { line, term, verdict: granted ? "granted" : this.#inferReason(candidacy, from, term, type) };
-    }
-    voter.sent = voter.delivered = voter.failed = 0;
-    if (!granted || !isDelivered || type !== "RequestVoteResponse" || term !== candidacy.term) return;
+    if (verdict === "refused" && isDefaultLog(this.#group) && earlier !== "granted" && earlier !== "refused") return;
+    voter.answer = { line, term, verdict: this.#isUnexplained(vote, candidacy) ? "unexplained" : verdict };
+    if (verdict !== "granted" || !isDelivered || term === 0 || term !== candidacy.term) return;
     const votes = [...candidacy.voters].filter(([id, { answer }]) =>
       answer?.verdict === "granted" && answer.term === term && !this.#group.played.has(id)
     );
     if (votes.length + 1 >= majorityOf(this.#group.nodes.length)) candidacy.wonTerms.add(term);
   }
 
-  #inferReason({ last, node, term }: Candidacy, voter: NodeId, answerTerm: number, type: string): keyof typeof REASONS {
-    const group = this.#group;
+  #isUnexplained(vote: Vote, { last, node, term }: Candidacy): boolean {
     // Under message loss, a rival's campaign or a voter's newer entry may not show in the log.
-    if (!hasFailed(group) || isDefaultLog(group) || type !== "RequestVoteResponse") return "refused";
+    if (vote.verdict !== "refused" || !hasFailed(this.#group) || isDefaultLog(this.#group) || term === 0) return false;
     const hasRival = [...this.outage.terms.get(term)?.keys() ?? []].some((id) => id !== node);
-    const held = this.#logs.get(voter);
-    return hasRival || answerTerm > term || last === null || held === undefined || isNewer(held, last)
-      ? "refused"
-      : "unexplained";
+    const held = this.#logs.get(vote.voter);
+    return !hasRival && vote.term <= term && last !== null && held !== undefined && !isNewer(held, last);
   }
 
   #noteLog(node: NodeId, last: EntryId): void {
@@ -241,21 +221,7 @@ class Elections {
     if (known === undefined || isNewer(last, known)) this.#logs.set(node, last);
   }
 
-  #noteLeader(node: NodeId, term: number, line: number): void {
-    if (term === this.#leaderTerm) this.#leader = node;
-    if (term <= this.#leaderTerm) return;
-    this.#leader = node;
-    this.#isLeading = true;
-    const ended = this.outage;
-    ended.endLine = line;
-    const minRounds = this.longestOutage === null ? 3 : roundsOf(this.longestOutage);
-    if (isDefaultLog(this.#group) && this.#leaderTerm > 0 && roundsOf(ended) >= minRounds) this.longestOutage = ended;
-    this.#leaderTerm = term;
-    this.outage = newOutage();
-  }
-
-  /** Counts a sign of a campaign. `term` is 0 unless the sign shows a campaign for real votes. */
-  #countRound(node: NodeId, sign: string, term: number, line: number): Candidacy {
+  #countRound({ candidate: node, sign, term }: Campaign, line: number): Candidacy {
     const candidacy = entryOf(this.outage.candidacies, node, (): Candidacy => ({
       node,
       firstLine: line,
@@ -275,9 +241,9 @@ class Elections {
       seen.term = term;
       candidacy.term = Math.max(candidacy.term, term);
       entryOf(entryOf(this.outage.terms, term, () => new Map()), node, () => line);
+      // Each voter's log may show different campaigns.
+      candidacy.terms.add(term);
     }
-    // Each voter's log may show different campaigns.
-    if (term > 0) candidacy.terms.add(term);
     const rounds = Math.max(++seen.count, candidacy.terms.size);
     if (rounds > candidacy.rounds) {
       candidacy.rounds = rounds;

@@ -16,7 +16,7 @@ export function findHints(group: LogGroup): readonly Hint[] {
   // A node without lines of its own may get messages that the log does not show, as when the log is one node's.
   const logged = new Set(group.events.map(({ node }) => node));
   const played = new Set([...group.played, ...group.nodes.filter((node) => !logged.has(node))]);
-  // The lines of merged files are not in event order, so the finders get positions as line numbers.
+  // The lines of merged files are not in event order, so the finders get positions, from 1, as line numbers.
   const events = group.events.map((event, i) => ({ ...event, line: i + 1 }));
   const finders = showsAbsence(group) ? [findLeaderChangeHints, findElectionHints, findReplicationHints] : [];
   return [findLostDataHints, findComplaints, ...finders]

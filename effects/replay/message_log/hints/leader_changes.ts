@@ -1,8 +1,7 @@
 // Finds leaders that are replaced although nothing failed, and leaders that do not step down.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { PeerMessage } from "../../../../core/message.ts";
-import type { Hint, LogGroup } from "../log_event.ts";
-import { isFromPeer } from "../../common/message_origin.ts";
+import { type Hint, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
+import { campaignOf, type Reign, reignsOf } from "./campaigns.ts";
 import { entryOf, hasFailed, hint, isDefaultLog, isFromLeader, nodesIn, type Quote } from "./hint.ts";
 
 /** Leader changes that are further apart than this, on average, are routine. */
@@ -23,10 +22,7 @@ interface Contact {
 }
 
 /** One leader's term, and how it ends. */
-interface Reign {
-  readonly leader: NodeId;
-  readonly term: number;
-  readonly line: number;
+interface EndedReign extends Reign {
   readonly contacts: Map<NodeId, Contact>;
   rounds: number;
   hasHeartbeats: boolean;
@@ -44,23 +40,19 @@ export function findLeaderChangeHints(group: LogGroup): readonly Hint[] {
   return [...findNeedlessCampaigns(group), ...findStaleLeaders(group)];
 }
 
-function reignsOf({ events }: LogGroup): readonly Reign[] {
-  const reigns: Reign[] = [];
-  for (const { at, happened, line } of events) {
-    if (!("message" in happened) || !isFromPeer(happened.message)) continue;
-    const { message } = happened;
-    const { from: leader, term } = message;
-    if (isFromLeader(message) && term > (reigns.at(-1)?.term ?? 0)) {
-      const ending = { challenge: null, wasReachable: false, isTransferred: false, silenceRatio: null };
-      reigns.push({ leader, term, line, contacts: new Map(), rounds: 0, hasHeartbeats: false, ...ending });
-    }
+function followReigns({ events }: LogGroup): readonly EndedReign[] {
+  const ending = { challenge: null, wasReachable: false, isTransferred: false, silenceRatio: null };
+  return reignsOf(events).map((start, i, all) => {
+    const reign = { ...start, contacts: new Map(), rounds: 0, hasHeartbeats: false, ...ending };
     // The vote request to the old leader may be logged after the new leader's first append.
-    for (const reign of reigns.slice(-2)) addToReign(reign, message, line, at);
-  }
-  return reigns;
+    for (const event of events.slice(start.line - 1, (all[i + 2]?.line ?? Infinity) - 1)) addToReign(reign, event);
+    return reign;
+  });
 }
 
-function addToReign(reign: Reign, message: PeerMessage, line: number, at: number | null): void {
+function addToReign(reign: EndedReign, event: LogEvent): void {
+  const [{ at, line }, message] = [event, peerMessageOf(event)];
+  if (message === null) return;
   const { from, term, to } = message;
   if (message.type === "TimeoutNow" && from === reign.leader) reign.isTransferred = true;
   if (isFromLeader(message) && term === reign.term && reign.challenge === null) {
@@ -71,7 +63,7 @@ function addToReign(reign: Reign, message: PeerMessage, line: number, at: number
       (message.type === "Append" && message.entries.length === 0 && contact.count > 3);
     Object.assign(contact, { line, at, round: reign.rounds });
   }
-  if (message.type !== "RequestVote" || term <= reign.term) return;
+  if ((campaignOf(event)?.term ?? 0) <= reign.term) return;
   if (reign.challenge === null) {
     const contact = reign.contacts.get(from);
     const isRecent = contact !== undefined && reign.rounds - contact.round <= 1 &&
@@ -85,9 +77,9 @@ function addToReign(reign: Reign, message: PeerMessage, line: number, at: number
 }
 
 function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
-  const ended = reignsOf(group).filter(({ challenge, isTransferred }) => challenge !== null && !isTransferred);
+  const ended = followReigns(group).filter(({ challenge, isTransferred }) => challenge !== null && !isTransferred);
   // Without times, a restart of all nodes looks the same, and tests do that up to five times in a row.
-  const isTypical = (reigns: readonly Reign[]): boolean =>
+  const isTypical = (reigns: readonly EndedReign[]): boolean =>
     reigns.length >= (hasFailed(group) || reigns.every(({ silenceRatio }) => silenceRatio !== null) ? 3 : 6) &&
     5 * reigns.length >= 4 * ended.length;
   const deposed = ended.filter(({ wasReachable }) => wasReachable);
@@ -97,7 +89,7 @@ function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
   // When timers are never reset, many terms end before their first heartbeat. The number of terms makes up for that.
   const isChronic = sendsHeartbeats && heard.length >= 20 && 5 * heard.length >= 3 * ended.length;
   const despite = isChronic ? heard : heard.filter(({ hasHeartbeats }) => hasHeartbeats);
-  const quotes = ({ challenge, leader, line, term }: Reign): readonly Quote[] =>
+  const quotes = ({ challenge, leader, line, term }: EndedReign): readonly Quote[] =>
     challenge === null ? [] : [
       challenge.heard === null
         ? [line, `${nodesIn(group, leader)} leads term ${term}`]
@@ -126,16 +118,17 @@ function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
 
 function findStaleLeaders(group: LogGroup): readonly Hint[] {
   const leaders = new Map<NodeId, { term: number; told: Quote | null; sent: Map<NodeId, number>; line: number }>();
-  for (const { happened, line } of group.events) {
-    if (!("message" in happened) || !isFromPeer(happened.message)) continue;
-    const { from, term, to, type } = happened.message;
+  for (const event of group.events) {
+    const message = peerMessageOf(event);
+    if (message === null) continue;
+    const [{ from, term, to, type }, { line }] = [message, event];
     const [sender, receiver] = [leaders.get(from), leaders.get(to)];
     // With CheckQuorum a leader ignores vote requests, and pre-votes carry a future term.
     if (receiver !== undefined && term > receiver.term && !type.includes("Vote")) {
       receiver.told ??= [line, `it receives a message of term ${term}`];
     }
     if (sender !== undefined && term > sender.term && !type.includes("PreVote")) leaders.delete(from);
-    if (!isFromLeader(happened.message)) continue;
+    if (!isFromLeader(message)) continue;
     const leader = entryOf(leaders, from, () => ({ term, told: null, sent: new Map(), line }));
     if (leader.told === null || term !== leader.term) continue;
     leader.sent.set(to, (leader.sent.get(to) ?? 0) + 1);
@@ -155,27 +148,28 @@ function findStaleLeaders(group: LogGroup): readonly Hint[] {
 
 /** A default log shows no heartbeats, only the leaders and the warnings between them. */
 function findFrequentElections(group: LogGroup): readonly Hint[] {
-  let changes: { readonly term: number; readonly quote: Quote; readonly at: number | null }[] = [];
+  const reigns = new Map(reignsOf(group.events).map((reign) => [reign.line, reign]));
+  let changes: Reign[] = [];
   let longest = changes;
-  let slow: Quote | null = null;
-  for (const { at, happened, line, node } of group.events) {
-    if ("remark" in happened && happened.remark.type === "slow") slow = [line, "a node is slow"];
-    const isTransfer = "message" in happened && happened.message.type === "TimeoutNow";
-    const status = "status" in happened ? happened.status : {};
+  let slow = 0;
+  for (const event of group.events) {
+    const { at, happened, line } = event;
+    if ("remark" in happened && happened.remark.type === "slow") slow = line;
     // Restarts and transfers explain the elections that follow them.
-    if (status.isStart || isTransfer) changes = [];
-    const { role, term = 0, leader = role === "leader" ? node : 0 } = status;
-    if (leader === 0 || term <= (changes.at(-1)?.term ?? 0)) continue;
-    const first = changes[0]?.at ?? null;
+    if (("status" in happened && happened.status.isStart) || peerMessageOf(event)?.type === "TimeoutNow") changes = [];
+    const [reign, first] = [reigns.get(line), changes.at(0)?.at ?? null];
+    if (reign === undefined) continue;
     if (at !== null && first !== null && at - first > changes.length * MAX_MEAN_TERM_MS) changes = [];
-    changes.push({ term, at, quote: [line, `${nodesIn(group, leader)} leads term ${term}`] });
-    if (changes.length > longest.length) longest = changes;
+    if (changes.push(reign) > longest.length) longest = changes;
   }
+  const quotes = longest.slice(0, 3).map((
+    { leader, line, term },
+  ): Quote => [line, `${nodesIn(group, leader)} leads term ${term}`]);
   if (longest.length < 5) return [];
   return [hint(
     "frequent-elections",
     `leaders are elected ${longest.length} times in a row, with no restart or transfer in the log`,
-    [...longest.slice(0, 3).map(({ quote }) => quote), ...slow === null ? [] : [slow]],
+    [...quotes, [slow, "a node is slow"]],
     "Heartbeats arrive late. Check the leaders' fsync latency, CPU load and packet loss, or raise the election timeout.",
   )];
 }

@@ -5,6 +5,7 @@ import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../.
 import { FORMATS } from "../formats.ts";
 import type { Hint, LogEvent, LogGroup } from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
+import { reignsOf } from "./campaigns.ts";
 import {
   entryOf,
   hasFailed,
@@ -69,19 +70,11 @@ class Follower {
 }
 
 export function findReplicationHints(group: LogGroup): readonly Hint[] {
-  let leader: Leader | null = null;
-  for (const event of group.events) {
-    const { happened, line, node } = event;
-    const message = "message" in happened ? happened.message : null;
-    const claim = message !== null && isFromLeader(message)
-      ? { id: message.from, term: message.term }
-      : "status" in happened && happened.status.role === "leader"
-      ? { id: node, term: happened.status.term ?? 0 }
-      : null;
-    if (claim !== null && claim.term > (leader?.term ?? 0)) leader = new Leader(group, claim.id, claim.term, line);
-    leader?.take(event);
-  }
-  return leader === null || group.played.has(leader.id) ? [] : leader.diagnose();
+  const reign = reignsOf(group.events).at(-1);
+  if (reign === undefined || group.played.has(reign.leader)) return [];
+  const leader = new Leader(group, reign.leader, reign.term, reign.line);
+  for (const event of group.events) if (event.line >= reign.line) leader.take(event);
+  return leader.diagnose();
 }
 
 class Leader {

@@ -1,6 +1,7 @@
 // Finds what nodes report about themselves, such as lost data. These hints do not argue from a missing line.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Hint, LogEvent, LogGroup, Remark } from "../log_event.ts";
+import { campaignOf, leaderOf } from "./campaigns.ts";
 import { hint, lostDataCause, nodesIn, type Quote } from "./hint.ts";
 
 const COMPLAINTS: Partial<Record<Remark["type"], readonly [kind: string, text: string, cause: string]>> = {
@@ -31,11 +32,10 @@ const COMPLAINTS: Partial<Record<Remark["type"], readonly [kind: string, text: s
 export function findComplaints(group: LogGroup): readonly Hint[] {
   const open = new Map<Remark["type"], LogEvent>();
   for (const event of group.events) {
-    const { happened, node } = event;
+    const { happened } = event;
     if ("remark" in happened) open.set(happened.remark.type, event);
-    const { leader, role } = "status" in happened ? happened.status : {};
-    if (role === "leader" || leader) open.clear();
-    if (role === "candidate" && open.get("notVoter")?.node === node) open.delete("notVoter");
+    if (leaderOf(event) !== null) open.clear();
+    if ("status" in happened && campaignOf(event)?.candidate === open.get("notVoter")?.node) open.delete("notVoter");
   }
   return [...open].flatMap(([type, { line, node }]) => {
     const [kind, text, cause = ""] = COMPLAINTS[type] ?? [];
