@@ -3,6 +3,7 @@ import { assertEquals } from "@std/assert";
 import { recorderSettings } from "../../effects/replay/recording/recorder_options.ts";
 import { completeSettings } from "../../effects/runtime/node/settings.ts";
 import { Conditions } from "../../effects/runtime/transport/memory/network_conditions.ts";
+import { Journal } from "../../effects/runtime/diagnosis/journal.ts";
 import { memoryDisk, type NodeSettings, SimulatedClock } from "../../mod.ts";
 import { left, right } from "../either.ts";
 import { withCluster } from "../runtime/node/cluster.ts";
@@ -32,6 +33,12 @@ Deno.test("the delays of a link can be set under either name, in any order", () 
   assertEquals(delays(), [1, 2]);
   conditions.set({ minDelayMs: 3, mostDelayMs: 4 }, {});
   assertEquals(delays(), [3, 4]);
+});
+
+Deno.test("goesOn records a condition in a journal", () => {
+  const journal = new Journal({ clock: new SimulatedClock(), tell() {} });
+  journal.goesOn({ type: "NoLeader", before: 2 }, 5_000);
+  assertEquals(journal.observations().map(({ type }) => type), ["NoLeader"]);
 });
 
 Deno.test("sessions.most limits the keys, and handOver: false keeps a leader from transferring", () =>

@@ -121,33 +121,20 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   readonly mostCommandBytes?: number;
 }
 
+/** The settings that have no default. */
+type WithoutDefault = "address" | "meters" | "recorder" | "sessions" | "skipEntries" | "tracer";
+
+/** The settings that are converted to another type or name. */
+type Converted = "cluster" | "compaction" | "mostCommandBytes" | "mostWaiting" | "peers";
+
 /** Settings with defaults and derived values filled in. */
-export interface CompleteSettings<Command, Reply, Query, Answer> extends
-  Required<
-    Omit<
-      NodeSettings<Command, Reply, Query, Answer>,
-      | "compaction"
-      | "address"
-      | "recorder"
-      | "sessions"
-      | "cluster"
-      | "peers"
-      | "tracer"
-      | "meters"
-      | "skipEntries"
-      | "mostWaiting"
-      | "mostCommandBytes"
-    >
-  > {
+export interface CompleteSettings<Command, Reply, Query, Answer>
+  extends
+    Required<Omit<NodeSettings<Command, Reply, Query, Answer>, WithoutDefault | Converted>>,
+    Pick<NodeSettings<Command, Reply, Query, Answer>, WithoutDefault> {
   readonly cluster: ReadonlyMap<NodeId, Address>;
   readonly peers: ReadonlyMap<NodeId, Address>;
   readonly compaction: CompactionLimits;
-  readonly recorder: NodeSettings<Command, Reply, Query, Answer>["recorder"];
-  readonly sessions: NodeSettings<Command, Reply, Query, Answer>["sessions"];
-  readonly tracer: NodeSettings<Command, Reply, Query, Answer>["tracer"];
-  readonly meters: NodeSettings<Command, Reply, Query, Answer>["meters"];
-  readonly skipEntries: NodeSettings<Command, Reply, Query, Answer>["skipEntries"];
-  readonly address: Address | undefined;
   readonly tickMs: number;
   /** The minimum election timeout in ticks, rounded up. */
   readonly electionTick: number;
@@ -193,12 +180,6 @@ export function completeSettings<Command, Reply, Query, Answer>(
     cluster: addressesOf(settings.cluster),
     memoryBytes,
     compaction: compactionLimits(shares.log, settings.compaction),
-    recorder: settings.recorder,
-    sessions: settings.sessions,
-    tracer: settings.tracer,
-    meters: settings.meters,
-    skipEntries: settings.skipEntries,
-    address: settings.address,
     peers: addressesOf(settings.peers),
     clients: settings.clients ?? (() => NO_CLIENTS),
     electionMs,
@@ -337,14 +318,9 @@ export function checkSettings<Command, Reply, Query, Answer>(
   return wrong === null ? E.right(undefined) : E.left(`Cannot start: ${wrong}`);
 }
 
-type Checked = CompleteSettings<never, never, never, never>;
+type Checked = Omit<CompleteSettings<never, never, never, never>, "stateMachine">;
 
-function findNodeError(
-  { cluster, id, integrityCheckMs, leaderPriority, memoryBytes }: Pick<
-    Checked,
-    "cluster" | "id" | "integrityCheckMs" | "leaderPriority" | "memoryBytes"
-  >,
-): string | null {
+function findNodeError({ cluster, id, integrityCheckMs, leaderPriority, memoryBytes }: Checked): string | null {
   if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${formatValue(id)}.`;
   if (!Number.isSafeInteger(leaderPriority) || leaderPriority < 0) {
     return `\`leaderPriority\` must be a non-negative integer, got ${formatValue(leaderPriority)}.`;
@@ -368,12 +344,7 @@ function findNodeError(
   return null;
 }
 
-function findTimingError(
-  { electionMs, electionTick, heartbeatMs, requestTimeoutMs }: Pick<
-    Checked,
-    "electionMs" | "electionTick" | "heartbeatMs" | "requestTimeoutMs"
-  >,
-): string | null {
+function findTimingError({ electionMs, electionTick, heartbeatMs, requestTimeoutMs }: Checked): string | null {
   for (const [name, ms] of Object.entries({ electionMs, heartbeatMs, requestTimeoutMs })) {
     if (typeof ms !== "number" || !(ms > 0)) {
       return `\`${name}\` must be a positive number of milliseconds, got ${formatValue(ms)}.`;
@@ -383,10 +354,7 @@ function findTimingError(
   return `\`heartbeatMs\` must be at most two thirds of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
 }
 
-function findLimitError({ compaction, maxCommandBytes, maxWaiting, sessions, skipEntries }: Pick<
-  Checked,
-  "compaction" | "maxCommandBytes" | "maxWaiting" | "sessions" | "skipEntries"
->): string | null {
+function findLimitError({ compaction, maxCommandBytes, maxWaiting, sessions, skipEntries }: Checked): string | null {
   const { bytes, entries, keep } = compaction;
   const limits: readonly (readonly [string, unknown])[] = [
     ...Object.entries({ maxCommandBytes, maxWaiting }),
