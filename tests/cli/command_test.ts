@@ -16,7 +16,7 @@ import {
   withDefault,
 } from "../../effects/cli/parameter.ts";
 import { listOf, milliseconds, oneOf, positive, text } from "../../effects/cli/option_parsers.ts";
-import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "./captured_output.ts";
 
 /** Prints its parsed parameters. */
 const echo = command({

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { type ExitCode, exitCode, Failure } from "../../effects/cli/exit_code.ts";
-import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "./captured_output.ts";
 import { BadInput } from "../../effects/runtime/input/bad_input.ts";
 import type { Place, Problem } from "../../effects/runtime/problem.ts";
 

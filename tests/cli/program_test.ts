@@ -1,7 +1,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import project from "../../deno.json" with { type: "json" };
 import { main } from "../../effects/cli.ts";
-import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "./captured_output.ts";
 
 type End = readonly [code: number, out: string, err: string];
 

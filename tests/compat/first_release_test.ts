@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { main } from "../../effects/cli.ts";
-import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../cli/captured_output.ts";
 import {
   COLUMN_FAMILIES,
   type ColumnFamily,

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { main } from "../../effects/cli.ts";
-import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../cli/captured_output.ts";
 import { RespClient } from "../../effects/testing/processes/resp_client.ts";
 import { systemClock } from "../../mod.ts";
 import npmPackage from "../../package.json" with { type: "json" };

@@ -1,7 +1,7 @@
 /** RaftKV's data from bbe6f08 and later releases opens completely. Each cluster received every kind of write, before and after a snapshot. */
 import { assertEquals } from "@std/assert";
 import { main } from "../../effects/cli.ts";
-import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../cli/captured_output.ts";
 import { httpServer } from "../../effects/kv/http/server.ts";
 import { kvStateMachine, memoryStore, respServer, sqliteStore } from "../../effects/kv/mod.ts";
 import { fileStorage, memoryNetwork, seededRandom, silentLogger, SimulatedClock, startNode } from "../../mod.ts";

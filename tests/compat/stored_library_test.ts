@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import * as t from "io-ts";
 import { createHash } from "node:crypto";
 import { main } from "../../effects/cli.ts";
-import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../cli/captured_output.ts";
 import { foldLog } from "../../effects/replay/message_log/mod.ts";
 import {
   fileStorage,

@@ -21,7 +21,7 @@ import {
   type Report,
   tallyOf,
 } from "../../effects/replay/etcd/report.ts";
-import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../cli/captured_output.ts";
 import { testsThatNeed } from "../permissions.ts";
 import { longTest, times } from "../long.ts";
 

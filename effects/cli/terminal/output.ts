@@ -24,12 +24,3 @@ export function processOutput(): Output {
     prints: Deno.stdout.isTerminal(),
   };
 }
-
-/** Captures output in memory, for tests. */
-export class CapturedOutput implements Output {
-  readonly lines: string[] = [];
-  readonly errors: string[] = [];
-  readonly terminal = false;
-  readonly out = (line: string): void => void this.lines.push(line);
-  readonly err = (line: string): void => void this.errors.push(line);
-}

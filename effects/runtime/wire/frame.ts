@@ -14,9 +14,6 @@ import type { Writer } from "./writer.ts";
 /** The number of bytes before the payload. */
 export const FRAME_HEADER = 9;
 
-/** The largest payload that the length field can express. Readers set much lower limits. */
-export const MAX_PAYLOAD_BYTES = 0xffff_ffff;
-
 const LENGTH_CHECK_OFFSET = 4;
 const CRC_AT = 5;
 

@@ -20,15 +20,7 @@ export {
   writeProposals,
 } from "./entry.ts";
 export * from "./enumeration.ts";
-export {
-  beginFrame,
-  endFrame,
-  FRAME_HEADER,
-  type FrameAt,
-  frameAt,
-  type FrameError,
-  MAX_PAYLOAD_BYTES,
-} from "./frame.ts";
+export { beginFrame, endFrame, FRAME_HEADER, type FrameAt, frameAt, type FrameError } from "./frame.ts";
 export * from "./hard_state.ts";
 export * from "./list.ts";
 export * from "./log.ts";

@@ -20,7 +20,7 @@ const ENTRIES: Codec<Extract<Effect, { type: "Apply" }>["entries"]> = {
 
 const SNAPSHOT: Codec<Snapshot> = { write: writeSnapshot, read: readSnapshot };
 
-const EFFECT: Codec<Effect> = union<Effect>(
+export const EFFECT: Codec<Effect> = union<Effect>(
   new Enumeration("effect", {
     Persist: 0,
     Send: 1,
@@ -59,11 +59,6 @@ const EFFECT: Codec<Effect> = union<Effect>(
 
 export function writeEffect(writer: Writer, effect: Effect): void {
   EFFECT.write(writer, effect);
-}
-
-/** Reads one effect. Byte fields are views of the input. */
-export function readEffect(reader: Reader): Effect {
-  return EFFECT.read(reader);
 }
 
 /** Reads a message from `Persist.then`: a peer message or `Persisted`. */

@@ -12,7 +12,7 @@ import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { type Disk, DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { openBackup } from "../../../effects/runtime/backup/backup_file.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../captured_output.ts";
 import { right } from "../../either.ts";
 import { withServer } from "../../kv/http/client.ts";
 import { FakeFile, rejected } from "../../kv/http/fake_node.ts";

@@ -17,7 +17,7 @@ import { left, right } from "../../either.ts";
 import { runsLongTests } from "../../long.ts";
 import { isGranted } from "../../permissions.ts";
 import { inWorld, read, values, write } from "./world.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../captured_output.ts";
 
 describe("RAFTFOLD_* variables", () => {
   it("override defaults and yield to the command line", async () => {

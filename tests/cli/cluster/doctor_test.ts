@@ -4,7 +4,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { doctorCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { doctor, type DoctorParts } from "../../../effects/cli/cluster/doctor.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../captured_output.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import type { NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { httpOf, leaderOf, withNodes } from "./world.ts";

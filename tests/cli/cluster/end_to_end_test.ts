@@ -5,7 +5,7 @@ import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { freeAddresses } from "../../ports.ts";
 import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../captured_output.ts";
 import { right, some } from "../../either.ts";
 import { alarmsOf } from "../../runtime/node/cluster.ts";
 import { CALM, httpOf, inWorld, leaderOf, read, values, type World, write } from "./world.ts";

@@ -5,7 +5,7 @@ import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { NodeProcess, type ReadyLine } from "../../../effects/testing/processes/node_process.ts";
 import { freeAddresses } from "../../ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../captured_output.ts";
 import { left, right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder } from "../../testing/processes/fake.ts";

@@ -13,7 +13,7 @@ import { longTest } from "../../long.ts";
 import { freeAddresses } from "../../ports.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Storage } from "../../../effects/runtime/storage/storage.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../captured_output.ts";
 import { bytes } from "../../bytes.ts";
 import { right } from "../../either.ts";
 import { leaderOf, read, values, withNodes, type World, write } from "./world.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { backupCommand, restoreCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../captured_output.ts";
 import { SNAPSHOT, soundBackup } from "../../kv/operations/sound_backup.ts";
 import { errorIn, httpOf, leaderOf, read, values, withNodes, type World, write } from "./world.ts";
 

@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { serveCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { settingsOf } from "../../../effects/cli/cluster/serve_settings.ts";
-import type { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import type { CapturedOutput } from "../captured_output.ts";
 import type { KvAnswer, KvCommand } from "../../../effects/kv/mod.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";

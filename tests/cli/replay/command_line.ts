@@ -2,7 +2,8 @@
 import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
 import { linesOfRuns } from "../../../effects/replay/recording/write_run.ts";
-import { CapturedOutput, type Output } from "../../../effects/cli/terminal/output.ts";
+import type { Output } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../captured_output.ts";
 import { sealed } from "../../replay/recording/sealed_lines.ts";
 import { LEADER_CRASHED, LEADER_PARTITIONED, runsIn } from "../../replay/stories/stories.ts";
 

@@ -1,6 +1,6 @@
 /** A bar shows rate and time left, on a terminal only, and only for work that takes longer than two seconds. */
 import { assertEquals } from "@std/assert";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../captured_output.ts";
 import { Progress } from "../../../effects/cli/terminal/progress.ts";
 import { DrawnBars } from "./drawn_bars.ts";
 

@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { explainCommand } from "../../../effects/cli/replay/replay_commands.ts";
 import { explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { explainTicket, stepsWithTicket } from "../../../effects/replay/explain/step.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";

@@ -16,7 +16,7 @@ import { doesTheSame, shrink } from "../../../effects/replay/edit/shrink.ts";
 import { linesOfRuns } from "../../../effects/replay/recording/write_run.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { diskFiles, readRecording } from "../../../effects/replay/recording/mod.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { applied } from "../../testing/mutants/copy.ts";
 import { patchesOf } from "../../testing/mutants/mutant.ts";
 import { MUTANTS } from "../../testing/mutants/mutants.ts";

@@ -4,7 +4,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { demo, recordDemo } from "../../../effects/cli/replay/demo.ts";
 import { demoCommand, viewCommand } from "../../../effects/cli/replay/replay_commands.ts";

@@ -4,7 +4,7 @@ import type { Page } from "playwright-core";
 import { fileURLToPath } from "node:url";
 import { recordDemo } from "../../../effects/cli/replay/demo.ts";
 import { exportCommand } from "../../../effects/cli/replay/replay_commands.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { buildPage } from "../../../effects/replay/viewer/build.ts";
 import { longTest } from "../../long.ts";
 import { inFolder } from "../../testing/processes/fake.ts";

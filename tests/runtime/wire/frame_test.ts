@@ -8,13 +8,15 @@ import {
   FRAME_HEADER,
   frameAt,
   type FrameError,
-  MAX_PAYLOAD_BYTES,
   Writer,
 } from "../../../effects/runtime/wire/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { some } from "../../either.ts";
 import { times } from "../../long.ts";
 import { FrameCollector } from "./frame_collector.ts";
+
+/** The largest payload that the length field can express. */
+const MAX_PAYLOAD_BYTES = 0xffff_ffff;
 
 const MAXIMUM = 1 << 20;
 

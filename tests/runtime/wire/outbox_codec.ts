@@ -1,7 +1,7 @@
 // Encodes a whole outbox. The product encodes one effect at a time.
 import type { Outbox } from "../../../core/outbox.ts";
 import { readList, writeList } from "../../../effects/runtime/wire/list.ts";
-import { readEffect, writeEffect } from "../../../effects/runtime/wire/outbox.ts";
+import { EFFECT, writeEffect } from "../../../effects/runtime/wire/outbox.ts";
 import type { Reader } from "../../../effects/runtime/wire/reader.ts";
 import type { Writer } from "../../../effects/runtime/wire/writer.ts";
 
@@ -10,5 +10,5 @@ export function writeOutbox(writer: Writer, outbox: Outbox): void {
 }
 
 export function readOutbox(reader: Reader): Outbox {
-  return readList(reader, readEffect);
+  return readList(reader, EFFECT.read);
 }

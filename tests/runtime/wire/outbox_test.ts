@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import fc from "fast-check";
 import { type Effect, type Outbox, type RejectReason, type RoleName, step } from "../../../core/mod.ts";
-import { decode, encode, readEffect, writeEffect, writeMessage } from "../../../effects/runtime/wire/mod.ts";
+import { decode, EFFECT, encode, writeEffect, writeMessage } from "../../../effects/runtime/wire/mod.ts";
 import { plausibleMessages } from "../../core/properties/messages.ts";
 import { nodesOfEachRole } from "../../core/properties/pool.ts";
 import { PROFILES, schedules } from "../../core/properties/schedule.ts";
@@ -15,7 +15,7 @@ import { readOutbox, writeOutbox } from "./outbox_codec.ts";
 import { times } from "../../long.ts";
 
 const outboxes: Codec<Outbox> = { write: writeOutbox, read: readOutbox };
-const effects: Codec<Effect> = { write: writeEffect, read: readEffect };
+const effects: Codec<Effect> = { write: writeEffect, read: EFFECT.read };
 
 Deno.test("An effect round-trips:", async (t) => {
   for (const effect of Object.values(EFFECTS)) await t.step(effect.type, () => assertRoundTrip(effects, effect));
@@ -82,10 +82,10 @@ Deno.test("An outbox round-trips", async (t) => {
 
 Deno.test("An effect is refused", async (t) => {
   await t.step("with an unknown code", () => {
-    assertMatch(assertRefused(Uint8Array.of(12), readEffect), /unknown effect 12/);
-    assertMatch(assertRefused(Uint8Array.of(8, 0, 99), readEffect), /unknown rejection reason 99/);
-    assertMatch(assertRefused(Uint8Array.of(10, 99), readEffect), /unknown refusal reason 99/);
-    assertMatch(assertRefused(Uint8Array.of(11, 99), readEffect), /unknown fault reason 99/);
+    assertMatch(assertRefused(Uint8Array.of(12), EFFECT.read), /unknown effect 12/);
+    assertMatch(assertRefused(Uint8Array.of(8, 0, 99), EFFECT.read), /unknown rejection reason 99/);
+    assertMatch(assertRefused(Uint8Array.of(10, 99), EFFECT.read), /unknown refusal reason 99/);
+    assertMatch(assertRefused(Uint8Array.of(11, 99), EFFECT.read), /unknown fault reason 99/);
   });
 
   await t.step("if Persist.then holds a host message other than Persisted", () => {
@@ -95,14 +95,14 @@ Deno.test("An effect is refused", async (t) => {
         const read = Uint8Array.of(1, ...bytes);
         assertEquals(encode(decodeOutbox(read), writeOutbox).length, read.length);
       } else {
-        assertMatch(assertRefused(bytes, readEffect), /cannot follow a Persist/);
+        assertMatch(assertRefused(bytes, EFFECT.read), /cannot follow a Persist/);
       }
     }
   });
 
   await t.step("if it sends a host message", () => {
     const bytes = Uint8Array.of(1, ...encode(MESSAGES.Tick, writeMessage));
-    assertMatch(assertRefused(bytes, readEffect), /unknown peer message type/);
+    assertMatch(assertRefused(bytes, EFFECT.read), /unknown peer message type/);
   });
 });
 

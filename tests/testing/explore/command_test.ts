@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { exploreCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { Command } from "commander";
 // The command loads this module lazily, which would need read access under --no-check.

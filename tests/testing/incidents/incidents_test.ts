@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { type IncidentRunner, incidents } from "../../../effects/cli/testing/incidents.ts";
 import { incidentsCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";

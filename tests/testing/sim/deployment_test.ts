@@ -1,6 +1,6 @@
 import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import { simulateCommand } from "../../../effects/cli/testing/testing_commands.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { subject } from "../../../effects/testing/sim/deployment/run_deployment.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";

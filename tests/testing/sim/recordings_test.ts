@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
 import { simulate, type SimulateOptions, SimulationFailure } from "../../../effects/testing/sim/simulate.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { counter } from "../../examples/counter.ts";
 import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";

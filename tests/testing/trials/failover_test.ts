@@ -8,7 +8,7 @@ import { type FailoverOptions, measureFailover, median } from "../../../effects/
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { failover } from "../../../effects/cli/testing/failover.ts";
 import { failoverCommand } from "../../../effects/cli/testing/testing_commands.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { right } from "../../either.ts";
 import { FAKE_NODE, fakeCluster, inFolder } from "../processes/fake.ts";
 import { longTest } from "../../long.ts";

@@ -11,7 +11,7 @@ import {
   toRedisCommand,
 } from "../../../effects/testing/processes/resp_client.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { clusterOptions, describeReport, reproCommand, trialSettings } from "../../../effects/cli/testing/torture.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { CLUSTER_FAULTS, emptyFaultCounts } from "../../../effects/testing/trials/faults.ts";

@@ -1,6 +1,6 @@
 // Runs `torture` on real nodes for a few seconds. `deno task torture` runs it for longer.
 import { assertEquals } from "@std/assert";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { inFolder } from "../processes/fake.ts";
 import { longTest } from "../../long.ts";

@@ -4,7 +4,7 @@ import { assertEquals, assertExists, assertGreater, assertMatch, assertStringInc
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
-import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { torture } from "../../../effects/cli/testing/torture.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";

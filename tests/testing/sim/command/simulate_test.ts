@@ -11,7 +11,7 @@ import { RunRecording } from "../../../../effects/testing/sim/batch/recording.ts
 import { loadSubject } from "../../../../effects/testing/sim/batch/run_seed.ts";
 import { makePlan } from "../../../../effects/testing/sim/plan/make_plan.ts";
 import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
-import { CapturedOutput } from "../../../../effects/cli/terminal/output.ts";
+import { CapturedOutput } from "../../../cli/captured_output.ts";
 import { right } from "../../../either.ts";
 import { testsThatNeed } from "../../../permissions.ts";
 import { inFolder } from "../../processes/fake.ts";
