@@ -16,7 +16,7 @@ import { randomStream } from "../trials/random_stream.ts";
 import { Trace } from "./observe/trace.ts";
 import { type Link, Links } from "../trials/links.ts";
 import type { FaultName } from "../trials/faults.ts";
-import { Host } from "./host/host.ts";
+import { AppHost } from "./host/host.ts";
 import { continuousFaults } from "./nemesis/conditions.ts";
 import type { Failure } from "./observe/outcome.ts";
 import type { FaultyWorld } from "./nemesis/faulty_world.ts";
@@ -32,7 +32,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   readonly links: Links = new Links(() => this.hosts.map(({ id }) => id), (...link) => this.#linkChanged(...link));
   readonly observer: Observer;
   readonly trace: Trace;
-  readonly hosts: Host<Command, Reply, Query, Answer>[] = [];
+  readonly hosts: AppHost<Command, Reply, Query, Answer>[] = [];
   workload: Workload<Command, Reply, Query, Answer> | null = null;
   /** The first failure. */
   failure: Failure | null = null;
@@ -64,19 +64,19 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
       isOutcast: (id) => this.hosts[id - 1].gone,
       tell: (line) => this.tell(line),
     };
-    for (const id of ids) this.hosts.push(new Host(id, this.#environment));
+    for (const id of ids) this.hosts.push(new AppHost(id, this.#environment));
   }
 
   get running(): readonly RaftNode<Command, Reply, Query, Answer>[] {
     return this.up.flatMap(({ raft }) => raft === null ? [] : [raft]);
   }
 
-  get up(): readonly Host<Command, Reply, Query, Answer>[] {
+  get up(): readonly AppHost<Command, Reply, Query, Answer>[] {
     return this.hosts.filter(({ gone, node, raft }) => !gone && node !== null && raft !== null);
   }
 
-  get leader(): Host<Command, Reply, Query, Answer> | null {
-    let leader: Host<Command, Reply, Query, Answer> | null = null;
+  get leader(): AppHost<Command, Reply, Query, Answer> | null {
+    let leader: AppHost<Command, Reply, Query, Answer> | null = null;
     for (const host of this.up) {
       if (host.node?.role === "leader" && host.node.term > (leader?.node?.term ?? -1)) leader = host;
     }
@@ -139,8 +139,8 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     this.observer.fault("clientRetries");
   }
 
-  newHost(): Host<Command, Reply, Query, Answer> {
-    const host = new Host(this.hosts.length + 1, this.#environment);
+  newHost(): AppHost<Command, Reply, Query, Answer> {
+    const host = new AppHost(this.hosts.length + 1, this.#environment);
     this.hosts.push(host);
     this.links.refresh();
     return host;
@@ -186,9 +186,9 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   }
 
   /** A host that reuses a member's ID without its data. Its peers must refuse it. */
-  #outcast(id: NodeId): Host<Command, Reply, Query, Answer> {
+  #outcast(id: NodeId): AppHost<Command, Reply, Query, Answer> {
     const fail = (check: string, sentence: string): void => this.fail(check, sentence);
-    return new Host(id, {
+    return new AppHost(id, {
       ...this.#environment,
       observer: new Observer({ checks: [], cluster: this, fail }),
       // The checks of correct nodes do not apply: an outcast may stop, or be refused by another outcast.

@@ -152,8 +152,9 @@ export class Deployment {
     const { fail } = this.#environment;
     const { namespace } = this.configuration;
     for (const pod of this.pods) {
-      const { clusterId, epoch = 0, id = 0, removed = [] } = pod.node?.status() ?? {};
-      if (clusterId === undefined) continue;
+      const { clusterId, epoch = 0, id = 0, last, removed = [] } = pod.node?.status() ?? {};
+      // An empty node takes the id of any cluster that it meets, even if it then stops.
+      if (clusterId === undefined || last === 0) continue;
       const cluster = this.#cluster(clusterId);
       const { machine } = pod;
       if (pod.member === null && machine.node !== null) {

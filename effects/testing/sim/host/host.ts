@@ -19,7 +19,7 @@ import { Machine } from "./machine.ts";
 /** An injected disk fault, which excuses a node for stopping or failing to start. */
 export type DiskFault = "failedSyncs" | "fullDisks" | "flippedBits";
 
-export class Host<Command, Reply, Query, Answer> extends Machine implements SimHost<Command, Reply, Query, Answer> {
+export class AppHost<Command, Reply, Query, Answer> extends Machine implements SimHost<Command, Reply, Query, Answer> {
   raft: RaftNode<Command, Reply, Query, Answer> | null = null;
   machine: StateMachine<Command, Reply, Query, Answer> | null = null;
   gone = false;
