@@ -5,7 +5,7 @@ import type { Outbox } from "../../../core/outbox.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";
 import type { Payloads } from "../recording/payload.ts";
 import { StepChecks } from "../recording/step_checks.ts";
-import { type Difference, differencesOf, type StepDifference, stepDifferences } from "../common/difference.ts";
+import { type Difference, differencesOf, isEqual, type StepDifference, stepDifferences } from "../common/difference.ts";
 import { type Reducer, type Run, type RunStep, stepsOf } from "../recording/run.ts";
 
 /** The first difference between two runs. */
@@ -106,17 +106,13 @@ class StepComparer {
     const last = this.#last;
     this.#last = [a, b];
     const [one, other] = this.#checks;
-    if (sameMessage(a.message, b.message) && sameOutcome(one, other, a, b)) return null;
+    if (isEqual(a.message, b.message) && sameOutcome(one, other, a, b)) return null;
     return (last === null ? null : differenceOf(...last)) ?? differenceOf(a, b);
   }
 }
 
 function sameOutcome(one: StepChecks, other: StepChecks, a: RunStep, b: RunStep): boolean {
   return one.step(a.after, a.outbox) === other.step(b.after, b.outbox);
-}
-
-function sameMessage(a: Message, b: Message): boolean {
-  return a === b || (a.type === b.type && differencesOf(a, b).length === 0);
 }
 
 function differenceOf(a: RunStep, b: RunStep): DifferentStep | null {

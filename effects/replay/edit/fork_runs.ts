@@ -5,6 +5,7 @@ import type { Node } from "../../../core/node.ts";
 import { pushTo } from "../common/push_to.ts";
 import type { ForkedTimeline } from "./forked.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";
+import { MIN_UNIX_MS } from "../timeline/index/steps.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 /** A run under construction. */
@@ -15,9 +16,6 @@ interface RunBuilder {
   readonly began: number | null;
   readonly inputs: Input[];
 }
-
-/** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
-const MIN_UNIX_MS = 1e11;
 
 /** Returns each node's runs: the recorded steps up to the fork, followed by the forked ones. */
 export function runsOfFork(timeline: Timeline, fork: ForkedTimeline): ReadonlyMap<NodeId, readonly Run[]> {

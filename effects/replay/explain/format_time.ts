@@ -1,5 +1,6 @@
 // Formats timeline times: as UTC time of day, like node logs, or as seconds since the first step if no date is
 // recorded.
+import { MIN_UNIX_MS } from "../timeline/index/steps.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 /** An inclusive range, in the milliseconds of {@linkcode Timeline}. */
@@ -7,9 +8,6 @@ export interface TimeRange {
   readonly from: number;
   readonly to: number;
 }
-
-/** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
-const MIN_UNIX_MS = 1e11;
 
 /** The time range from the first step to the last; null if no times are recorded. */
 export function timeRangeOf(timeline: Timeline): TimeRange | null {

@@ -239,6 +239,7 @@ interface ForkedRuns {
 interface OpenRun {
   readonly begun: Omit<TimelineRun, "last" | "end">;
   readonly end: TimelineRun["end"];
+  first: number;
   last: number;
   steps: number;
 }
@@ -249,7 +250,13 @@ function forkedRuns(base: Timeline, { at, steps }: ForkedTimeline): ForkedRuns {
   const newest = new Map<NodeId, OpenRun>();
   for (const run of base.runs) {
     if (run.first > at) continue;
-    const growing = { begun: run, end: run.end, last: Math.min(run.last, at), steps: stepsUpTo(base, run, at) };
+    const growing = {
+      begun: run,
+      end: run.end,
+      first: run.first,
+      last: Math.min(run.last, at),
+      steps: stepsUpTo(base, run, at),
+    };
     all.push(growing);
     newest.set(run.node, growing);
   }
@@ -265,11 +272,12 @@ function forkedRuns(base: Timeline, { at, steps }: ForkedTimeline): ForkedRuns {
       if (known === undefined) all.push(growing);
       newest.set(step.node, growing);
       again.delete(step.node);
+      growing.first ||= number;
       growing.last = number;
       positions.push({ run: growing.begun.run, step: ++growing.steps });
     }
   }
-  return { runs: all.map(({ begun, end, last }) => ({ ...begun, end, last })), positions };
+  return { runs: all.map(({ begun, end, first, last }) => ({ ...begun, end, first, last })), positions };
 }
 
 /** The number of steps that a node has taken in its run, up to timeline step `at`. */
@@ -284,5 +292,5 @@ function beginRun(base: Timeline, number: number, first: ForkedStep, start: Fork
   const place = { file: "fork", at: number, unit: "line" } as const;
   const begun = { node: first.node, run: before + 1, before: 0, first: number, state, outbox, leftOut: 0, place };
   const end = base.runs.findLast(({ node }) => node === first.node)?.end ?? "cut";
-  return { begun, end, last: number, steps: 0 };
+  return { begun, end, first: number, last: number, steps: 0 };
 }

@@ -1,7 +1,9 @@
 import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS, type Message } from "../../../core/mod.ts";
+import { forkTimeline } from "../../../effects/replay/edit/fork_timeline.ts";
 import { buildTimeline, placedRecordsOf, runOf } from "../../../effects/replay/mod.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
+import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
 import { right } from "../../either.ts";
 
 Deno.test("repeated events are merged, and a request whose sender is not recorded may be a nomination", async () => {
@@ -16,4 +18,15 @@ Deno.test("repeated events are merged, and a request whose sender is not recorde
     ["Node 1 rejects a request", 1],
     ["Node 1 is shut down", 1],
   ]);
+});
+
+Deno.test("a fork can give a node without recorded steps its first ones", async () => {
+  const sources = [1, 2].map((id) => {
+    const run = runOf(right(bootstrap({ id, options: DEFAULT_OPTIONS }, [1, 2])), id === 1 ? [{ type: "Beat" }] : []);
+    return { name: `${id}`, records: () => [placedRecordsOf([run], `${id}`)] };
+  });
+  const timeline = right(await buildTimeline(sources));
+  const forked = forkTimeline(timeline, { at: 1, insert: [{ node: 2, message: { type: "Campaign" } }] });
+  const elections = eventsOf(new ForkedView(timeline, forked)).filter(({ kind }) => kind === "elections");
+  assertEquals(elections.map(({ text }) => text), ["Node 2 asks for votes", "Node 2 leads term 1"]);
 });

@@ -33,7 +33,7 @@ export function latestRun(timeline: Pick<Timeline, "runs">, node: NodeId, step: 
 
 /** The run that a step belongs to. */
 export function runAt(timeline: TimelineOutline, step: number): TimelineRun {
-  const run = latestRun(timeline, nodeAt(timeline, step), step);
+  const run = runsOfNode(timeline, nodeAt(timeline, step)).findLast(({ first, last }) => first <= step && step <= last);
   if (run === undefined) throw new RangeError(`Step ${step} belongs to no run.`);
   return run;
 }

@@ -86,6 +86,9 @@ export function typeAt({ columns }: TimelineOutline, step: number): Message["typ
   return MESSAGE_TYPES.name(columns.message[step - 1]);
 }
 
+/** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
+export const MIN_UNIX_MS = 1e11;
+
 /** The time of a step; NaN if no times are recorded. */
 export function timeAt({ columns }: TimelineOutline, step: number): number {
   return columns.at[step - 1];

@@ -1,7 +1,5 @@
 // Formats times as UTC, or as seconds since the first step if the recording has no wall-clock time.
-
-/** Larger values are treated as Unix time in milliseconds. */
-const MIN_UNIX_MS = 1e11;
+import { MIN_UNIX_MS } from "../../timeline/index/steps.ts";
 
 /** Formats a time with `digits` decimals: `1.204 s` or `00:46:16.147`. */
 export function formatTime(at: number, first: number, digits: 0 | 1 | 2 | 3 = 3): string {
