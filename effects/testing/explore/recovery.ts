@@ -1,5 +1,5 @@
 // A liveness check: from any state, after dropping all messages and without further faults, the cluster must elect a
-// leader and apply a command on every member, before any node has campaigned four times.
+// leader and apply a command on every member, within three turns of each node.
 //
 // The bounded search runs out of terms, so this check runs one fixed schedule instead: nodes campaign in turn, most
 // up-to-date log first, and messages arrive in order. The property tests check the same with real timeouts.
@@ -18,8 +18,8 @@ import { Transitions } from "./transitions.ts";
 /** The maximum number of messages delivered between two campaigns. */
 const MAX_MESSAGES = 1_000;
 
-/** A node may need one campaign to learn the term, one to learn of a membership change, and one to win. */
-const MAX_CAMPAIGNS = 3;
+/** A node may need a turn to learn of each half of a joint change, and one to win. */
+const MAX_TURNS = 3;
 
 /** Whether the nodes without corrupt state or lost entries are a quorum of every configuration in use. */
 export function hasIntactQuorum(nodes: readonly Node[]): boolean {
@@ -55,9 +55,19 @@ export class RecoveryCheck {
 
   #campaigns(): boolean {
     const positions = this.#hosts.map((_, node) => node);
-    for (let attempt = 0; attempt < MAX_CAMPAIGNS * positions.length; attempt++) {
+    for (let attempt = 0; attempt < MAX_TURNS * positions.length; attempt++) {
       positions.sort((a, b) => this.#rank(b) - this.#rank(a) || a - b);
-      const node = positions[attempt % positions.length];
+      if (this.#winsTurn(positions[attempt % positions.length])) return true;
+    }
+    return false;
+  }
+
+  // The node campaigns until it reaches a term in which nobody can have voted yet, or stops advancing.
+  #winsTurn(node: number): boolean {
+    const termOf = (node: number): number => this.#host(node).node.term;
+    const highest = Math.max(...this.#hosts.map((_, node) => termOf(node)));
+    for (let before = -1; before < termOf(node) && termOf(node) <= highest;) {
+      before = termOf(node);
       this.#expireLeases();
       this.#stepAndSettle(node, { type: "timeout" });
       this.#deliver();
