@@ -86,7 +86,12 @@ function propose<Command, Reply, Query, Answer>(
     };
     return node.propose(command, identified);
   };
-  const codecs = { kind: "write", requestCodec: codec.command, responseCodec: codec.reply } as const;
+  const codecs = {
+    problemOf: session ? sessionProblem : nodeProblem,
+    kind: "write",
+    requestCodec: codec.command,
+    responseCodec: codec.reply,
+  } as const;
   const open = parameters.right.get("session") === "new" ? () => openSession(node, options) : undefined;
   return (batch ? callNodeWithBatch : callNode)(call, codecs, send, open);
 }
@@ -101,7 +106,7 @@ function read<Command, Reply, Query, Answer>(
   const parsed = both(readOptions(call, parameters.right), isBatch(call.service, parameters.right));
   if (E.isLeft(parsed)) return TE.left(parsed.left);
   const [options, batch] = parsed.right;
-  const codecs = { kind: "read", requestCodec: query, responseCodec: answer } as const;
+  const codecs = { problemOf: nodeProblem, kind: "read", requestCodec: query, responseCodec: answer } as const;
   return (batch ? callNodeWithBatch : callNode)(call, codecs, (query) => node.read(query, options));
 }
 
@@ -155,6 +160,7 @@ function acceptsEpochs({ headers }: Request): boolean {
 
 interface Codecs<Input, Output> {
   readonly kind: RequestKind;
+  readonly problemOf: typeof nodeProblem;
   readonly requestCodec: Codec<Input>;
   readonly responseCodec: Codec<Output>;
 }
@@ -165,7 +171,7 @@ interface Codecs<Input, Output> {
  */
 function callNode<Command, Reply, Query, Answer, Input, Output>(
   { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
-  { requestCodec, kind, responseCodec }: Codecs<Input, Output>,
+  { requestCodec, kind, problemOf, responseCodec }: Codecs<Input, Output>,
   node: (input: Input) => Promise<Either<ProposeError, Output>>,
   open?: () => Promise<string | null>,
 ): TaskEither<HttpProblem, Response> {
@@ -174,7 +180,7 @@ function callNode<Command, Reply, Query, Answer, Input, Output>(
     if (E.isLeft(input)) return TE.left(badRequest(`Cannot read the body: ${input.left}`));
     return admission.admit(async () => {
       const [result, session] = await Promise.all([node(input.right), open?.() ?? null]);
-      if (E.isLeft(result)) return E.left(attemptProblem(result.left, kind));
+      if (E.isLeft(result)) return E.left(problemOf(result.left, kind));
       const executed = kind === "write" ? "perhaps" : "no";
       const response = pipe(
         encoded(responseCodec, result.right),
@@ -218,7 +224,7 @@ function isBatch({ batches }: { readonly batches: boolean }, parameters: Paramet
 /** Like {@linkcode callNode} for each item of the body. */
 function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
   { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
-  { requestCodec, kind, responseCodec }: Codecs<Input, Output>,
+  { requestCodec, kind, problemOf, responseCodec }: Codecs<Input, Output>,
   node: (input: Input, number: number) => Promise<Either<ProposeError, Output>>,
   open?: () => Promise<string | null>,
 ): TaskEither<HttpProblem, Response> {
@@ -232,7 +238,7 @@ function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
       const input = decodeWith(requestCodec, bytes.slice()); // a copy, because a codec may keep its input
       if (E.isLeft(input)) return E.left(badRequest(`Cannot read the body: ${input.left}`));
       const result = await node(input.right, tag);
-      return E.isLeft(result) ? E.left(attemptProblem(result.left, kind)) : result;
+      return E.isLeft(result) ? E.left(problemOf(result.left, kind)) : result;
     };
     return admission.admit(async () => {
       const [results, session] = await Promise.all([Promise.all(items.map(call)), open?.() ?? null]);
@@ -262,7 +268,7 @@ function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
 }
 
 /** An expired session refuses this attempt. Only the client knows whether there was an earlier one. */
-function attemptProblem(error: ProposeError, kind: RequestKind): HttpProblem {
+function sessionProblem(error: ProposeError, kind: RequestKind): HttpProblem {
   const problem = nodeProblem(error, kind);
   return problem.error.reason === "SessionExpired"
     ? { ...problem, error: { ...problem.error, executed: "no" } }
@@ -308,7 +314,7 @@ function sessionOf<Command, Reply, Query, Answer>(
   // A node that has not yet applied the cluster's first entries cannot tell, so the client should try another.
   if (history !== own) {
     const reason = own === null ? "NoLeader" : "SessionExpired";
-    return E.left(attemptProblem({ type: "Rejected", reason, leader: O.none }, "write"));
+    return E.left(sessionProblem({ type: "Rejected", reason, leader: O.none }, "write"));
   }
   return E.right({ session: Number(id), acknowledged: Number(count) });
 }

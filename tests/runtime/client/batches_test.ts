@@ -1,7 +1,8 @@
 // `connect` batches concurrent calls if the node allows it, and deduplicates commands through sessions.
-import { assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertGreater, assertLess, assertStringIncludes, fail } from "@std/assert";
 import { AsyncLocalStorage } from "node:async_hooks";
 import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import fc from "fast-check";
 import { decodeBatch, encodeBatch } from "../../../effects/runtime/client/batch_format.ts";
 import { clientHandler } from "../../../effects/runtime/client/client_handler.ts";
@@ -174,6 +175,27 @@ for (const batches of [false, true]) {
       { batches },
     ));
 }
+
+Deno.test("an expired idempotency key leaves the outcome unknown, because an earlier call may have used it", async () => {
+  const served = await ServedCluster.started(1);
+  const node = served.cluster.node(1);
+  const expired = E.left({ type: "Rejected", reason: "SessionExpired", leader: O.none } as const);
+  const { id, stopped } = node;
+  const handler = clientHandler(
+    {
+      id,
+      stopped,
+      status: () => node.status(),
+      propose: () => Promise.resolve(expired),
+      read: () => fail(),
+      watch: () => fail(),
+    },
+    { codec, clock: served.cluster.clock, insecure: true },
+  );
+  served.between = (request) => handler(request);
+  assertEquals(left(await served.cluster.waitFor(served.client().propose(1, { idempotencyKey: "a" }))).type, "Unknown");
+  await served.cluster.close();
+});
 
 Deno.test("a burst has at most 1,024 requests in flight, and a waiting call still ends on time", async () => {
   const clock = new SimulatedClock();
