@@ -4,8 +4,6 @@ import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import { isMainThread } from "node:worker_threads";
 
-const SQLITE_CANTOPEN = 14;
-
 const SPARE_DESCRIPTORS: number[] = [];
 
 /** A worker has no reserve, but it can wait while the main thread closes idle connections. */
@@ -38,5 +36,6 @@ export function withSpareFiles<A>(open: () => A): A {
 function maxRetriesOf(error: unknown): number {
   if (!(error instanceof Error)) return 0;
   if ("code" in error && (error.code === "EMFILE" || error.code === "ENFILE")) return MAX_RETRIES.outOfFiles;
-  return "errcode" in error && Number(error.errcode) % 256 === SQLITE_CANTOPEN ? MAX_RETRIES.sqlite : 0;
+  // Deno omits SQLite's error code when a database cannot be opened.
+  return error.message.startsWith("unable to open database file") ? MAX_RETRIES.sqlite : 0;
 }
