@@ -32,6 +32,8 @@ async function build(): Promise<void> {
   for (const name of unwanted) await Deno.remove(new URL(name, DIST), { recursive: true });
   await rewrite(DIST, (text) => text.replace(/(new URL\("[^"]+)\.ts(", import\.meta\.url\))/g, "$1.js$2"));
 
+  // The bundler finds a package behind a lazy import only if it is cached and in the lock file.
+  await run(Deno.execPath(), "cache", "--lock", "--frozen", "--quiet", ...Object.values(PROGRAMS));
   for (const [name, source] of Object.entries(PROGRAMS)) {
     await run(Deno.execPath(), ...BUNDLE, `dist/command/${name}.js`, source);
   }
