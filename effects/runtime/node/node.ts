@@ -443,7 +443,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.network.updateAddresses();
     this.cluster.recordChanged();
     this.snapshots.reconfigured();
-    if (system.changedMembership) events.emit({ type: "MembershipChanged", configuration, index });
+    if (!system.changedMembership) return;
+    // The commit index is not synced by itself. If a power failure took it back, the old quorum would be needed again.
+    this.persistence.wantSync(() => {});
+    events.emit({ type: "MembershipChanged", configuration, index });
   }
 
   restored(snapshot: Snapshot, isRepair: boolean): void {

@@ -193,6 +193,7 @@ class DeploymentRun {
   async #blackOut(): Promise<void> {
     const own = this.#own;
     this.#faults.blackouts++;
+    await this.#sleep(100); // until its last membership change is synced, the cluster may need the first pod's vote
     // Without writes, a second cluster must give way. With them, it must keep running.
     this.#load = this.#pick([0, 0.1]);
     for (const pod of own.pods) own.crash(pod, { wipe: pod === own.pods[0] });

@@ -11,6 +11,7 @@ import { reportOf } from "../../../../effects/runtime/diagnosis/node_report.ts";
 import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { loadMetadata, saveMetadata } from "../../../../effects/runtime/node/metadata.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../either.ts";
 import { alarmsOf } from "../cluster.ts";
@@ -106,6 +107,19 @@ describe("the cluster id", () => {
 });
 
 describe("a dead voter", () => {
+  it("is not needed for a quorum after a power failure in an idle cluster that has grown", async () => {
+    await using fleet = await Fleet.running(1);
+    for (const id of [2, 3]) {
+      await fleet.start(id);
+      right(await fleet.change(1, { add: new Map([[id, `node-${id}`]]) }));
+    }
+    await fleet.clock.advance(500);
+    for (let seed = 1; seed <= 8; seed++) {
+      const { found } = right(await fleet.waitFor(fileStorage("data", { disk: fleet.image(2, seed) }).open()));
+      assertEquals(O.toUndefined(found.hardState)?.commit, fleet.node(1).status().commit);
+    }
+  });
+
   it("raises an alarm only while its removal would let the cluster survive another failure", async () => {
     await using fleet = await Fleet.running();
     await fleet.stop(3);
