@@ -140,12 +140,12 @@ export class GoTestReader {
     const [, outcome, ended] = TEST_END.exec(text) ?? [];
     if (ended !== undefined) return this.#end(OUTCOMES[outcome], ended);
     const title = this.#isVerbose ? undefined : LAB_START.exec(text)?.[0];
+    const hasPassed = !this.#isVerbose && LAB_PASSED.test(text);
+    // A test that fails says so before the next one begins.
+    if ((hasPassed || title !== undefined) && this.#current?.outcome === "unfinished") this.#current.outcome = "passed";
     if (title !== undefined) return this.#start("RUN", title.replace(/ ?(?:\(\w+ network\))?\.\.\.\s*$/, ""));
-    if (PACKAGE_END.test(text)) return this.#endPackage();
-    if (!this.#isVerbose && LAB_PASSED.test(text)) {
-      if (this.#current?.outcome === "unfinished") this.#current.outcome = "passed";
-      return void this.sections.push({ line, test: null, isMixed: false });
-    }
+    if (hasPassed) return void this.sections.push({ line, test: null, isMixed: false });
+    if (PACKAGE_END.test(text) && (this.hasOutput || this.#current !== null)) return this.#endPackage();
     const assertions = this.#current?.assertions ?? [];
     const last = assertions.length - 1;
     if (CRASH.test(text)) {

@@ -72,15 +72,15 @@ export function splitDeployments(events: readonly LogEvent[]): readonly (readonl
 
 /**
  * Splits runs that were concatenated with no line between them. A new run shows as an election from the initial log in
- * which both the candidate and a voter have forgotten what they did. A single node that forgets is a fault.
+ * which two nodes have forgotten what they did. A single node that forgets is a fault.
  */
 export function splitRuns(events: readonly LogEvent[]): readonly (readonly LogEvent[])[] {
   const starts = [0];
   /** For each node, the lowest term in which it could still campaign with the initial log, and still vote. */
   const [campaigns, votes] = [new Map<NodeId, number>(), new Map<NodeId, number>()];
-  /** The messages since the latest one that was not part of an election. */
-  let election: PeerMessage[] = [];
-  let [start, initial] = [0, -1];
+  /** The messages since the latest one that was not part of an election, with their positions. */
+  let election: (PeerMessage & { readonly at: number })[] = [];
+  let [initial, highest] = [-1, 0];
   const raise = (terms: Map<NodeId, number>, node: NodeId, term: number): unknown =>
     terms.set(node, Math.max(term, terms.get(node) ?? 0));
   for (const [i, event] of events.entries()) {
@@ -88,20 +88,28 @@ export function splitRuns(events: readonly LogEvent[]): readonly (readonly LogEv
     if (message === null) continue;
     if (message.type === "RequestVote" && initial < 0) initial = message.last.index;
     if (message.type.includes("Vote")) {
-      if (election.push(message) === 1) start = i;
-      const isNew = message.type === "RequestVoteResponse" && message.granted &&
-        message.term < Math.min(votes.get(message.from) ?? 0, campaigns.get(message.to) ?? 0) &&
-        election.slice(-MAX_LOOKAHEAD).some((one) =>
-          one.type === "RequestVote" && one.from === message.to && one.to === message.from &&
-          one.term === message.term && one.last.index === initial
-        );
-      if (!isNew) continue;
-      starts.push(start);
+      election.push({ ...message, at: i });
+      const { from, term, to } = message;
+      if (message.type !== "RequestVoteResponse" || !message.granted) continue;
+      const [voter, candidate] = [votes.get(from) ?? 0, campaigns.get(to) ?? 0];
+      // A larger cluster has nodes that the earlier one lacked. Then the other node must have gone back in time.
+      const isLarger = campaigns.size >= 3 &&
+        (campaigns.has(to) ? !campaigns.has(from) && term + 1 < candidate : term < voter && term <= highest);
+      if (!isLarger && term >= Math.min(voter, candidate)) continue;
+      // The earlier run may end with an election too, which has higher terms or longer logs.
+      const recent = election.slice(-MAX_LOOKAHEAD);
+      const isOld = (one: PeerMessage): boolean => one.term > term || ("last" in one && one.last.index !== initial);
+      const own = recent.slice(recent.findLastIndex(isOld) + 1);
+      const first = own.findIndex((one) => "last" in one);
+      if (!own.some((one) => "last" in one && one.from === to && one.to === from && one.term === term)) continue;
+      election = own.slice(first);
+      starts.push(election[0].at);
       for (const terms of [campaigns, votes]) terms.clear();
+      highest = 0;
       continue;
     }
     for (const one of election) if (!one.type.includes("PreVote")) raise(votes, one.from, one.term + 1);
-    election = [];
+    [election, highest] = [[], Math.max(highest, message.term)];
     const hasEntries = message.type === "AppendResponse" && O.isNone(message.hint) && message.index > initial;
     raise(campaigns, message.from, hasEntries ? Infinity : message.term + 1);
     if (hasEntries) raise(votes, message.from, Infinity);

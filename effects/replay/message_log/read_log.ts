@@ -218,7 +218,7 @@ function* replayFiles(
     exactTerms: !files.some(({ reader }) => FORMATS[reader.format].hasInexactTerms ?? reader.hasInexactTerms),
     ...{ native, events, names, isMerged, describeLine },
     tests: selectTests(goTest.tests, hooks.test),
-    sections: goTest.sections,
+    sections: isMerged ? goTest.sections.slice(0, 1) : goTest.sections,
     hasTestOutput: goTest.hasOutput,
   };
   const checked = checkEvents(log, hooks);

@@ -43,6 +43,11 @@ describe("the output of a 6.5840 lab", () => {
 
   it("is split into its runs without any line between them, but not within a test", () => {
     assertEquals(violationsIn([...START, ...other]), []);
+    const larger = [...START, ...[3, 4].map((id) => vote(0, id, 1)), vote(3, 4, 5)];
+    const next = [vote(1, 2, 2), append(1, 2, 2, [0, -1])];
+    assertEquals(violationsIn([...larger, ...other, ...next]), []);
+    assertEquals(violationsIn([...START, append(0, 2, 1, [0, -1]), vote(4, 1, 1)]), []);
+    assertEquals(violationsIn([...START, vote(4, 1, 1)]), ["4 two-votes"]);
     assertEquals(violationsIn(["=== RUN   TestPersist", ...START, ...other])[0], "5 two-votes");
   });
 

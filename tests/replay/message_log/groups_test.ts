@@ -182,6 +182,11 @@ describe("one log per node", () => {
     assertEquals([skippedRules, violations], [[], []]);
   });
 
+  it("is checked as a whole if each process ends its file with a test verdict", async () => {
+    const [{ report }] = await replay(filesOf(staleVote([5, 5])).map((lines) => [...lines, "PASS"]));
+    assertEquals(report.violations.map(({ rule }) => rule), ["vote-for-stale-log"]);
+  });
+
   it("names the file and line of each piece of evidence", async () => {
     const [{ report: { violations: [first] } }] = await replay(filesOf(staleVote([5, 5])));
     assertEquals([first, ...first.evidence].map(({ file, line }) => `${file}:${line}`), [
