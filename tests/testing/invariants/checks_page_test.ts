@@ -9,6 +9,7 @@ import { testsThatNeed } from "../../permissions.ts";
 import * as disks from "../../core/properties/checks/disks.ts";
 import { allChecks } from "../../core/properties/checks/mod.ts";
 import * as stateMachines from "../../core/properties/checks/state_machines.ts";
+import { PROGRESS } from "../../core/properties/progress.ts";
 
 const test = testsThatNeed("read");
 
@@ -70,7 +71,7 @@ test("the verification page lists every property of the model checker", async ()
 });
 
 test("the verification page lists every check of the random schedules", async () => {
-  assertEquals(await namesBy("P"), allChecks().map(({ name }) => name).sort());
+  assertEquals(await namesBy("P"), [...allChecks().map(({ name }) => name), PROGRESS].sort());
 });
 
 test("every invariant cited for a section of the paper exists", async () => {
