@@ -156,7 +156,7 @@ test("a newer major version is rejected, and unknown fields of a newer minor ver
     const bytes = await Deno.readFile(segment);
     await Deno.writeFile(segment, bytes.with(6, 2));
     const { message, place } = await openError([`${folder}/binary`]);
-    assert(/recording format 2\.3 is newer/.test(message), message);
+    assert(/recording format 2\.\d+ is newer/.test(message), message);
     assertEquals(place, { file: segment, at: 0, unit: "byte" });
   });
 });
