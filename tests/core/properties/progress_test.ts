@@ -1,7 +1,7 @@
 // Checks progress from every state of random schedules. The other property tests check it from their last state.
 import { assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { NO_BYTES, NODE_OPTIONS } from "../../../core/mod.ts";
+import { type Change, NO_BYTES, NODE_OPTIONS } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";
 import { Violation } from "./check.ts";
 import { PROGRESS, progressFromEveryState } from "./progress.ts";
@@ -38,6 +38,28 @@ describe("With the rules of a running node, healing the network leads to a leade
 
   it("wherever the leader crashes while it is being replaced", () => {
     for (let rounds = 0; rounds < 12; rounds++) replace(true, rounds, [{ type: "crash", node: 1, restart: false }]);
+  });
+
+  it("when a learner has the longest log and does not know of its promotion", () => {
+    const change = (type: Change["type"]): Action => {
+      return {
+        type: "proposeConfChange",
+        node: 1,
+        change: { transition: "auto", changes: [{ type, id: 2 }], context: NO_BYTES },
+      };
+    };
+    run({ ...PLAIN, voters: 1, spare: 1, options: NODE_OPTIONS }, [
+      { type: "campaign", node: 1 },
+      { ...round, rounds: 5 },
+      change("addLearnerNode"),
+      { ...round, rounds: 9 },
+      change("addNode"),
+      { type: "propose", node: 1, count: 1 },
+      { ...round, slow: 1 }, // node 2 stores both entries, and node 1 neither
+      { type: "flush", node: 1, count: 1 },
+      { type: "apply", node: 1, count: 1 },
+      { type: "crash", node: 1, restart: true },
+    ]);
   });
 
   it("but not without the option exchangeCommit", () => {

@@ -232,7 +232,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     find: "  if (committed.index < node.commit) return withEffect(node, commitNotice(node, from));\n",
     replace: "  if (committed.index < node.commit) return noEffects(node);\n",
     description: "A new voter with the longest log never learns that it may campaign.",
-    detector: { by: "model checker", bounds: PRESETS.promotion.bounds, recovery: true, limit: 100_000 },
-    expected: ["The cluster can always make progress"],
+    detector: { by: "tests", file: "tests/core/properties/progress_test.ts", filter: "healing the network" },
+    expected: ["when a learner has the longest log"],
   },
 ];
