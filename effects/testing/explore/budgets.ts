@@ -2,7 +2,7 @@
 import type { Proposal } from "../../../core/entry.ts";
 import { type Budget, BUDGETS, type Limits, UNLIMITED } from "./bounds.ts";
 import type { Input } from "./input.ts";
-import { Interner } from "./interner.ts";
+import { Interner } from "./tables.ts";
 
 /** An enabled input. */
 export interface EnabledInput {

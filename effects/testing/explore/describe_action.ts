@@ -6,9 +6,8 @@ import type { ConfChange } from "../../../core/conf_change.ts";
 import { type Entry, isConfChange } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Mode } from "./action.ts";
+import type { Input, Mode } from "./input.ts";
 import type { Host } from "../../runtime/host/host.ts";
-import type { Input } from "./input.ts";
 import type { HostOutcome } from "./host_outcome.ts";
 
 /** Describes one action and its consequences. */

@@ -1,12 +1,13 @@
 // A breadth-first model checker that runs the production reducer.
 import * as E from "fp-ts/lib/Either.js";
 import { type Proposal, proposal } from "../../../core/entry.ts";
+import { fileRecorder } from "../../replay/recording/file_recorder.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
+import type { Disk } from "../../runtime/disk/disk.ts";
 import { seededRandom } from "../../runtime/random/random.ts";
 import type { App } from "../sim/app.ts";
 import { type Bounds, type Limits, limitsOf } from "./bounds.ts";
-import type { Exploration } from "./exploration.ts";
-import type { ExploreOptions } from "./options.ts";
+import type { Exploration, ExploreOptions, Trace } from "./exploration.ts";
 import { Search } from "./search.ts";
 
 /** The invariant that the `app` option adds. */
@@ -52,4 +53,70 @@ function commandsOf<Command, Reply, Query, Answer>(
   const random = seededRandom(1);
   const { codec } = app.machine({ clock: new SimulatedClock(), random });
   return Array.from({ length: proposals }, () => proposal(codec.command.encode(app.command(random))));
+}
+
+// ---- Verdict ----
+// An exploration as an assertion, for tests.
+
+/** Thrown when an exploration fails. The message includes any counterexample. */
+export class ExplorationFailure extends Error {
+  /** The name of the error. */
+  override readonly name = "ExplorationFailure";
+  /** The result of the exploration. */
+  readonly exploration: Exploration;
+
+  /** Creates the error for a failed `exploration`. */
+  constructor(message: string, exploration: Exploration) {
+    super(message);
+    this.exploration = exploration;
+  }
+}
+
+/** Expectations for {@linkcode assertExplored}. */
+export interface Demands {
+  /** The expected number of distinct states. Default: not checked. */
+  readonly states?: number;
+  /** Whether to accept a search that stopped at a limit. Default: false. */
+  readonly partial?: boolean;
+}
+
+/**
+ * Throws {@linkcode ExplorationFailure} unless every property holds in every state, all states were seen and every goal was
+ * reached.
+ */
+export function assertExplored(exploration: Exploration, { states, partial = false }: Demands = {}): void {
+  const why = failureOf(exploration, partial);
+  if (why !== null) throw new ExplorationFailure(why, exploration);
+  if (states !== undefined && exploration.states !== states) {
+    throw new ExplorationFailure(`Expected ${states} distinct states, found ${exploration.states}.`, exploration);
+  }
+}
+
+/** The failure message for an exploration, or null if it passed. */
+export function failureOf({ counterexample, exhausted, states, goals }: Exploration, partial: boolean): string | null {
+  if (counterexample !== null) {
+    const { check, sentence, story } = counterexample;
+    return [`${check}: ${sentence}.`, ...story].join("\n");
+  }
+  if (!exhausted) return partial ? null : `The search stopped after ${states} states, but these bounds allow more.`;
+  const missed = goals.filter(({ trace }) => trace === null).map(({ name }) => name);
+  return missed.length === 0 ? null : `Goals not reached: ${missed.join("; ")}.`;
+}
+
+// ---- Recordings ----
+// Writes a trace in the recording format of running nodes.
+
+/** Writes one recording per active node to `disk`, in directories named after the node IDs. */
+export async function recordTrace({ runs }: Trace, disk: Disk): Promise<void> {
+  for (let i = 0; i < runs.length; i++) {
+    const folder = `${i + 1}`;
+    for (const { node, outbox, steps } of runs[i]) {
+      if (steps.length === 0) continue;
+      const clock = new SimulatedClock();
+      const recorder = fileRecorder({ disk, folder, clock, cluster: "an exploration", payloads: "full" });
+      recorder.begin(node, outbox);
+      for (const { message, after, outbox } of steps) recorder.folded(message, after, outbox);
+      await clock.waitFor(recorder.close());
+    }
+  }
 }

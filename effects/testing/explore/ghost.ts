@@ -10,7 +10,7 @@ import { ELECTION_SAFETY } from "../../replay/checks/invariants/elections.ts";
 import { assertHasCommittedEntries } from "../../replay/checks/invariants/leaders.ts";
 import { assertMatchesCommitted, COMMITTED_STAYS } from "../../replay/checks/invariants/monotonic.ts";
 import { assertFreshRead } from "../../replay/checks/invariants/reads.ts";
-import { memoizedCanonical } from "./canonical.ts";
+import { memoizedCanonical } from "./host_key.ts";
 import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";
 
 /** A committed log entry. */

@@ -1,9 +1,8 @@
 // Goals: states that must be reachable, since a reducer that does nothing would violate no invariant.
 import { leaseMs, makesPromises } from "../../../core/lease.ts";
 import type { Limits } from "./bounds.ts";
-import { canonical } from "./canonical.ts";
+import { canonical, initialConfiguration } from "./host_key.ts";
 import type { CommittedEntry } from "./ghost.ts";
-import { initialConfiguration } from "./host_key.ts";
 import type { WorldView } from "./view.ts";
 
 /** A kind of state that should be reachable. */

@@ -4,12 +4,12 @@ import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.t
 import type { NodeId } from "../../../core/entry.ts";
 import { NO_INFLIGHTS } from "../../../core/inflights.ts";
 import { makesPromises } from "../../../core/lease.ts";
+import { Log } from "../../../core/log.ts";
 import type { Leader, Leadership, Node } from "../../../core/node.ts";
 import type { Options } from "../../../core/options.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Host } from "../../runtime/host/host.ts";
-import { canonical, memoizedCanonical } from "./canonical.ts";
 
 /** The initial configuration: voters 1 to `nodes`. */
 export function initialConfiguration(nodes: number): ConfigurationIds {
@@ -77,4 +77,46 @@ function withoutInflights(progress: Progress): Progress {
   return progress.state === "replicate" && progress.inflights.count > 0
     ? { ...progress, inflights: NO_INFLIGHTS }
     : progress;
+}
+
+// ---- Canonical strings ----
+// Canonical strings, used as keys to intern hosts and messages.
+
+const cached = new WeakMap<object, string>();
+
+/** Serializes `value` so that two strings are equal exactly if the values are, regardless of field order. */
+export function canonical(value: unknown): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value !== "object" || value === null) return Object.is(value, -0) ? "-0" : String(value);
+  if (value instanceof Log) return memoizedCanonical(value);
+  return canonicalObject(value);
+}
+
+/** A memoized {@linkcode canonical}, for immutable objects that many values share. */
+export function memoizedCanonical(value: object): string {
+  let text = cached.get(value);
+  if (text === undefined) {
+    text = value instanceof Log ? canonicalLog(value) : canonicalObject(value);
+    cached.set(value, text);
+  }
+  return text;
+}
+
+function canonicalObject(value: object): string {
+  if (value instanceof Uint8Array) return `bytes ${value}`;
+  if (Array.isArray(value)) {
+    let text = "[";
+    for (const item of value) text += canonical(item) + ",";
+    return text + "]";
+  }
+  let text = "{";
+  for (const name of Object.keys(value).sort()) text += `${name}:${canonical(Reflect.get(value, name))},`;
+  return text + "}";
+}
+
+// Uses the log's contents, because equal logs can differ in internal structure.
+function canonicalLog(log: Log): string {
+  let entries = "";
+  for (let index = log.first; index <= log.last.index; index++) entries += memoizedCanonical(log.at(index));
+  return `Log(${log.snapshot.index}/${log.snapshot.term} ${entries})`;
 }

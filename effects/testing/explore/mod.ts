@@ -3,15 +3,20 @@
  *
  * @module
  */
-export { assertExplored, type Demands, ExplorationFailure } from "./assert_explored.ts";
+export { assertExplored, type Demands, ExplorationFailure, explore, recordTrace } from "./explore.ts";
 export { type Bounds, type Budget, BUDGETS, type Limits, limitsOf } from "./bounds.ts";
-export type { Counterexample, Exploration, ReachedGoal, RecordedRun, Trace } from "./exploration.ts";
-export { explore } from "./explore.ts";
-export type { ExploreOptions, ExploreProgress } from "./options.ts";
+export type {
+  Counterexample,
+  Exploration,
+  ExploreOptions,
+  ExploreProgress,
+  ReachedGoal,
+  RecordedRun,
+  Trace,
+} from "./exploration.ts";
 export type { CommittedEntry, Ghost } from "./ghost.ts";
 export type { Goal } from "./goals.ts";
 export type { DurableState, Host, Machine, Work } from "../../runtime/host/host.ts";
 export { type Preset, PRESETS } from "./presets.ts";
-export { recordTrace } from "./record_trace.ts";
 export type { Reducer } from "./host_outcome.ts";
 export type { WorldView } from "./view.ts";

@@ -1,15 +1,25 @@
 // Applies one input to a host from `runtime/host/`, checking invariants after each reducer step.
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
-import type { Entry, EntryId } from "../../../core/entry.ts";
+import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import { isPromised, makesPromises } from "../../../core/lease.ts";
 import { Log } from "../../../core/log.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { ElectionState, Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import { type ClusterView, Violation } from "../../replay/checks/check.ts";
+import { type ClusterView, violated, Violation } from "../../replay/checks/check.ts";
+import {
+  assertDurableLog,
+  assertDurablePromise,
+  assertValidWrite,
+  DISK_INVARIANTS,
+} from "../../replay/checks/invariants/disks.ts";
+import { STEP_CHECKS } from "../../replay/checks/invariants/step_checks.ts";
 import {
   apply,
+  type DurableState,
+  EMPTY_DISK,
   flush,
   type Host,
   type HostStep,
@@ -18,13 +28,11 @@ import {
   machineOf,
   makeSnapshot,
   runEffects,
+  startHost,
 } from "../../runtime/host/host.ts";
 import { initialConfiguration, normalizeCounters } from "./host_key.ts";
-import type { Input } from "./input.ts";
-import { assertDurableLog, assertDurablePromise, assertValidWrite } from "../../replay/checks/invariants/disks.ts";
-import { STEP_CHECKS } from "../../replay/checks/invariants/step_checks.ts";
 import type { Committed, HostOutcome, HostRules, MachineOperation, ReadAnswer, StepListener } from "./host_outcome.ts";
-import { startFromDisk } from "./start_host.ts";
+import type { Input } from "./input.ts";
 
 /**
  * Applies `input` to `host`. With `interrupted`, the host crashes right after the step: immediate messages are sent,
@@ -281,4 +289,25 @@ class InputRun {
     const { machine, disk: { snapshot } } = this.#host;
     if (snapshot === null || machine.index > snapshot.index) this.#route(makeSnapshot(this.#host));
   }
+}
+
+// ---- Starting ----
+// Starts hosts for the model checker.
+
+/** The initial state of host `id`. */
+export function initialHost(id: NodeId, rules: HostRules): Host {
+  const machine: Machine = { index: 0, term: 0, configuration: initialConfiguration(rules.nodes) };
+  return startFromDisk(id, EMPTY_DISK, machine, rules)[0];
+}
+
+/** Starts host `id` from its durable state and returns it with the initial outbox. */
+function startFromDisk(
+  id: NodeId,
+  disk: DurableState,
+  machine: Machine,
+  rules: HostRules,
+): readonly [Host, Outbox] {
+  const begun = startHost({ id, options: rules.settings[id - 1] }, disk, machine, rules.start);
+  if (E.isLeft(begun)) violated(DISK_INVARIANTS.start, `node ${id}: ${JSON.stringify(begun.left)}`);
+  return begun.right;
 }

@@ -1,8 +1,7 @@
 // Verifies after a search that its two reductions, discarding stale messages and merging symmetric states, were sound
 // for the reducer under test. Both are checked on every host and message that the search encountered.
 import type { PeerMessage } from "../../../core/message.ts";
-import { canonical } from "./canonical.ts";
-import { hostKey } from "./host_key.ts";
+import { canonical, hostKey } from "./host_key.ts";
 import { type Permutation, permuteHost, permuteInput, permuteMessage } from "./permute.ts";
 import { runInput } from "./run_input.ts";
 import type { Transitions } from "./transitions.ts";

@@ -7,15 +7,13 @@ import { makesPromises } from "../../../core/lease.ts";
 import { Violation } from "../../replay/checks/check.ts";
 import { assertOneLease } from "../../replay/checks/invariants/fitness.ts";
 import { assertLogsMatch } from "../../replay/checks/invariants/whole_logs.ts";
-import { encodeAction } from "./action.ts";
+import { encodeAction, type Input } from "./input.ts";
 import type { Limits } from "./bounds.ts";
 import { EMPTY_HISTORY, type Ghost, ghostKey, updateHistory, withRead } from "./ghost.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import { needsIdleAction } from "./host_key.ts";
-import type { Input } from "./input.ts";
-import { Interner } from "./interner.ts";
+import { Interner, PairTable, UNKNOWN } from "./tables.ts";
 import { Budgets, type EnabledInput } from "./budgets.ts";
-import { PairTable, UNKNOWN } from "./pair_table.ts";
 import type { Permutation } from "./permute.ts";
 import type { Transitions } from "./transitions.ts";
 

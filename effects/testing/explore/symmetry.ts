@@ -1,10 +1,9 @@
 // Symmetry reduction: states that differ only in node IDs share one canonical state.
 import type { ConfChange } from "../../../core/conf_change.ts";
-import { canonical } from "./canonical.ts";
+import { canonical, hostKey } from "./host_key.ts";
 import type { Ghost } from "./ghost.ts";
 import type { Host } from "../../runtime/host/host.ts";
-import { hostKey } from "./host_key.ts";
-import type { Interner } from "./interner.ts";
+import type { Interner } from "./tables.ts";
 import { type Permutation, permuteChange, permuteGhost, permuteHost, permuteMessage } from "./permute.ts";
 import type { Transitions } from "./transitions.ts";
 

@@ -1,12 +1,9 @@
 // A memoized transition table. The reducer is pure, so each pair of interned host and input is computed only once.
 import type { PeerMessage } from "../../../core/message.ts";
-import { memoizedCanonical } from "./canonical.ts";
+import { hostKey, memoizedCanonical } from "./host_key.ts";
 import type { Host } from "../../runtime/host/host.ts";
-import { hostKey } from "./host_key.ts";
 import { type Input, inputKey } from "./input.ts";
-import { Interner } from "./interner.ts";
-import { IntList } from "./int_list.ts";
-import { PairTable, UNKNOWN } from "./pair_table.ts";
+import { Interner, IntList, PairTable, UNKNOWN } from "./tables.ts";
 import type { HostOutcome, HostRules } from "./host_outcome.ts";
 import { runInput } from "./run_input.ts";
 

@@ -8,8 +8,7 @@ import {
   explore,
   type ExploreProgress,
 } from "../../../effects/testing/explore/mod.ts";
-import { Fingerprints } from "../../../effects/testing/explore/fingerprints.ts";
-import { PairTable, UNKNOWN } from "../../../effects/testing/explore/pair_table.ts";
+import { Fingerprints, PairTable, UNKNOWN } from "../../../effects/testing/explore/tables.ts";
 import { longTest } from "../../long.ts";
 
 // State counts, up to symmetry, of small explorations that each exercise one kind of event.

@@ -6,8 +6,7 @@ import type { Host } from "../../../effects/runtime/host/host.ts";
 import type { Input } from "../../../effects/testing/explore/input.ts";
 import { permuteGhost, permuteHost, permuteMessage } from "../../../effects/testing/explore/permute.ts";
 import { type HostOutcome, type HostRules, PRODUCTION_REDUCER } from "../../../effects/testing/explore/host_outcome.ts";
-import { runInput } from "../../../effects/testing/explore/run_input.ts";
-import { initialHost } from "../../../effects/testing/explore/start_host.ts";
+import { initialHost, runInput } from "../../../effects/testing/explore/run_input.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { right } from "../../either.ts";
 

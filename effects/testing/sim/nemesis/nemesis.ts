@@ -1,13 +1,12 @@
 // Injects a plan's events, including simulation-only faults, and heals the cluster afterwards.
 import type { PlannedEvent, Target } from "../../trials/events.ts";
 import { isClusterEvent, Nemesis } from "../../trials/nemesis.ts";
-import { corruptState, flipBit } from "./bit_rot.ts";
+import { corruptEveryLog, corruptState, divergeState, flipBit, shrinkDisk } from "./repair_faults.ts";
 import { continuousFaults, HEALED_NETWORK } from "./conditions.ts";
 import { recoverOneNode } from "./disaster_recovery.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { MembershipFaults } from "./membership_faults.ts";
 import { failTransfer, hang, setWrongClock } from "./node_faults.ts";
-import { corruptEveryLog, divergeState, shrinkDisk } from "./repair_faults.ts";
 import { removeLiveVoters, scaleInAndReturnEmpty, startFromOldCopy } from "./operator_mistakes.ts";
 
 type TimedEvent = PlannedEvent & { readonly forMs: number };

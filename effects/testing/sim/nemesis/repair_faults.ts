@@ -5,9 +5,17 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Random } from "../../../runtime/random/random.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
-import { crashKeepingMark, entryRecords, pickByte } from "../host/corruption.ts";
+import {
+  crashKeepingMark,
+  entryRecords,
+  firstAlteredIndex,
+  pickByte,
+  pickLogTailByte,
+  pickSnapshotByte,
+} from "../host/corruption.ts";
 import { commitOf, inspectDisk, VOLUME_BYTES } from "../host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
+import type { MembershipFaults } from "./membership_faults.ts";
 
 /** Long enough for two replica checks, in election timeouts. */
 const DIVERGENCE_TIMEOUTS = 45;
@@ -127,4 +135,70 @@ function membersOf({ configuration, hosts }: FaultyWorld): readonly SimulatedHos
 
 function pick<A>(random: Random, values: readonly A[]): A {
   return values[Math.floor(random.next() * values.length)];
+}
+
+// ---- Bit rot ----
+// Corrupts one node's files or state. The node must repair itself or stop, and must never use the corrupt data.
+
+/** The fraction of flips aimed at the last log record, and the fraction aimed at a running node's snapshot. */
+const TARGETED_FLIP_FRACTION = 0.3;
+
+/** Flips one bit. The host counts as lost until it is repaired, and is replaced if it refuses to run. */
+export async function flipBit(
+  world: FaultyWorld,
+  membership: MembershipFaults,
+  host: SimulatedHost,
+  event: EventOf<"flippedBits">,
+): Promise<void> {
+  if (!await membership.canLose(host)) return;
+  const { clock, plan } = world;
+  membership.risk(host);
+  const inSnapshot = event.where > 1 - TARGETED_FLIP_FRACTION
+    ? pickSnapshotByte(host.disk, (1 - event.where) / TARGETED_FLIP_FRACTION)
+    : null;
+  const restart = inSnapshot === null ? host.holdDown() : null;
+  const before = restart === null ? E.left(null) : await inspectDisk(host.disk, clock);
+  const place = inSnapshot ??
+    (event.where < TARGETED_FLIP_FRACTION
+      ? pickLogTailByte(host.disk, event.where / TARGETED_FLIP_FRACTION)
+      : pickByte(host.disk, (10 * event.where) % 1));
+  if (place !== null) {
+    world.note({ ...event, node: host.id });
+    world.tell(`The bit is in byte ${place.offset} of ${place.path}.`);
+    await host.flip(place);
+  }
+  if (restart !== null) {
+    const after = await inspectDisk(host.disk, clock);
+    const index = E.isRight(before) && E.isRight(after) ? firstAlteredIndex(before.right.log, after.right.log) : null;
+    if (index !== null) world.fail("Damage is noticed", `node ${host.id} recovers a corrupt entry ${index}`);
+    await world.sleep(event.forMs);
+    await restart();
+  }
+  // Corruption that the node never reads may outlast the fault phase. The final checks require it to catch up regardless.
+  while (!host.lost && clock.now() < plan.ms && !await isRepaired(world, host)) await world.sleep(plan.electionMs);
+  if (host.lost) membership.replace(host, plan.electionMs);
+  else membership.keep(host);
+}
+
+async function isRepaired({ clock }: FaultyWorld, host: SimulatedHost): Promise<boolean> {
+  const found = await inspectDisk(host.disk, clock);
+  return E.isRight(found) && found.right.lost === undefined;
+}
+
+/** Makes the node's next `apply` report corrupt state, as after a checksum error in a database. */
+export async function corruptState(
+  world: FaultyWorld,
+  host: SimulatedHost,
+  event: EventOf<"corruptStates">,
+): Promise<void> {
+  if (host.raft === null) return;
+  const { clock, plan } = world;
+  const { faults } = host;
+  world.note({ ...event, node: host.id });
+  faults.corruption = "latent";
+  const isRepaired = () => faults.corruption === "none" || (faults.corruption === "latent" && clock.now() > plan.ms);
+  if (!await eventually(world, isRepaired, plan.ms - clock.now())) {
+    world.fail("Corrupt state is repaired", `node ${host.id} has not restored a snapshot after healing`);
+  }
+  faults.corruption = "none";
 }
