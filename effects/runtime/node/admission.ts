@@ -408,6 +408,7 @@ export class ClusterGuard {
     if (this.local.metadata.lineage !== before) {
       // An empty node cannot recognize its cluster, so an earlier report may have come from another one.
       this.local.removedAt = 0;
+      this.local.removalReporters.clear();
       this.#noteRemoval(peer);
       this.#reviewAll(peer.id);
     }
@@ -434,6 +435,8 @@ export class ClusterGuard {
       this.#parts.settings.logger.log("warn", message, { reportedBy: peer.id });
     }
     this.local.removedAt = profile.recipientRemoved ? profile.applied : 0;
+    if (profile.recipientRemoved) this.local.removalReporters.add(peer.id);
+    else this.local.removalReporters.clear();
   }
 
   #noteStranger(peer: Peer): void {
@@ -519,6 +522,8 @@ interface LocalStateParts extends NodeContext {
 export class LocalState {
   /** The applied index of the peer that reported this node's removal, or 0. A removed node receives no more entries. */
   removedAt = 0;
+  /** The peers that have reported this node's removal. They may have been removed with it. */
+  readonly removalReporters = new Set<NodeId>();
   readonly #parts: LocalStateParts;
   #metadata: NodeMetadata;
   /** Versions that this node has used as leader, in entries that may not be applied yet. */

@@ -273,13 +273,17 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const { context: { clock, signal }, requests, rpc, settings: { requestTimeoutMs, tickMs } } = this.#node;
     return async () => {
       const deadline = deadlineOf(clock, options, requestTimeoutMs);
-      for (;;) {
+      for (let wasUnanswered = false;;) {
         const response = await rpc.ask<T>(leader, request, options);
+        wasUnanswered ||= O.isNone(response);
         const mayRetry = O.isNone(response)
           ? retryUnanswered
           : E.isLeft(response.value) && response.value.left === "NoLeader";
         if (!mayRetry || clock.now() + tickMs >= deadline || options.signal?.aborted || signal.aborted) {
-          if (O.isNone(response)) return E.left({ type: "Unknown", message: "The leader did not answer." });
+          // The rejection of a retry says nothing about an earlier attempt.
+          if (O.isNone(response) || (wasUnanswered && E.isLeft(response.value))) {
+            return E.left({ type: "Unknown", message: "The leader did not answer." });
+          }
           return pipe(response.value, E.mapLeft(requests.rejected));
         }
         await wait(tickMs, clock, signal);
@@ -292,10 +296,22 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
     const isRemoved = (id: NodeId): boolean => changes.remove?.includes(id) ?? false;
     // A removed node receives no more entries, so it could not answer the writes that it accepted as the leader.
-    const remainingLeader = (leader: NodeId): TaskEither<never, NodeId> =>
-      !isRemoved(leader) || engine.node.configuration.voters.every(isRemoved)
-        ? TE.right(leader)
-        : pipe(() => this.transferLeadership(undefined, options), TE.orElse(() => TE.right(leader)));
+    const remainingLeader = (leader: NodeId): TaskEither<never, NodeId> => {
+      const { voters } = engine.node.configuration;
+      if (!isRemoved(leader) || voters.every(isRemoved)) return TE.right(leader);
+      // Left to itself, the leader could choose a voter that is removed too.
+      const successor = voters.some((id) => id !== leader && isRemoved(id))
+        ? this.status().members.find(({ id, connected }) =>
+          voters.includes(id) && !isRemoved(id) && (connected || id === this.id)
+        )
+        : undefined;
+      return pipe(() => this.transferLeadership(successor?.id, options), TE.orElse(() => TE.right(leader)));
+    };
+    const target = (): ConfigurationIds => configurationAfter(engine.node.configuration, changes);
+    // A removed leader cannot confirm a change by a retry, but this node may have applied the change itself.
+    const isCommitted = (leader: NodeId): boolean =>
+      isRemoved(leader) && isRemoved(this.id) &&
+      engine.node.configuration.voters.toSorted().join() === target().voters.toSorted().join();
     const forward = (leader: NodeId): TaskEither<ProposeError, ConfigurationIds> => {
       // An older leader has no quorum check and cannot decode the flag.
       const force = changes.force === true && cluster.versionOf(leader) >= RECORD_VERSION;
@@ -303,9 +319,10 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
       const retryUnanswered = isRemoved(this.id);
       return pipe(
         this.#askLeader(leader, { type: "Members", changes: { ...changes, force } }, options, { retryUnanswered }),
+        TE.orElseW((error) => error.type === "Unknown" && isCommitted(leader) ? TE.right(null) : TE.left(error)),
         TE.flatMap(() =>
           isRemoved(this.id)
-            ? TE.right(configurationAfter(engine.node.configuration, changes)) // a removed node receives no more entries
+            ? TE.right(target()) // a removed node receives no more entries
             : pipe(() => reads.ready(options), TE.map((): ConfigurationIds => engine.node.configuration))
         ),
       );
@@ -318,8 +335,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
       TE.flatMap((leader) =>
         pipe(
           leader === this.id ? () => membership.change(changes, options) : forward(leader),
-          TE.tap(() =>
-            isRemoved(leader) && isRemoved(this.id) ? this.#removalIsKnown(deadline, options) : TE.right(null)
+          TE.tap(({ voters }) =>
+            isRemoved(leader) && isRemoved(this.id) ? this.#removalIsKnown(voters, deadline, options) : TE.right(null)
           ),
         )
       ),
@@ -328,14 +345,18 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   /**
-   * Waits until a remaining member reports that this node is removed. If the leader was removed too, the others need
+   * Waits until one of the remaining `voters` reports that this node is removed. If the leader was removed too, they need
    * its vote until one of them has learned of the change, so the caller must not stop it earlier.
    */
-  #removalIsKnown(deadline: number, options: RequestOptions): TaskEither<ProposeError, null> {
+  #removalIsKnown(
+    voters: readonly NodeId[],
+    deadline: number,
+    options: RequestOptions,
+  ): TaskEither<ProposeError, null> {
     const { cluster, context: { clock, signal, system }, settings } = this.#node;
     return async () => {
       // Older releases do not report removals.
-      while (system.cluster.version >= RECORD_VERSION && cluster.local.removedAt === 0) {
+      while (system.cluster.version >= RECORD_VERSION && !voters.some((id) => cluster.local.removalReporters.has(id))) {
         if (clock.now() >= deadline || signal.aborted || options.signal?.aborted) return E.left({ type: "Timeout" });
         await wait(settings.tickMs, clock, signal);
       }

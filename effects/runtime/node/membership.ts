@@ -54,7 +54,15 @@ export class Membership<Reply> {
   async change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
     this.#running++;
     try {
-      return await this.#change(changes, options);
+      const outcome = await this.#change(changes, options);
+      const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
+      const isRejected = E.isLeft(outcome) && outcome.left.type === "Rejected" &&
+        outcome.left.reason !== "InvalidChange";
+      const mayComplete = [...changes.add?.keys() ?? [], ...changes.promote ?? []]
+        .some((id) => promised.has(id) || isVoter(node.configuration, id));
+      return isRejected && mayComplete
+        ? E.left({ type: "Unknown", message: "The change was interrupted. The next leader may complete it." })
+        : outcome;
     } finally {
       this.#running--;
     }

@@ -1,7 +1,7 @@
-// A sole voter replaces itself with another node while clients write, and the link to that node fails briefly.
+// Membership changes that remove or lose the leader, also while clients write and links fail briefly.
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { right } from "../../either.ts";
+import { left, right } from "../../either.ts";
 import { times } from "../../long.ts";
 import { type Cluster, withCluster } from "./cluster.ts";
 
@@ -50,3 +50,59 @@ Deno.test("a leader that restarts during its replacement does not block the elec
     });
   }
 });
+
+/** Replaces both voters with node 3 under load, and cuts node 3 off after `failAtMs`. */
+async function replaceBoth(cluster: Cluster, asked: "leader" | "follower", failAtMs: number) {
+  const { clock, network } = cluster;
+  network.set({ minDelayMs: 10, maxDelayMs: 10 });
+  const [leader, node] = [await cluster.leader(), await cluster[asked]()];
+  await cluster.start(3, { join: true });
+  right(await cluster.waitFor(leader.changeMembers({ learners: new Map([[3, "node-3"]]) })));
+  await clock.advance(1_000);
+  clock.after(failAtMs, () => [1, 2].forEach((id) => network.cut(id, 3)));
+  clock.after(failAtMs + 3_000, () => network.healAll());
+  for (let write = 0; write < 60; write++) clock.after(5 * write, () => void leader.propose(1));
+  return await cluster.waitFor(node.changeMembers({ promote: [3], remove: [1, 2] }, { timeoutMs: 15_000 }));
+}
+
+for (const asked of ["leader", "follower"] as const) {
+  Deno.test(`all replaced voters can be stopped for good once changeMembers has succeeded on the ${asked}`, async () => {
+    // At these moments node 3 has acknowledged the last entry of the change, but does not learn of its commit.
+    for (const failAtMs of [140, 150]) {
+      await withCluster(2, {}, async (cluster) => {
+        assertEquals(right(await replaceBoth(cluster, asked, failAtMs)).voters, [3]);
+        for (const id of [1, 2]) cluster.isolate(id);
+        for (const id of [1, 2]) await cluster.stop(id);
+        const written = await cluster.waitFor(cluster.node(3).propose(1, { timeoutMs: 20_000 }));
+        assert(E.isRight(written), `no leader after the link failed at ${failAtMs} ms`);
+      });
+    }
+  });
+}
+
+Deno.test("a leader that is removed with another voter transfers leadership to a remaining one", async () => {
+  for (const position of [0, 1]) {
+    await withCluster(3, {}, async (cluster) => {
+      cluster.network.set({ minDelayMs: 10, maxDelayMs: 10 });
+      const leader = await cluster.leader();
+      await cluster.clock.advance(1_500);
+      const kept = cluster.node([1, 2, 3].filter((id) => id !== leader.id)[position]);
+      const changed = await cluster.waitFor(kept.changeMembers({ remove: [1, 2, 3].filter((id) => id !== kept.id) }));
+      assertEquals(right(changed).voters, [kept.id]);
+      assertEquals(kept.status().term, 2);
+    });
+  }
+});
+
+Deno.test("an addition that the next leader will complete is not reported as rejected", () =>
+  withCluster(3, {}, async (cluster) => {
+    const leader = await cluster.leader();
+    await cluster.clock.advance(500);
+    const outcome = leader.changeMembers({ add: new Map([[4, "node-4"]]) });
+    await cluster.clock.advance(500);
+    right(await cluster.waitFor(leader.transferLeadership()));
+    assertEquals(left(await cluster.waitFor(outcome)).type, "Unknown");
+    await cluster.start(4, { join: true });
+    await cluster.clock.advance(3_000);
+    assertEquals(leader.status().configuration.voters, [1, 2, 3, 4]);
+  }));
