@@ -1,7 +1,8 @@
-/** Checks the manual's links and imports. `tests/installing/jsr_test.ts` runs its examples from a user's project. */
+/** Checks the manual's links, imports and certificate recipe. `tests/installing/jsr_test.ts` runs its examples from a user's project. */
 import { assertEquals, assertNotMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { existsSync } from "node:fs";
+import { longTest } from "../long.ts";
 import { isGranted } from "../permissions.ts";
 import { readExamples, readPages, ROOT } from "./manual.ts";
 
@@ -17,6 +18,20 @@ describe("the manual", { ignore: !isGranted("read") }, () => {
     );
     assertEquals(broken, []);
   });
+});
+
+// Python 3.13, and with it redis-py, verifies certificates this strictly by default.
+longTest("the security guide's certificates pass strict verification", async () => {
+  const guide = await Deno.readTextFile(new URL("docs/guides/security.md", ROOT));
+  const [recipe] = guide.match(/^openssl .*?(?=^```)/ms)!;
+  const cwd = await Deno.makeTempDir();
+  try {
+    const args = ["-ec", `${recipe}openssl verify -x509_strict -CAfile ca.pem 1.pem`];
+    const { code, stderr } = await new Deno.Command("sh", { args, cwd }).output();
+    assertEquals(code, 0, new TextDecoder().decode(stderr));
+  } finally {
+    await Deno.remove(cwd, { recursive: true });
+  }
 });
 
 function resolves(url: URL): boolean {
