@@ -8,10 +8,10 @@ import { node } from "./json_node.ts";
 import { checksumCodec, hash, type JsonCodec, nonNegativeInteger, option } from "./json_values.ts";
 import type { CutRecord, EndRecord, EntriesRecord, GapRecord, KeyframeRecord, SegmentRecord } from "./record.ts";
 import { avalanche, type Hash, HIGH_SEED } from "./hash.ts";
-import type { Version } from "../../runtime/wire/version.ts";
+import { FORMATS, type Version } from "../../runtime/wire/version.ts";
 
-/** The version that is written. 1.1 added text checksums and the final line, and 1.3 the optional election rules. */
-export const JSON_VERSION: Version = { major: 1, minor: 3 };
+/** The version that is written, which the binary form shares. 1.1 added text checksums and the final line. */
+export const JSON_VERSION: Version = FORMATS.recording.newest;
 
 /** The first line. */
 export interface HeaderLine {

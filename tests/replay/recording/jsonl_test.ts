@@ -44,7 +44,7 @@ Deno.test("NaN, the infinities and negative zero are written as strings", () => 
 });
 
 Deno.test("lines match the documented format", () => {
-  assertEquals(LINES[0], '{"recording":{"major":1,"minor":3}}');
+  assertEquals(LINES[0], '{"recording":{"major":1,"minor":4}}');
   const kinds = LINES.map((line) => Object.keys(JSON.parse(line)).join());
   assertEquals(kinds.slice(0, 4), ["recording", "segment,text", "keyframe,text", "step"]);
   assertEquals(kinds.slice(-2), ["end,text", "complete,skippable,text"]);
@@ -165,7 +165,7 @@ Deno.test("missing, duplicated or truncated lines are errors", async () => {
 Deno.test("skippable lines and new fields of a newer minor version are ignored", async () => {
   for (const text of ["", ',"text":"00000000"']) {
     const lines = sealed([
-      '{"recording":{"major":1,"minor":4},"new":1}',
+      '{"recording":{"major":1,"minor":99},"new":1}',
       ...LINES.slice(1, 4).map((line) => line.replace("}", ',"new":{"a":[1]}}')),
       `{"weather":"fine","skippable":true${text}}`,
       ...LINES.slice(4),
