@@ -100,6 +100,10 @@ export async function startMember<Command, Reply, Query, Answer>(
     if (![value].flat().some((item) => typeof item === "string" && item.includes("PRIVATE KEY"))) continue;
     throw invalidSetting(`${name} must not be a private key. Pass the key as tls: { ca, cert, key }.`);
   }
+  for (const name of options.transport === undefined ? ["cluster", "address", "listen"] as const : []) {
+    if (!URL_WITH_CREDENTIALS.test(JSON.stringify(options[name]) ?? "")) continue;
+    throw invalidSetting(`${name} must use the form host:port, got a URL with credentials.`);
+  }
   const cluster = membersById(options.cluster);
   if (options.transport === undefined) checkAddresses([...cluster.values()]);
   const address = options.address ?? (id === undefined ? undefined : cluster.get(id));
@@ -121,6 +125,8 @@ export async function startMember<Command, Reply, Query, Answer>(
   );
   return await startNode({ ...settings, ...placement, acceptJoins: options.acceptJoins ?? true, stateMachine });
 }
+
+const URL_WITH_CREDENTIALS = /:\/\/[^"]*@/;
 
 /** The port separates clusters that share a working directory. It comes from `cluster`, so it survives a move. */
 function defaultDirectory(
@@ -390,9 +396,11 @@ export class Member {
 const ABSENT_FOUNDER_REMEDY = "Start them. If they have data from before `cluster` was edited, this cluster lacks " +
   "it: stop the added processes, delete their data directories, and start them while the original processes run.";
 
+const PER_NODE_REMEDY =
+  "With per-node certificates, start it with an unused `id` and `join`, and call `node.changeMembers` in a member.";
+
 const REJOIN_REMEDY =
-  "To rejoin, delete this process's data directory and start it while a majority of the others runs. With per-node " +
-  "certificates, start it with an unused `id` and `join`, and call `node.changeMembers` in a member.";
+  `To rejoin, delete this process's data directory and start it while a majority of the others runs. ${PER_NODE_REMEDY}`;
 
 /** Why a process has no leader. The outage is final if waiting cannot end it. */
 function explainOutage(
@@ -415,8 +423,9 @@ function explainOutage(
     return {
       cause: `A handshake was refused: ${[...new Set(refusals)].join(" ")}`,
       remedy: "Check that all processes have the same `cluster` and certificates. If this process was added to " +
-        "`cluster`, delete its data directory and start it while the original processes run. If most processes have " +
-        "lost their data, restore a backup, or stop all of them and delete their data directories to start afresh.",
+        "`cluster`, delete its data directory and start it while the original processes run. " +
+        `${PER_NODE_REMEDY} If most processes have lost their data, ` +
+        "restore a backup, or stop all of them and delete their data directories to start afresh.",
     };
   }
   const absent = members.filter((member) => member.id !== id && !member.connected);

@@ -88,3 +88,27 @@ testsThatNeed("read")("no error contains a private key, in any form or option", 
     assert(![...body, btoa(key)].some((line) => error.includes(line.slice(0, 40))), `mistake ${i}`);
   }
 });
+
+testsThatNeed("read")("no error contains the password of a URL that is given as an address", async () => {
+  const url = "redis://app:hunter2@127.0.0.1:6379";
+  const mistakes: readonly object[] = [{ cluster: url }, { cluster: [url] }, { address: url }, { listen: url }];
+  for (const mistake of mistakes) {
+    const options = { id: 1, cluster: ["127.0.0.1:0"], storage: memoryStorage(), ...mistake };
+    const { message } = await assertRejects(() => replicate(options, add, 0), StartFailure);
+    assertEquals(message, `${Object.keys(mistake)} must use the form host:port, got a URL with credentials.`);
+  }
+});
+
+testsThatNeed("read")("an unset tls field is reported as unset, not as a missing file", async () => {
+  const pem = makeAuthority("test").pem;
+  const mistakes: readonly (readonly [object, string])[] = [
+    [{ tls: { ca: pem, cert: pem, key: undefined } }, "tls.key"],
+    [{ tls: { ca: pem, cert: "", key: pem } }, "tls.cert"],
+    [{ tls: null }, "tls.ca"],
+    [{ tls: false }, "tls.ca"],
+  ];
+  for (const [mistake, name] of mistakes) {
+    const options = { id: 1, cluster: ["127.0.0.1:0"], storage: memoryStorage(), ...mistake };
+    await assertRejects(() => replicate(options, add, 0), StartFailure, `${name} must be a path or PEM text`);
+  }
+});

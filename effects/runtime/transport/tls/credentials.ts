@@ -35,6 +35,9 @@ export interface Credentials {
 
 /** Reads and validates the files of node `id`, or of a client port for null. A `Left` is a message for the operator. */
 export function readCredentials(sources: TlsFiles, id: NodeId | null): Either<string, Credentials> {
+  // Often an environment variable that is not set. JavaScript callers may also pass null for `sources`.
+  const unset = (["ca", "cert", "key"] as const).find((name) => !sources?.[name]);
+  if (unset !== undefined) return E.left(`tls.${unset} must be a path or PEM text, but it is missing or empty.`);
   // Errors use only these names, because a source may be the key itself.
   const files = {
     ca: nameOf(sources.ca, "tls.ca"),
