@@ -32,7 +32,7 @@ export interface ReplicatedStore<State, Action> extends ClusterMember {
   readonly state: State;
   /**
    * Calls `listener` with each new state of this replica, in order. Catching up from a snapshot skips states.
-   * Returns a function that unsubscribes.
+   * After a restart, the first call brings the current state. Returns a function that unsubscribes.
    */
   subscribe(listener: (state: State) => unknown): () => void;
 }
@@ -76,6 +76,7 @@ export async function replicate<State, Action>(
   const member = new Member(node, options, () => store.drain());
   store.attach(node, member);
   if (node instanceof NodeHandle) await node.replayed();
+  void store.announceResumedState();
   return member.handle<Omit<ReplicatedStore<State, Action>, keyof ClusterMember>>({
     get state() {
       return store.state as State;

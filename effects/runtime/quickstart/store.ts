@@ -177,9 +177,7 @@ export class Store {
     this.#attached = new Promise((resolve) => this.#resolveAttached = resolve);
     this.machine = new StoreMachine(this.#reducer, clock, {
       changed: (state, version) => this.#notify(state, version),
-      initialized: (state, version) => {
-        if (JSON.stringify(state) !== JSON.stringify(this.#initial)) this.#notify(state, version);
-      },
+      initialized: (state, version) => this.#notifyUnlessInitial(state, version),
       partApplied: (part, isCommitted) => {
         this.#turns.observe(part, isCommitted, clock.now());
         this.#wake();
@@ -201,6 +199,19 @@ export class Store {
       for (const request of this.#requests) this.#giveUp(request, rejection("Aborted"));
     });
     void this.#upgradeWhenIdle();
+  }
+
+  /**
+   * Call after the log has been replayed. Nobody could subscribe before that, so a program that only subscribes would
+   * never learn the state with which it restarted. Its subscribers get that state once it is known to be current.
+   */
+  async announceResumedState(): Promise<void> {
+    const { state, version } = this.machine;
+    const { signal } = this.#stopped;
+    while (state !== undefined && this.machine.state === state && !signal.aborted) {
+      if (E.isLeft(await this.#node.barrier())) await wait(RETRY_DELAY_MS, this.#clock, signal);
+      else if (this.machine.state === state) return this.#notifyUnlessInitial(state, version);
+    }
   }
 
   /** The replica's state, in the shape of this `appVersion`. */
@@ -570,6 +581,10 @@ export class Store {
       await wait(UPGRADE_POLL_MS, this.#clock, signal);
     }
     this.#migrated = null;
+  }
+
+  #notifyUnlessInitial(state: unknown, version: number): void {
+    if (JSON.stringify(state) !== JSON.stringify(this.#initial)) this.#notify(state, version);
   }
 
   /** Listeners run outside `apply`, so they may throw or dispatch. */

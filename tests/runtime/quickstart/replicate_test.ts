@@ -172,12 +172,30 @@ describe("replicate", () => {
     await run(stores[2].read());
     for (const store of stores) await run(store.close());
     const restarted = await replicate(options(3), add, 0);
-    const seen = [restarted.state];
+    assertEquals(restarted.state, 20);
+    const seen: number[] = [];
     restarted.subscribe((state) => seen.push(state));
     await run(replicate(options(1), add, 0));
     await run(restarted.dispatch(1));
     assertEquals(seen, [20, 21]);
   });
+
+  for (const missed of [0, 1]) {
+    it(`gives subscribers the current state once after a restart that missed ${missed} changes`, async () => {
+      const { clock, options, run, stores } = await started(add, 0);
+      await run(stores[2].dispatch(7));
+      await run(stores[2].close());
+      if (missed > 0) await run(stores[0].dispatch(missed));
+      const restarted = await run(replicate(options(3), add, 0));
+      const seen: number[] = [];
+      restarted.subscribe((state) => seen.push(state));
+      await run(restarted.read());
+      assertEquals(seen, [7 + missed]);
+      restarted.subscribe((state) => seen.push(state));
+      await clock.advance(10_000);
+      assertEquals(seen, [7 + missed]);
+    });
+  }
 
   for (const source of ["log", "snapshot"]) {
     it(`recovers from the ${source}, even with a different initial state`, async () => {
