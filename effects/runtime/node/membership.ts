@@ -292,8 +292,14 @@ export function validateChanges(
   known: Address,
   members: readonly MemberStatus[],
 ): string | null {
-  const invalidId = [...add.keys(), ...learners.keys(), ...promote].find((id) => !isNodeId(id));
-  if (invalidId !== undefined) return `A node id must be a positive integer, got ${invalidId}.`;
+  // JavaScript callers may pass anything. A non-empty array has `keys` too, but they are not the ids.
+  if ([add, learners].some((map) => typeof map?.keys !== "function" || (Array.isArray(map) && map.length > 0))) {
+    return "`add` and `learners` must be Maps from node ids to addresses.";
+  }
+  if (![remove, promote].every(Array.isArray)) return "`remove` and `promote` must be arrays of node ids.";
+  for (const id of [...add.keys(), ...learners.keys(), ...promote, ...remove]) {
+    if (!isNodeId(id)) return `A node id must be a positive integer, got ${typeof id === "string" ? `"${id}"` : id}.`;
+  }
   for (const [id, address] of [...add, ...learners]) {
     if (remove.includes(id)) return `Node ${id} cannot be added and removed in the same change.`;
     if (typeof address !== "string" || address === "") return `Node ${id} needs a peer address.`;

@@ -128,6 +128,24 @@ Deno.test("a new member cannot take a live member's address", async () => {
   });
 });
 
+Deno.test("a membership change of the wrong type is refused alike by the leader and a follower", async () => {
+  await withCluster(3, {}, async (cluster) => {
+    const mistakes: readonly (readonly [object, string])[] = [
+      [{ remove: ["3"] }, 'A node id must be a positive integer, got "3".'],
+      [{ remove: [NaN] }, "A node id must be a positive integer, got NaN."],
+      [{ remove: [undefined] }, "A node id must be a positive integer, got undefined."],
+      [{ remove: 3 }, "`remove` and `promote` must be arrays of node ids."],
+      [{ add: { 4: "node-4" } }, "`add` and `learners` must be Maps from node ids to addresses."],
+      [{ learners: [[4, "node-4"]] }, "`add` and `learners` must be Maps from node ids to addresses."],
+    ];
+    for (const node of [await cluster.leader(), await cluster.follower()]) {
+      for (const [changes, message] of mistakes) {
+        assertEquals(rejection(await cluster.waitFor(node.changeMembers(changes))), ["InvalidRequest", message]);
+      }
+    }
+  });
+});
+
 Deno.test("an invalid session command does not block the next", async () => {
   await withCluster(1, {}, async (cluster) => {
     const session = right(await cluster.waitFor((await cluster.leader()).openSession()));
