@@ -159,7 +159,10 @@ const PREDECESSOR_POLL_MS = 100;
 /** How Deno, Node and Bun report a port that is taken. */
 const PORT_IN_USE = /in use|EADDRINUSE|os error 10048/i;
 
-/** Process managers and hot reloads start a process while its predecessor still holds the directory and the port. */
+/**
+ * Process managers and hot reloads start a process while its predecessor still holds the directory and the port. A node
+ * releases its directory last, so if that was free, a busy port belongs to another program and the start fails at once.
+ */
 function waitingForPredecessor(
   storage: Storage,
   transport: Transport,
@@ -193,7 +196,10 @@ function waitingForPredecessor(
     },
     transport: {
       open: (local, handler) =>
-        whenFree(() => transport.open(local, handler), ({ message }) => PORT_IN_USE.test(message) ? message : null),
+        whenFree(
+          () => transport.open(local, handler),
+          ({ message }) => deadline !== undefined && PORT_IN_USE.test(message) ? message : null,
+        ),
     },
   };
 }

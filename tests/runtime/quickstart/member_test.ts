@@ -204,25 +204,43 @@ describe("appending processes to cluster", () => {
 });
 
 describe("a member whose predecessor still runs", () => {
-  for (const resource of ["directory", "port"]) {
-    const more = () => resource === "port" ? { storage: memoryStorage() } : {};
+  it("reports that it waits for the directory, and starts when that is free", async () => {
+    const { clock, errors, first, run, start } = await startedAlone();
+    const starting = start(1, 1);
+    await clock.advance(10_000);
+    await run(first.close());
+    assertEquals(await run((await run(starting)).dispatch(1)), 8);
+    assertEquals(errors, ["Waiting up to 30 seconds for a predecessor to stop."]);
+  });
 
-    it(`reports that it waits for the ${resource}, and starts when that is free`, async () => {
-      const { clock, errors, first, run, start } = await startedAlone();
-      const starting = start(1, 1, more());
-      await clock.advance(10_000);
-      await run(first.close());
-      assertEquals(await run((await run(starting)).dispatch(1)), resource === "port" ? 1 : 8);
-      assertEquals(errors, ["Waiting up to 30 seconds for a predecessor to stop."]);
-    });
+  it("also waits for a port that is released after the directory", async () => {
+    const { clock, first, network, run, start } = await startedAlone();
+    const listen = () => network.transport("10.0.0.9:1");
+    const holder = await run(start(1, 1, { storage: memoryStorage(), transport: listen() }));
+    const starting = start(1, 1, { transport: listen() });
+    for (const store of [first, holder]) {
+      await clock.advance(5_000);
+      await run(store.close());
+    }
+    assertEquals(await run((await run(starting)).dispatch(1)), 8);
+  });
 
-    it(`gives up on the ${resource} after 30 seconds`, async () => {
-      const { clock, run, start } = await startedAlone();
-      const began = clock.now();
-      await run(assertRejects(() => start(1, 3, more()), StartFailure, "before a hot reload"));
-      assertLess(clock.now() - began, 31_000);
-    });
+  it("gives up after 30 seconds", async () => {
+    const { clock, run, start } = await startedAlone();
+    const began = clock.now();
+    await run(assertRejects(() => start(1, 3), StartFailure, "before a hot reload"));
+    assertLess(clock.now() - began, 31_000);
+  });
+});
+
+it("a member whose directory is free fails at once on a busy port", async () => {
+  const { clock, errors, run, start } = await startedAlone();
+  const began = clock.now();
+  for (const size of [1, 3]) {
+    await run(assertRejects(() => start(1, size, { storage: memoryStorage() }), StartFailure, "in use"));
   }
+  assertLess(clock.now() - began, 1_000);
+  assertEquals(errors, []);
 });
 
 it("a member refuses duplicate and padded TCP addresses", async () => {
