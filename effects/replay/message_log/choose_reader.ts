@@ -26,6 +26,10 @@ export function noMessagesError(file: string, unreadableLine = 0): BadInput {
 const NATIVE_MESSAGE =
   /^[\s[]*\{.{0,200}"type": ?"(?:RequestVote|Append|Heartbeat|InstallSnapshot|Campaign|Tick|Propose)/;
 
+/** A header and a message that are meant to be native, with any quotes, or pasted as a Markdown quote or list. */
+const LOOSE_HEADER = /^[\s[>*\d.)-]{0,20}\{\s?["'“]?nodes["'”]?\s?:/i;
+const LOOSE_MESSAGE = /\btype["'”]?\s?:\s?["'“]?(?:RequestVote|Append|Heartbeat|InstallSnapshot|Campaign|Tick|Propose)/;
+
 /**
  * The first message decides the format. A log that is meant to be native stays native even if it is invalid, because the
  * other readers would skip the lines that they do not know and report a clean run.
@@ -33,7 +37,7 @@ const NATIVE_MESSAGE =
 export function* chooseReader(file: string, names: NodeNames): Generator<Pass, LogReader | ForeignReader> {
   const [native, foreign] = [new LogReader(file), new ForeignReader()];
   let [isValidNative, looksNative, hasHeader, isNative, hasFinding] = [true, false, false, false, false];
-  let [number, unreadableLine, hasNodes] = [0, 0, false];
+  let [number, unreadableLine, hasNodes, hasLooseHeader] = [0, 0, false, false];
   yield {
     isStrict: false,
     take: (line) => {
@@ -52,6 +56,8 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
       // After a header, a line with the paper's fields is a typing error. Only protobuf messages cannot be one.
       const isProtobuf = foreign.messages > 0 && (foreign.format === "tinykv" || foreign.format === "etcd");
       isNative = hasHeader ? !isProtobuf : (hasNodes || isDamaged) && NATIVE_MESSAGE.test(line);
+      hasLooseHeader ||= LOOSE_HEADER.test(line);
+      isNative ||= hasLooseHeader && foreign.messages === 0 && LOOSE_MESSAGE.test(line);
       hasFinding ||= isTraceLine(line) || /^--- FAIL: |"Action":"fail"|^panic: /.test(line);
       return !hasHeader && !isNative && foreign.messages === 0 && !isTraceLine(line);
     },

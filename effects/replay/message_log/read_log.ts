@@ -288,7 +288,8 @@ function describeNative(
   events: readonly LogEvent[],
 ): Pick<ParsedLog, "native"> & Pick<LogReport, "notes"> {
   if (reader.lacksHeader) {
-    const note = 'The log has no header such as {"nodes":[1,2,3]}, so its nodes and their states are inferred.';
+    const note = 'The log has no header such as {"nodes":[1,2,3]}, so its nodes and their states are inferred. ' +
+      "Add one to see the reducer's replies to each line.";
     return { native: null, notes: [note] };
   }
   const types = new Set(events.map(({ happened }) => "message" in happened ? happened.message.type : null));

@@ -39,6 +39,37 @@ describe("a handwritten log", () => {
     assertEquals(right(checkLog(log)).violations, []);
   });
 
+  it("is refused at its first line if the header is not valid JSON or has no list of nodes", () => {
+    const ack = '{"type":"AppendResponse","from":2,"to":1,"term":1,"index":1}';
+    const log = [HEADER, campaign(1), vote(2, 1), ack].join("\n");
+    const mistyped = [
+      log.replaceAll('"', "'"),
+      log.replace(/"(\w+)":/g, "$1: "),
+      log.replace(/"(\w+)"/g, "“$1”"),
+      log.replaceAll(":", ":\u00a0"),
+      log.replace("[1,2,3]", "3"),
+      log.replace("nodes", "Nodes"),
+      log.replace(/^/gm, "> "),
+      log.replace(/^/gm, "1. "),
+    ];
+    for (const text of mistyped) {
+      const result = checkLog(text);
+      assertStringIncludes(E.isLeft(result) ? result.left.message : "accepted", "log:1: ", text);
+    }
+  });
+
+  it("is not assumed if another implementation starts its RPCs with the size of its cluster", () => {
+    const rpc = '{"type":"RequestVote","to":2,"term":1,"candidateId":1,"lastLogIndex":0,"lastLogTerm":0}';
+    assertEquals(right(checkLog(['{"nodes":3}', rpc])).format, "figure-2");
+  });
+
+  it("says that the reducer's replies need a header", () => {
+    assertStringIncludes(
+      right(checkLog([campaign(1), vote(2, 1)])).notes.join(),
+      "Add one to see the reducer's replies",
+    );
+  });
+
   it("may include the candidate's own vote", () => {
     const ack = '{"type":"AppendResponse","from":2,"to":1,"term":1,"index":1}';
     assertEquals(right(foldLog([HEADER, campaign(1), vote(1, 1), vote(2, 1), ack])).get(1)?.commit, 1);
