@@ -69,8 +69,11 @@ export function loggedTerms({ events }: CheckedGroup, range: TimeRange | null = 
       const term = "granted" in message && !isOpen ? asked || message.term : message.term;
       if (term > 0) noteMessage(factsOf(term), message, line, "message" in happened);
     } else if ("status" in happened) {
-      const { isStart, role, reason, term = nodeTerms.get(node) ?? 0 } = happened.status;
+      const { isStart, leader, role, reason, term = nodeTerms.get(node) ?? 0 } = happened.status;
       nodeTerms.set(node, term);
+      if (leader && happened.status.term !== undefined) {
+        noteLeader(factsOf(term), leader, line, `Node ${node} reports that node ${leader} is leader`);
+      }
       // A role without a term cannot be placed.
       if (happened.status.term === undefined && (role === "leader" || role === "candidate")) continue;
       if (role === "leader") noteLeader(factsOf(term), node, line);
@@ -89,9 +92,9 @@ function noteCampaign(facts: TermFacts, node: NodeId, line: number, details: str
   facts.note(`campaign ${node}`, line, `Node ${node} campaigns${details}`, 0);
 }
 
-function noteLeader(facts: TermFacts, node: NodeId, line: number): void {
+function noteLeader(facts: TermFacts, node: NodeId, line: number, text = `Node ${node} acts as leader`): void {
   facts.hasLeader = true;
-  facts.note(`leader ${node}`, line, `Node ${node} acts as leader`, 0);
+  facts.note(`leader ${node}`, line, text, 0);
 }
 
 function noteMessage(facts: TermFacts, message: PeerMessage, line: number, isDelivered: boolean): void {

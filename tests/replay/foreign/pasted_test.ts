@@ -1,7 +1,9 @@
 /** Logs as people paste them: cut short, coloured, with prefixes, and starting anywhere. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { explainLoggedTerms, loggedTerms } from "../../../effects/replay/explain/logged.ts";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { describeReport } from "../../../effects/replay/message_log/report.ts";
 import { right } from "../../either.ts";
 import { etcdElection, eventsIn, violationsIn } from "./samples.ts";
@@ -136,5 +138,26 @@ describe("the report on an excerpt", () => {
     const report = right(checkLog(["a1 became leader at term 2", "b2 became leader at term 2"]));
     assertMatch(report.notes.join(), /2 sets of nodes that no line connects/);
     assertEquals(describeReport(report).filter(({ text }) => text.startsWith("Rules skipped")).length, 1);
+  });
+});
+
+describe("an excerpt from the system log", () => {
+  it("is read without log levels if it names Consul as the program", () => {
+    const lines = [7, 8, 9].flatMap((term) => [
+      `May 2 10:00:0${term} a consul[41]: raft: Node at 10.0.0.1:8300 [Candidate] entering Candidate state in term ${term}`,
+      `May 2 10:00:0${term} a consul[41]: raft: Failed to make RequestVote RPC to 10.0.0.2:8300: i/o timeout`,
+    ]);
+    assertMatch(hintsIn(lines).join(), /^no-quorum: node 10.0.0.1:8300/);
+    assertEquals(checkLog(lines.map((line) => line.replace("consul", "other")))._tag, "Left");
+  });
+
+  it("is explained with the leader that a follower reports", async () => {
+    const lines = [
+      "a1 [logterm: 3, index: 9, vote: 0] cast MsgVote for b2 [logterm: 3, index: 9] at term 4",
+      "raft.node: a1 elected leader b2 at term 4",
+    ];
+    const [{ story }] = await replayLogs([{ name: "log", open: () => [lines] }]);
+    const sentences = explainLoggedTerms(story, loggedTerms(story.groups[0]), 1);
+    assertEquals(story.names.inText(sentences.at(-1)?.text ?? ""), "Node a1 reports that node b2 is leader (line 2).");
   });
 });

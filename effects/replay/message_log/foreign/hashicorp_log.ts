@@ -23,6 +23,8 @@ const MESSAGE = new RegExp(
   ].join("|"),
   "i",
 );
+/** Other programs also say "vote granted", but not after a log level in this form. Syslog has the program instead. */
+const LOGGER = /\[(?:TRACE|DEBUG|INFO|WARN|ERR(?:OR)?)\]|"@level"|\b(?:consul|nomad|vault)\[\d+\]: +[\w.]{0,40}raft: /;
 const SERVER =
   /\{(?:Voter|Nonvoter|Staging) (\S{1,255}) ([^\s}]{1,255})\}|ID"?:"?([^\s"]{1,255})"?[ ,]"?Address"?:"?([^\s"}]{1,255})/g;
 const PEER = /\b(?:peer|from|candidate)(?:"?[=:]"?| (?=[^=]{1,255}$))([^\s",]{1,255})| to ([^\s",]{1,255}): /;
@@ -67,8 +69,7 @@ export class HashicorpLogReader {
   /** Returns null for an unrelated line. */
   read(text: string): readonly Reading[] | null {
     const match = MESSAGE.exec(text);
-    // Other programs also say "vote granted" or "election won", but not after a log level in this form.
-    if (match?.groups === undefined || !/\[(?:TRACE|DEBUG|INFO|WARN|ERR(?:OR)?)\]|"@level"/.test(text)) return null;
+    if (match?.groups === undefined || !LOGGER.test(text)) return null;
     const { excluded, failed, granted, quorum, refusal, resumed, role, self, start, won } = match.groups;
     const source = this.#sourceOf(text, match.index);
     const rest = text.slice(match.index);
