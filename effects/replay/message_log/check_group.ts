@@ -46,6 +46,8 @@ export interface GroupOptions extends ReplayHooks {
   /** Why deliveries may be missing, if the format or the test already says so. */
   readonly gap: string | null;
   readonly exactTerms: boolean;
+  /** Whether the events are the RPCs of a Go test, as in a 6.5840 lab. */
+  readonly isLab?: boolean;
   /** The nodes whose messages a test may have made up. */
   readonly played: ReadonlySet<NodeId>;
   /** Null if the reducer can only illustrate the log. */
@@ -93,6 +95,10 @@ export function checkGroup(events: readonly LogEvent[], options: GroupOptions): 
 
 /** The rules that rely on a node to keep its state. */
 const DURABILITY_RULES: readonly SafetyRule[] = ["two-votes", "vote-for-stale-log", "acked-entry-lost"];
+
+/** The 6.5840 tester of 2025 reconnects killed instances, whose requests look like those of the restarted node. */
+const KILLED_INSTANCE =
+  "In a test with restarts, an instance that the test has killed may still send: check rf.killed() after each wait.";
 
 const MAX_DEVIATIONS_PER_KIND = 100;
 
@@ -336,7 +342,9 @@ class GroupCheck implements GroupResult {
     if (isRedundant || this.#reported.has(text) || violations.length >= MAX_VIOLATIONS) return;
     this.#reported.add(text);
     const reducer = this.#current === null ? null : this.#describeAlternative(this.#current);
-    violations.push(reducer === null ? violation : { ...violation, reducer });
+    const mayBeKilled = this.#options.isLab && ["two-votes", "acked-entry-lost"].includes(violation.rule);
+    const cause = mayBeKilled ? `${violation.cause} ${KILLED_INSTANCE}` : violation.cause;
+    violations.push({ ...violation, cause, ...reducer !== null && { reducer } });
   }
 
   #describeAlternative(logged: PeerMessage): string | null {

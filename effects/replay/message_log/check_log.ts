@@ -22,7 +22,7 @@ import {
   splitRows,
   splitRuns,
 } from "./groups.ts";
-import { type Hint, type LogEvent, type LogGroup, type NodeNames, peerMessageOf } from "./log_event.ts";
+import { type Hint, type LogEvent, type LogGroup, messageOf, type NodeNames, peerMessageOf } from "./log_event.ts";
 import { mergeConcatenated } from "./merge.ts";
 
 /** A file, or several merged ones, after parsing. */
@@ -94,6 +94,9 @@ const TELLING: readonly DeviationKind[] = [
 /** The test in `docs/guides/tinykv.md` that asserts nothing and leaves all checking to replay. */
 const PROBE = /^TestProbe\//;
 
+/** The names and titles of the 6.5840 tests in which a leader may send snapshots. */
+const SNAPSHOT_TEST = /snapshot|[23]D\b/i;
+
 /** A node that is being removed may ignore a few heartbeats. */
 const MIN_TIMER_DEVIATIONS = 50;
 
@@ -127,6 +130,11 @@ function checkSection(
 ): readonly CheckedGroup[] {
   const { format, names: { nameOf } } = log;
   const isUnit = log.hasTestOutput && isUnitTest(format, logged);
+  const isLab = FORMATS[format].hasWholeCalls === true && test !== null;
+  // A follower whose snapshot is not logged seems to acknowledge entries that it never received.
+  const lacksSnapshots = isLab && SNAPSHOT_TEST.test(test.name) &&
+    !log.events.some((event) => messageOf(event)?.type === "InstallSnapshot");
+  const gap = log.gap ?? (lacksSnapshots ? "the test takes snapshots, but no InstallSnapshot call is logged" : null);
   const check = (events: readonly LogEvent[]): readonly CheckedGroup[] => {
     const nodes = [...new Set(events.flatMap(nodesOf))].sort((a, b) => a - b);
     if (nodes.length === 0) return [];
@@ -139,7 +147,7 @@ function checkSection(
     const checked = isUnit && test?.outcome === "passed"
       ? events.filter(({ happened }) => !("violation" in happened))
       : events;
-    const result = checkGroup(checked, { ...log, ...hooks, played });
+    const result = checkGroup(checked, { ...log, ...hooks, gap, isLab, played });
     return [{ format, test, events, nodes, played, gap: result.gap, nameOf, isUnit, result }];
   };
   if (format === "raftfold") return check(logged);

@@ -11,9 +11,9 @@ const MAX_CHARS = 400;
 /** With fewer field names, a match of all but one is chance. */
 const MIN_NAMES = 4;
 
-/** What people and log collectors put in place of the lines that they leave out. */
+/** What people, grep and log collectors put in place of the lines that they leave out. */
 const OMISSION =
-  /^\W{0,9}(?:\.\.\.|…|snip)\W{0,9}$|\b\d+ (?:more )?(?:lines|messages) (?:omitted|truncated|suppressed)|Suppressed \d+ messages/i;
+  /^--$|^\W{0,9}(?:\.\.\.|…|snip)\W{0,9}$|\b\d+ (?:more )?(?:lines|messages) (?:omitted|truncated|suppressed)|Suppressed \d+ messages/i;
 
 interface Shape {
   /** The line with placeholders for its numbers and message types. */

@@ -51,6 +51,32 @@ describe("the output of a 6.5840 lab", () => {
     assertEquals(violationsIn(["=== RUN   TestPersist", ...START, ...other])[0], "5 two-votes");
   });
 
+  it("is partial in a test of snapshots, unless the InstallSnapshot handler logs too", () => {
+    const lines = [...START, append(0, 2, 1, [1, 1], "", 1)];
+    for (const title of ["=== RUN   TestSnapshotInstall2D", "Test (3D): crash and restart all servers ..."]) {
+      assertEquals(violationsIn([title, ...lines]), []);
+      assertMatch(textOf([title, ...lines]), /no InstallSnapshot call is logged/);
+    }
+    assertEquals(violationsIn(["=== RUN   TestRejoin2B", ...lines]), ["5 false-ack"]);
+    const snapshot = "S1 InstallSnapshot &{Term:1 LeaderId:0 LastIncludedIndex:1 LastIncludedTerm:1} &{Term:1}";
+    assertEquals(violationsIn(["=== RUN   TestSnapshotInstall2D", ...lines, snapshot]), ["5 false-ack"]);
+  });
+
+  it("names a killed instance as a cause if a node seems to forget its state", () => {
+    const lines = [...START, vote(1, 2, 2)];
+    assertMatch(
+      textOf(["=== RUN   TestPersist23C", ...lines]),
+      /acked-entry-lost[^]*instance that the test has killed/,
+    );
+    assertEquals(textOf(lines).includes("killed"), false);
+  });
+
+  it("is partial where grep marks the lines that it leaves out", () => {
+    const ack = append(0, 2, 1, [1, 1], "", 1);
+    assertEquals(violationsIn([...START, ack]), ["4 false-ack"]);
+    assertEquals(violationsIn([...START, "--", ack]), []);
+  });
+
   it("has its fatal error quoted, with the request before it", () => {
     const rejected = append(0, 2, 1, [1, 1], "", 1).replace("true", "false");
     const error = "2026/01/01 10:00:00 apply error: commit index=1 server=2 8 != server=1 7";
