@@ -24,6 +24,7 @@ const REPLAY_LAYERS = [
   "explain/",
   "viewer/",
   "mod.ts",
+  "viewer/page/", // is not published, so nothing else may import it
 ];
 
 /** Describes each import from a layer into a later one. */

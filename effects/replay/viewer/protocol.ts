@@ -5,7 +5,7 @@ import type { FoundRecording } from "../open/read_recordings.ts";
 import type { TimelineEvent } from "./events.ts";
 import type { StepDetails } from "./step_details.ts";
 import type { Diagnosis, LinkedSafetyReport } from "./diagnosis.ts";
-import type { RoleSpans } from "./page/role_spans.ts";
+import type { RoleSpans } from "./role_spans.ts";
 
 /** A recording that the server provides. */
 export interface SourceInfo extends Omit<FoundRecording, "files"> {

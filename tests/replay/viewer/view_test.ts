@@ -5,7 +5,7 @@ import type { TimelineRun } from "../../../effects/replay/timeline/timeline.ts";
 import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
 import { right } from "../../either.ts";
 import { type Axis, type AxisUnit, buildAxis, stepAt, stepPosition } from "../../../effects/replay/viewer/page/axis.ts";
-import { ABSENT, buildRoleSpans, roleAt } from "../../../effects/replay/viewer/page/role_spans.ts";
+import { ABSENT, buildRoleSpans, roleAt } from "../../../effects/replay/viewer/role_spans.ts";
 import {
   centredView,
   fullView,

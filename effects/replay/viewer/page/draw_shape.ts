@@ -1,5 +1,5 @@
 // Draws role and marker shapes on a canvas.
-import { ABSENT } from "./role_spans.ts";
+import { ABSENT } from "../role_spans.ts";
 import type { LaneCanvas } from "./lane_canvas.ts";
 
 /**

@@ -2,7 +2,7 @@
 import { MARKS, type TimelineColumns } from "../../timeline/timeline.ts";
 import { type Axis, stepAt, stepPosition } from "./axis.ts";
 import type { Palette } from "./palette.ts";
-import { roleAt, type RoleSpans } from "./role_spans.ts";
+import { roleAt, type RoleSpans } from "../role_spans.ts";
 import type { View } from "./view.ts";
 
 /** The data needed to draw the lanes. */

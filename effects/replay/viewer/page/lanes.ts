@@ -8,7 +8,7 @@ import { formatTime } from "./format_time.ts";
 import { isLate, LaneCanvas, type Lanes, MARGIN_BOTTOM, MARGIN_LEFT, MARGIN_TOP, type Size } from "./lane_canvas.ts";
 import { drawSpans, type Span } from "./lane_spans.ts";
 import type { Palette } from "./palette.ts";
-import { ABSENT, spanIndexAt } from "./role_spans.ts";
+import { ABSENT, spanIndexAt } from "../role_spans.ts";
 import { nodeName, shortName } from "./store.ts";
 
 const FONT = "12px system-ui, sans-serif";

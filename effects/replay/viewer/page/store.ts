@@ -5,7 +5,7 @@ import type { StepDetails } from "../step_details.ts";
 import type { Branch } from "../protocol.ts";
 import { type Axis, type AxisUnit, buildAxis } from "./axis.ts";
 import { currentPalette, type Palette } from "./palette.ts";
-import type { RoleSpans } from "./role_spans.ts";
+import type { RoleSpans } from "../role_spans.ts";
 import type { View } from "./view.ts";
 
 export const tab: Signal<"playground" | "replay"> = signal("replay");

@@ -22,7 +22,7 @@ import { type StepDetails, stepDetails } from "../step_details.ts";
 import type { Branch, FromWorker, Request, RequestEnvelope, ServedSources, WorkerResponse } from "../protocol.ts";
 import { find } from "../search.ts";
 import { diagnoseTimeline, linkSafetyReport, NO_DIAGNOSIS } from "../diagnosis.ts";
-import { buildRoleSpans } from "./role_spans.ts";
+import { buildRoleSpans } from "../role_spans.ts";
 import { describeFiles, sourcesOf } from "./sources.ts";
 
 /** The recorded timeline, and its forks. */
