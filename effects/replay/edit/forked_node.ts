@@ -35,7 +35,6 @@ export interface TakenStep {
   readonly before: Node;
   readonly after: Node;
   readonly outbox: Outbox;
-  /** The messages in the outbox. */
   readonly sent: readonly SentMessage[];
 }
 
@@ -66,7 +65,6 @@ export class ForkedNode {
     return "entry" in last ? last.entry.index : last.snapshot.index;
   }
 
-  /** Steps the node with `message`. */
   take(message: Message): TakenStep {
     if (message.type === "Persisted") this.#finishUpTo(message);
     const before = this.node;

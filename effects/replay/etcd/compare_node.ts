@@ -42,7 +42,6 @@ export interface ComparedStep {
   /** The node before the step, which matches the previous recorded state. Absent if there was no step. */
   readonly before?: Node;
   readonly after: Node;
-  /** The recorded delta. */
   readonly set: RecordedDelta;
   /** The recorded state after the step. */
   readonly expected: ExpectedState;

@@ -20,7 +20,6 @@ import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
 import type { RecordedHardState } from "./recorded.ts";
 import type { RecordedConfChange, RecordedConfig, RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";
 
-/** Converts a recorded entry. */
 export function toEntry(recorded: RecordedEntry, cache: RunCache): Entry {
   const data = cache.bytes(recorded.data);
   const { index = 0, term = 0 } = recorded;
@@ -58,7 +57,6 @@ export function describeEntry(entry: Entry | Proposal): unknown {
   return { term, index, type, data: toBase64(data), size };
 }
 
-/** Converts a recorded snapshot. */
 export function toSnapshot(recorded: RecordedSnapshot, cache: RunCache): Snapshot {
   const { index, term, confState, data } = recorded;
   return { index, term, configuration: confState, data: cache.bytes(data) };

@@ -32,7 +32,6 @@ const VALID_FIELDS: { readonly [T in RecordedMessageType]: readonly Field[] } = 
   MsgReadIndexResp: ["from", "to", "term", "index", "entries"],
 };
 
-/** A copy of `message` without foreign fields. */
 export function withoutForeignFields(message: RecordedMessage): RecordedMessage {
   let own: readonly Field[] = VALID_FIELDS[message.type];
   if (message.type === "MsgReadIndex" && message.from === undefined) own = ["entries"]; // a local request
@@ -48,7 +47,6 @@ export function withoutForeignFields(message: RecordedMessage): RecordedMessage 
   return { ...kept, type: message.type };
 }
 
-/** Whether `message` has a foreign field. */
 export function hasForeignField(message: RecordedMessage): boolean {
   return JSON.stringify(withoutForeignFields(message)) !== JSON.stringify(message);
 }

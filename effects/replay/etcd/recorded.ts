@@ -80,7 +80,6 @@ export interface StepLine extends RecordedOutcome {
   readonly step: RecordedMessage;
 }
 
-/** A call of `Tick`. */
 export interface TickLine extends RecordedOutcome {
   readonly tick: true;
 }
@@ -132,7 +131,6 @@ export interface ReadyLine {
   readonly book: RecordedBookkeeping;
 }
 
-/** One line of a recording. */
 export type Line = HeaderLine | LoadLine | PokeLine | TransitionLine | ReadyLine;
 
 const HardState: t.Type<RecordedHardState> = exactly("RecordedHardState", { term: Count, vote: Count, commit: Count });

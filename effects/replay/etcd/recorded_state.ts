@@ -5,7 +5,6 @@ import { RecordedConfig, RecordedEntry, RecordedMessage, RecordedSnapshot } from
 
 export type RecordedRole = "follower" | "preCandidate" | "candidate" | "leader";
 
-/** A position in the log. */
 export interface RecordedPosition {
   readonly index: number;
   readonly term: number;
@@ -95,7 +94,6 @@ export interface RecordedFields {
   readonly options: RecordedOptions;
 }
 
-/** The state of a node. */
 export interface RecordedState extends RecordedFields {
   readonly log: RecordedLog;
   readonly progress: { readonly [id: string]: RecordedProgress };

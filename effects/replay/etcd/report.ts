@@ -119,7 +119,6 @@ export function emptyTally(): Tally {
   return { total: 0, agree: 0, excluded: 0, disagree: 0 };
 }
 
-/** Adds `part` to `whole`. */
 export function addReport(whole: Report, part: Report): void {
   addTally(whole.transitions, part.transitions);
   addTally(whole.ready, part.ready);
@@ -146,7 +145,6 @@ export function tallyOf({ byKind }: Report, kind: RunKind): Tally {
   return tally;
 }
 
-/** Adds to one of the counts in `counts`. */
 export function incrementCount<K>(counts: Map<K, number>, key: K, count = 1): void {
   counts.set(key, (counts.get(key) ?? 0) + count);
 }

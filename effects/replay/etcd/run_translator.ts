@@ -14,7 +14,6 @@ import type { HeaderLine, Line, LoadLine, PokeLine, TransitionLine } from "./rec
 import type { RecordedDelta } from "./recorded_state.ts";
 import { type LineResult, TrackedNode } from "./tracked_node.ts";
 
-/** The recording of one node in a run. */
 export interface TranslatedRecording {
   /** The file name followed by the node. */
   readonly name: string;
@@ -111,7 +110,6 @@ export class RunTranslator {
   }
 }
 
-/** Builds a node's recording from its incarnations. */
 function buildRecording(cluster: string, lives: readonly Incarnation[]): TranslatedRecording {
   const [{ id, parts: [{ place }] }] = lives;
   const parts = lives.flatMap(({ parts }, life) => parts.map((part) => ({ ...part, run: life + 1 })));

@@ -80,7 +80,6 @@ export class TrackedNode {
     this.#pendingReady?.poked(before.right, after.right, poke.log);
   }
 
-  /** Checks one transition. */
   transition(line: TransitionLine): LineResult {
     this.outbox = NO_EFFECTS;
     this.input = [];
@@ -95,7 +94,6 @@ export class TrackedNode {
     return verdict;
   }
 
-  /** Checks one `Ready`. */
   ready(line: ReadyLine): LineResult {
     const node = this.node;
     if (E.isLeft(node)) return this.#excluded(`state: ${node.left}`, O.some(RULES.StateSetByHand));

@@ -22,7 +22,6 @@ const CLOCK_SKEW_MS = 2_000;
 const MAX_REQUEST_MS = 30_000;
 const HOUR_MS = 3_600_000;
 
-/** The explanation of a client error. */
 export interface ClientErrorExplanation {
   /** One sentence on whether the request was executed according to the error; empty if the error does not say. */
   readonly meaning: string;

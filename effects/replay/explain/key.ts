@@ -55,7 +55,6 @@ export function explainKey(
   return narrator.sentences;
 }
 
-/** The outcome of a write. */
 export interface WriteOutcome {
   /** The outcome as a sentence. */
   readonly text: string;

@@ -19,7 +19,6 @@ const LATIN_1 = new TextDecoder("latin1");
 /** Our output truncates long keys with an ellipsis, and users paste them back. */
 const ELLIPSIS = keyText(UTF_8.encode("…"));
 
-/** A proposal that writes a key. */
 export interface KeyWrite {
   /** A short description of the command. */
   readonly what: string;
@@ -33,7 +32,6 @@ export interface KeyWrite {
   readonly failure: string | null;
 }
 
-/** The writes to a key. */
 export interface KeyWrites {
   /** The quoted key as stored in the log, or as typed if nothing writes it. */
   readonly key: string;
@@ -54,7 +52,6 @@ interface KeyMatch {
   readonly what: string;
 }
 
-/** Options for finding the writes to a key. */
 export interface KeyOptions extends DescribeOptions {
   /** Match only keys of RaftKV commands, not words in other payloads. */
   readonly onlyKeys?: boolean;

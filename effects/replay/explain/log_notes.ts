@@ -30,7 +30,6 @@ const MAX_SHOWN_CHARS = 500;
 /** An incident: its time range and the affected nodes. */
 export interface LogIncident extends TimeRange {
   readonly nodes: readonly NodeId[];
-  /** The type of the finding. */
   readonly finding: string;
 }
 
@@ -194,7 +193,6 @@ function legacyDiskFields(message: string): LogEvent["fields"] {
   return message.startsWith("No disk blocks writes") ? { code: "DiskFreed" } : {};
 }
 
-/** An event in the log of a node. */
 export interface LogEvent {
   /** Unix time in milliseconds. */
   readonly at: number;

@@ -129,7 +129,6 @@ function note(node: NodeId, what: string): string {
   return `Note over n${node}: ${escapeMermaid(what)}`;
 }
 
-/** Escapes Mermaid syntax. */
 function escapeMermaid(what: string): string {
   return what.replace(/[#;<>{}%]/g, (sign) => `#${sign.charCodeAt(0)};`).replace(/\s+/g, " ");
 }

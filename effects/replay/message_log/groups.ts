@@ -135,7 +135,6 @@ function isFreshStart(event: LogEvent): boolean {
     ("status" in happened ? (happened.status.term ?? 0) <= 1 : "marker" in happened && happened.marker === "start");
 }
 
-/** The nodes that an event names. */
 export function nodesOf(event: LogEvent): readonly NodeId[] {
   const { happened, node } = event;
   const message = messageOf(event);

@@ -21,7 +21,6 @@ import type { LogStep } from "./log_fold.ts";
 import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./native/message.ts";
 
-/** A notable event and its line. */
 export interface NotableEvent {
   readonly line: number;
   readonly node: NodeId;

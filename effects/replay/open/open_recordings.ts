@@ -18,7 +18,6 @@ import {
 } from "./read_recordings.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
 
-/** The recording of one node, and its files. */
 export interface OpenRecording extends NodeRecording {
   /** The file paths, in order. */
   readonly files: readonly string[];
@@ -58,7 +57,6 @@ export function openFound(
   );
 }
 
-/** The recordings of one cluster. */
 export interface OpenCluster {
   /** The run's name in an etcd conformance recording, where each run is a separate cluster. */
   readonly run: string | null;

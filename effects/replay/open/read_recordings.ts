@@ -12,7 +12,6 @@ import { readRecording, type RecordingFile } from "../recording/reader.ts";
 import type { Records } from "../recording/record.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
 
-/** The files of one recording. */
 export interface FoundRecording {
   /** The directory or file name. */
   readonly name: string;

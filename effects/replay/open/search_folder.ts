@@ -93,7 +93,6 @@ function clustersOf(folder: string, recordings: readonly FoundRecording[]): read
   return together.map(([folder, recordings]) => ({ folder, recordings }));
 }
 
-/** The parent directory. */
 export function parentDirectory(path: string): string {
   const cut = Math.max(path.lastIndexOf("/"), path.lastIndexOf("\\"));
   return cut < 0 ? "." : path.slice(0, cut) || "/";

@@ -383,7 +383,6 @@ class StepsWriter {
     return this.#frame !== NO_FRAME;
   }
 
-  /** The number of steps in the frame. */
   get count(): number {
     return this.#waits.length;
   }

@@ -185,7 +185,6 @@ export function hashHeader(hasher: Hasher, kind: number, { from, to, term }: Pee
   hasher.number(term);
 }
 
-/** Feeds a position to `hasher`. */
 export function hashPosition(hasher: Hasher, { index, term }: EntryId): void {
   hasher.number(index);
   hasher.number(term);

@@ -138,7 +138,6 @@ export const LINE_CODECS: {
   complete: t.type({ complete: t.literal(true), skippable: t.literal(true) }),
 };
 
-/** The initial checksum. */
 export const INITIAL_CHECKSUM: number = HIGH_SEED;
 
 const ENCODER = new TextEncoder();
@@ -156,7 +155,6 @@ export function addToChecksum(sum: number, text: string): number {
   return mixWord(lane, rest);
 }
 
-/** Finalizes a running checksum. */
 export function finalizeChecksum(sum: number): number {
   return avalanche(sum) >>> 0;
 }

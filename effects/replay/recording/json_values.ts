@@ -30,7 +30,6 @@ export function mapCodec<R, A>(
   return raw.pipe(codec, name);
 }
 
-/** A non-negative safe integer. */
 export const nonNegativeInteger: JsonCodec<number> = mapCodec(
   "non-negative integer",
   t.number,

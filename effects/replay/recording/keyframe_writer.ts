@@ -18,7 +18,6 @@ export class KeyframeWriter {
   readonly #notes: PayloadStripper;
   readonly #every: number;
   #slices: LogSlices | null = null;
-  /** The number of steps before the keyframe. */
   #before = 0;
   #bytes = 0;
   #bytesSince = 0;
@@ -35,7 +34,6 @@ export class KeyframeWriter {
     return this.#slices !== null;
   }
 
-  /** The size of the keyframe in bytes. */
   get bytes(): number {
     return this.#bytes;
   }

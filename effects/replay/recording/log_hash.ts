@@ -10,7 +10,6 @@ import type { Payloads } from "./payload.ts";
 
 const INITIAL_CAPACITY = 1024;
 
-/** The hashes of the entries of one log. */
 export class LogHash {
   #log: Log = Log.after();
   readonly #hasher: EntryHasher;
@@ -31,7 +30,6 @@ export class LogHash {
     this.#hasher = new EntryHasher(payloads);
   }
 
-  /** Whether all entries are hashed. */
   get complete(): boolean {
     return this.#from === this.#log.first && this.#to === this.#log.last.index;
   }

@@ -55,7 +55,6 @@ export function hasPayload({ type, data }: Proposal): boolean {
   return type === "normal" && data.length > 0;
 }
 
-/** The hash of a payload. */
 export function payloadHash(data: Bytes, hasher: Hasher = new Hasher()): Hash {
   if (data instanceof LeftOut && O.isSome(data.of)) return data.of.value;
   hasher.reset();

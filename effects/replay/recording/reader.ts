@@ -19,7 +19,6 @@ export interface RecordingFile {
   chunks(): AsyncIterable<Bytes> | Iterable<Bytes>;
 }
 
-/** How a file ends. */
 interface FileEnd {
   /** The position after the last complete record. */
   readonly place: Place;

@@ -14,7 +14,6 @@ import { Writer } from "../../runtime/wire/writer.ts";
 export interface Block {
   /** The zero-based position of the first step in the node's track. */
   readonly first: number;
-  /** The number of steps. */
   readonly length: number;
   /** The state before the first step. */
   readonly node: Node;
@@ -89,7 +88,6 @@ export class BlockReplayer {
     this.#reader = new Reader(block.bytes);
   }
 
-  /** The message at position `at` of the block. */
   message(at: number): Message {
     const { block } = this;
     for (let next = this.#messages.length; next <= at; next++) {

@@ -120,7 +120,6 @@ export class Track {
     this.#keepEvery = keepEvery;
   }
 
-  /** The number of steps. */
   get length(): number {
     return this.tags.length;
   }

@@ -5,7 +5,6 @@ import { findingsOf } from "../findings/findings_of.ts";
 import type { LogReport } from "../message_log/report.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
-/** The diagnosis of a timeline. */
 export interface Diagnosis {
   /** The findings, most significant first. */
   readonly findings: readonly Finding[];
@@ -16,7 +15,6 @@ export interface Diagnosis {
 /** Used for previews and forks, which are not diagnosed. */
 export const NO_DIAGNOSIS: Diagnosis = { findings: [], allClear: "" };
 
-/** Diagnoses a complete timeline. */
 export function diagnoseTimeline(timeline: Timeline): Diagnosis {
   const findings = findingsOf(timeline);
   const [first] = explainFindings(timeline, findings);

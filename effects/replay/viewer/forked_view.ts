@@ -22,7 +22,6 @@ import { findStep } from "../timeline/index/steps.ts";
 /** A forked step that has a message. A restart is merged into the node's next step. */
 type AddedStep = ForkedStep & { readonly message: Message };
 
-/** The timeline of a fork. */
 export class ForkedView implements Timeline {
   readonly nodes: readonly NodeId[];
   readonly length: number;
@@ -244,7 +243,6 @@ interface OpenRun {
   steps: number;
 }
 
-/** The runs of a fork of `base`. */
 function forkedRuns(base: Timeline, { at, steps }: ForkedTimeline): ForkedRuns {
   const all: OpenRun[] = [];
   const newest = new Map<NodeId, OpenRun>();

@@ -61,7 +61,6 @@ export interface Branch extends Diagnosis {
   readonly branch: number;
   readonly name: string;
   readonly nodes: readonly NodeId[];
-  /** The number of steps. */
   readonly length: number;
   /** The per-step data for drawing. */
   readonly columns: TimelineColumns;
@@ -80,7 +79,6 @@ export interface Branch extends Diagnosis {
   readonly source: "reducer" | "log" | "illustration";
 }
 
-/** The worker's response to a request. */
 export type WorkerResponse =
   /** The page is hosted as static files, so there are no recordings. */
   | { readonly type: "static" }

@@ -172,7 +172,6 @@ interface Query {
   readonly index: number | null;
   /** The ticket of a request that the step receives or rejects. */
   readonly ticket: number | null;
-  /** The tag of the message. */
   readonly message: number | null;
   /** A bit mask of `MARKS`, at least one of which must be set. */
   readonly marks: number;

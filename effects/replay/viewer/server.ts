@@ -12,9 +12,7 @@ export interface ViewerOptions {
   readonly port: number;
 }
 
-/** A running viewer server. */
 export interface ViewerServer {
-  /** The page's URL. */
   readonly url: string;
   close(): Promise<void>;
 }
@@ -41,7 +39,6 @@ const SECURITY_HEADERS: Readonly<Record<string, string>> = {
   "x-content-type-options": "nosniff",
 };
 
-/** Starts the server. */
 export function serveViewer({ live, port, sources }: ViewerOptions): ViewerServer {
   const server = Deno.serve({ hostname: "127.0.0.1", port, onListen: () => {} }, (request) => {
     return handleRequest(request, sources, live).catch(() =>

@@ -25,11 +25,8 @@ import { isPromised } from "../../../core/lease.ts";
 
 /** A described step and the cluster after it. It is plain data, so that the worker can post it to the page. */
 export interface StepDetails {
-  /** The number of the step. */
   readonly number: number;
-  /** The node that took the step. */
   readonly node: NodeId;
-  /** The number of the run. */
   readonly run: number;
   /** The step's number within its run. */
   readonly step: number;

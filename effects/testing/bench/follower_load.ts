@@ -10,7 +10,6 @@ import { RespClient } from "../processes/resp_client.ts";
 export interface Backlog {
   /** The number of writes, one log entry each. */
   readonly writes: number;
-  /** The length of each value in bytes. */
   readonly valueBytes: number;
 }
 

@@ -40,7 +40,6 @@ interface Workload {
   run(cluster: BenchCluster, from: number, to: number): void;
 }
 
-/** The workloads by name. */
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   W1: { voters: 3, run: replicate },
   W2: { voters: 5, run: replicate },

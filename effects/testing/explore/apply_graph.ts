@@ -93,7 +93,6 @@ export class ApplyGraph {
   }
 }
 
-/** A reply to a command. */
 interface ObservedReply {
   /** The index and the term of the command. */
   readonly place: string;

@@ -4,13 +4,11 @@ import { type Budget, BUDGETS, type Limits, UNLIMITED } from "./bounds.ts";
 import type { Input } from "./input.ts";
 import { Interner } from "./tables.ts";
 
-/** An enabled input. */
 export interface EnabledInput {
   /** The interned input. */
   readonly input: number;
   /** The interned budgets that remain after the input. */
   readonly left: number;
-  /** Whether the input applies only to leaders. */
   readonly leadersOnly: boolean;
   /** The sequence number of the read that this input starts, or 0 if it starts none. */
   readonly read: number;
@@ -36,7 +34,6 @@ export class Budgets {
     this.#numberOf = numberOf;
   }
 
-  /** The initial budgets. */
   first(): number {
     return this.#left.intern(BUDGETS.map((name) => this.#limits[name]));
   }

@@ -31,7 +31,6 @@ export interface Ghost {
   readonly reads: readonly number[];
 }
 
-/** The empty history. */
 export const EMPTY_HISTORY: Ghost = { elected: [], committed: [], reads: [] };
 
 /** The key under which a history is interned. */

@@ -18,14 +18,12 @@ export interface Reducer {
   readonly start: typeof startNode;
 }
 
-/** The production reducer. */
 export const PRODUCTION_REDUCER: Reducer = { step: production, start: startNode };
 
 /** The reducer, settings and I/O behavior of the explored hosts. */
 export interface HostRules extends Reducer {
   /** The number of initial voters, with IDs 1 to `nodes`. */
   readonly nodes: number;
-  /** The settings of each node. */
   readonly settings: readonly Options[];
   /** Whether writes become durable only on a `flush` input. */
   readonly delayedWrites: boolean;
@@ -37,9 +35,7 @@ export interface HostRules extends Reducer {
 
 /** A read that was answered. */
 export interface ReadAnswer {
-  /** The read's sequence number. */
   readonly number: number;
-  /** The read index. */
   readonly index: number;
 }
 

@@ -294,7 +294,6 @@ class InputRun {
 // ---- Starting ----
 // Starts hosts for the model checker.
 
-/** The initial state of host `id`. */
 export function initialHost(id: NodeId, rules: HostRules): Host {
   const machine: Machine = { index: 0, term: 0, configuration: initialConfiguration(rules.nodes) };
   return startFromDisk(id, EMPTY_DISK, machine, rules)[0];

@@ -24,7 +24,6 @@ export type SuccessorVisitor = (action: number) => void;
 
 /** Generates the successors of encoded states. */
 export class StateSpace {
-  /** The number of hosts. */
   readonly nodes: number;
   readonly ghosts = new Interner<Ghost>(ghostKey);
   readonly offers: Budgets;

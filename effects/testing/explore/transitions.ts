@@ -60,7 +60,6 @@ export class Transitions {
     this.sentFrom.push(0);
   }
 
-  /** The number of transitions. */
   get size(): number {
     return this.next.length;
   }

@@ -144,7 +144,6 @@ export interface Conflict {
   readonly others: number;
 }
 
-/** The maximum number of values listed. */
 const MAX_LISTED_VALUES = 6;
 /** Values are truncated to this many characters. */
 const MAX_VALUE_CHARS = 120;

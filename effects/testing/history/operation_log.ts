@@ -91,7 +91,6 @@ export class OperationLog<Command, Reply, Query, Answer> {
   }
 }
 
-/** The time of `clock` in nanoseconds. */
 export function nanoseconds(clock: Clock): number {
   return Math.round(clock.now() * 1e6);
 }

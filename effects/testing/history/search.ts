@@ -16,7 +16,6 @@ import {
 } from "./model.ts";
 import { isDone, isOpen, type Operation } from "./operation.ts";
 
-/** The result of a search. */
 export type SearchResult =
   | { readonly type: "Ordered"; readonly steps: number }
   | { readonly type: "GaveUp"; readonly steps: number }

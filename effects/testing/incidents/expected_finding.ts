@@ -2,7 +2,6 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
 
-/** One expected finding. */
 export interface ExpectedFinding {
   readonly cause: Cause["type"];
   /** The affected nodes. */

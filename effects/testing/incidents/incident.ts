@@ -54,7 +54,6 @@ export class IncidentContext {
     return leader.value;
   }
 
-  /** A random follower. */
   async follower(): Promise<NodeId> {
     const leader = await this.leader();
     return this.any(this.cluster.ids.filter((id) => id !== leader));

@@ -40,14 +40,12 @@ export interface NodeLocation {
   readonly peer: Address;
   /** The address for Redis clients. */
   readonly resp: Address;
-  /** The address for HTTP clients. */
   readonly http: Address;
   readonly data: string;
   /** The file that receives stdout and stderr. */
   readonly log: string;
 }
 
-/** A cluster of node processes. */
 export class ProcessCluster implements TrialCluster {
   readonly ids: readonly NodeId[];
   readonly clock: Clock;

@@ -6,7 +6,6 @@ import { TextLineStream } from "./lines.ts";
 /** The JSON line that a node prints when it is ready for clients. */
 export interface ReadyLine {
   readonly id: number;
-  /** The address for peers. */
   readonly peer: string;
   /** The address for Redis clients. */
   readonly resp: string;
@@ -30,7 +29,6 @@ export interface ExitStatus {
   readonly signal: string | null;
 }
 
-/** The startup timeout. */
 const STARTUP_TIMEOUT_MS = 120_000;
 
 /** A child process that is killed when the parent exits, even if the parent is killed. */

@@ -154,7 +154,6 @@ async function localValues(
   return values.length === keys.length ? O.some(values) : O.none;
 }
 
-/** Converts a request to a Redis command. */
 export function toRedisCommand({ op, key, value, expect }: OperationRequest): readonly string[] {
   const text = value ?? "";
   switch (op) {
@@ -200,7 +199,6 @@ function isValue(reply: Reply): reply is string | null {
 
 export type Reply = string | number | null | ReplyError | readonly Reply[];
 
-/** An error reply. */
 export class ReplyError {
   /** The error text, which starts with the error code. */
   readonly message: string;

@@ -34,7 +34,6 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   readonly trace: Trace;
   readonly hosts: AppHost<Command, Reply, Query, Answer>[] = [];
   workload: Workload<Command, Reply, Query, Answer> | null = null;
-  /** The first failure. */
   failure: Failure | null = null;
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
 

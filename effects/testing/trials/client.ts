@@ -25,7 +25,6 @@ export interface ClientOptions<Command, Query> {
   readonly anyNode: () => Option<Endpoint<Command, Query>> | Promise<Option<Endpoint<Command, Query>>>;
 }
 
-/** The fraction of requests that are reads. */
 const READ_FRACTION = 0.4;
 
 export class Client<Command, Query> {

@@ -104,7 +104,6 @@ function describePartition(mask: number, nodes: number): string {
   return `{${ones}} and {${others}}`;
 }
 
-/** Describes an event as a full sentence. */
 export function describeEventAsSentence(event: PlannedEvent, nodes: number): string {
   const text = describeEvent(event, nodes);
   return `${text[0].toUpperCase()}${text.slice(1)}.`;

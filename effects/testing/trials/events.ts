@@ -52,7 +52,6 @@ export type EventOf<Name extends EventName> = Extract<PlannedEvent, { readonly t
 /** The name of a scheduled fault, as opposed to a continuous one such as message loss. */
 export type EventName = PlannedEvent["type"];
 
-/** The parameters of a schedule. */
 export interface ScheduleOptions {
   /** The length of the schedule in milliseconds. */
   readonly ms: number;
@@ -79,7 +78,6 @@ const UNSCHEDULED_FAULTS: ReadonlySet<FaultName> = new Set<Exclude<FaultName, Ev
   "lostWrites",
 ]);
 
-/** The names of all scheduled faults. */
 export const EVENTS: readonly EventName[] = FAULT_NAMES.filter(isEvent);
 
 /** Generates the events for `seed`, in time order. */

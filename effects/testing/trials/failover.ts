@@ -9,7 +9,6 @@ import type { TrialCluster } from "./cluster.ts";
 import { KvClient } from "./kv_client.ts";
 
 export interface FailoverOptions {
-  /** A running cluster. */
   readonly cluster: TrialCluster;
   readonly electionMs: number;
   /** The number of times to kill the leader. */

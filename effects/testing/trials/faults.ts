@@ -149,7 +149,6 @@ export function emptyFaultCounts(): Record<FaultName, number> {
   return { ...NONE, lostWrites: 0 };
 }
 
-/** The names of all fault counters. */
 export const FAULT_NAMES: readonly FaultName[] = Object.keys(emptyFaultCounts()).filter(isFault);
 
 function isFault(name: string): name is FaultName {

@@ -44,7 +44,6 @@ export function emptyOutcomeCounts(): Record<OperationName, OutcomeCounts> {
   return { get: none(), put: none(), append: none(), cas: none(), delete: none(), incr: none() };
 }
 
-/** Adds `operations` to `counts`. */
 export function countOperations(counts: Record<OperationName, OutcomeCounts>, operations: readonly Operation[]): void {
   for (const { op, ok } of operations) counts[op][ok === null ? "unknown" : ok ? "ok" : "failed"]++;
 }

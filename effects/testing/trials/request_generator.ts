@@ -35,7 +35,6 @@ export class RequestGenerator {
     this.#prefix = prefix;
   }
 
-  /** The next request of `client`. */
   next(client: number, random: Random): OperationRequest {
     const kind = random.next();
     if (kind < 0.1) return this.#request("append", `own-${client}`, client);

@@ -291,7 +291,6 @@ export interface RecoveryOptions {
   readonly boundMs: number;
   /** The client that reads the keys and records its reads in the history. */
   readonly reader: KvClient;
-  /** The keys to read. */
   readonly keys: readonly string[];
 }
 

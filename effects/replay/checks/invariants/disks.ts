@@ -21,11 +21,9 @@ export const DISK_INVARIANTS = {
   promises: "Promises are durable before they are made",
   /** The log up to `stable` is on disk. */
   stable: "What a node takes to be durable is durable",
-  /** An election has a majority of durable votes. */
   elections: "An election has a majority of durable votes",
   /** A write leaves no gap in the log of the disk. */
   writes: "The writes add up to the node",
-  /** A commit has a majority of durable logs. */
   commits: "A commit has a majority of durable logs",
 } as const;
 

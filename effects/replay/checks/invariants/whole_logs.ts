@@ -9,7 +9,6 @@ import { COMMITTED_STAYS } from "./monotonic.ts";
 /** The name of the invariant that {@linkcode assertLogsMatch} checks. */
 export const WHOLE_LOGS_MATCH = "Whole logs match";
 
-/** Asserts Log Matching for two nodes. */
 export function assertLogsMatch(id: NodeId, log: Log, otherId: NodeId, other: Log): void {
   const index = firstMismatch(log, other);
   if (index === 0) return;

@@ -74,7 +74,6 @@ export interface EntryFacts {
  * @ignore
  */
 export interface NodeFacts {
-  /** The candidates that the node voted for. */
   readonly votedFor: readonly Observed<{ readonly node: NodeId }>[];
   /** The voters whose vote may have reached the node. */
   readonly votesFrom: readonly Observed<{ readonly node: NodeId }>[];

@@ -66,7 +66,6 @@ export interface Deviation {
   /** The line of the wrong message or state. */
   readonly line: number;
   readonly message: string;
-  /** The line of the input. */
   readonly input: ProofLine;
   readonly cause: string;
   /** What the reducer replies from the same state. */
@@ -146,9 +145,7 @@ export function requestOfOldTerm(request: Append | RequestVote, term: number, li
 /** Checks the steps of one group in order. */
 export class StepChecker {
   readonly #votes = new Map<NodeId, { readonly term: number; readonly from: Set<NodeId> }>();
-  /** Each node's latest vote. */
   readonly #cast = new Map<NodeId, Pick<TracedState, "term" | "vote">>();
-  /** Each node's latest state. */
   readonly #states = new Map<NodeId, TracedState>();
 
   check(step: TracedStep): readonly Deviation[] {

@@ -85,7 +85,6 @@ function latencyOf(timeline: Timeline, step: number): WriteLatency | null {
   return { id: { index: index - count + 1, term }, count, step, from: timeAt(timeline, step), to, isReplaced };
 }
 
-/** An overwritten entry. */
 interface OverwrittenEntry {
   readonly entry: EntryId;
   /** The first step after which a node knew that a different entry is committed at the index. */

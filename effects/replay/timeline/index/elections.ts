@@ -27,7 +27,6 @@ export interface VoteResponse {
   readonly whyType?: WhyNoVote["type"] | undefined;
 }
 
-/** The outcome of a campaign. */
 export type CampaignOutcome =
   | { readonly how: "won"; readonly step: number }
   | { readonly how: "lost"; readonly step: number }

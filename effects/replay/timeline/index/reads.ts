@@ -11,7 +11,6 @@ import { firstStepOf, type RouteEnd, type Submission, submissionOf, traceRoutes 
 import { findLaterStep } from "./runs.ts";
 import { findStep, type SentDelivery, sentIn } from "./steps.ts";
 
-/** The history of one read. */
 export interface ReadHistory extends Submission {
   /** One outcome, or several if the network duplicated a forwarding message. */
   readonly ends: readonly ReadOutcome[];

@@ -62,7 +62,6 @@ export function submissionOf({ message, node, number }: TimelineStep): Submissio
 
 // ---- Proposals ----
 
-/** The history of one proposal. */
 export interface ProposalHistory extends Submission {
   /** The first recorded step that handled the proposal. */
   readonly first: number;

@@ -31,7 +31,6 @@ export function latestRun(timeline: Pick<Timeline, "runs">, node: NodeId, step: 
   return runsOfNode(timeline, node).findLast(({ first }) => first <= step);
 }
 
-/** The run that a step belongs to. */
 export function runAt(timeline: TimelineOutline, step: number): TimelineRun {
   const run = runsOfNode(timeline, nodeAt(timeline, step)).findLast(({ first, last }) => first <= step && step <= last);
   if (run === undefined) throw new RangeError(`Step ${step} belongs to no run.`);

@@ -71,7 +71,6 @@ export function findStep(
   return null;
 }
 
-/** The node that took a step. */
 export function nodeAt({ columns, nodes }: TimelineOutline, step: number): NodeId {
   return nodes[columns.node[step - 1]];
 }
@@ -81,7 +80,6 @@ export function roleAfter({ columns }: TimelineOutline, step: number): RoleName 
   return ROLE_NAMES.name(columns.role[step - 1]);
 }
 
-/** The type of a step's message. */
 export function typeAt({ columns }: TimelineOutline, step: number): Message["type"] | undefined {
   return MESSAGE_TYPES.name(columns.message[step - 1]);
 }

@@ -19,7 +19,6 @@ export function drawShape({ colours, context }: LaneCanvas, role: number, x: num
   context.stroke();
 }
 
-/** Adds a cross to the path. */
 export function addCross(path: Path2D, x: number, y: number, r: number): void {
   path.moveTo(x - r, y - r);
   path.lineTo(x + r, y + r);

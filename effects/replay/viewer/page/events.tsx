@@ -17,7 +17,6 @@ const KINDS: readonly (readonly [kind: EventKind, name: string])[] = [
   ["snapshots", "snapshots"],
 ];
 
-/** The height of a row, in pixels. */
 const ROW_HEIGHT = 28;
 /** Extra rows rendered above and below the viewport. */
 const OVERSCAN = 8;

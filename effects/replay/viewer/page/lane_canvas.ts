@@ -10,7 +10,6 @@ export interface Lanes {
   /** The nodes, from top to bottom. */
   readonly nodes: readonly number[];
   readonly columns: TimelineColumns;
-  /** The number of steps. */
   readonly length: number;
   /** Each node's role over time. */
   readonly pieces: RoleSpans;
@@ -37,7 +36,6 @@ export function xToPosition(x: number, { from, to }: View, width: number): numbe
   return from + (x - MARGIN_LEFT) / (width - MARGIN_LEFT - MARGIN_RIGHT) * (to - from);
 }
 
-/** The lane at a y coordinate. */
 export function laneAt(y: number, count: number, height: number): number {
   return Math.floor((y - MARGIN_TOP) / (height - MARGIN_TOP - MARGIN_BOTTOM) * count);
 }
@@ -50,7 +48,6 @@ export class LaneCanvas {
   readonly first: number;
   /** The last visible step. */
   readonly last: number;
-  /** The y coordinate of each lane. */
   readonly y: readonly number[];
   /** The average number of pixels per step. */
   readonly perStep: number;

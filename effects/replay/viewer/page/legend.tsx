@@ -52,7 +52,6 @@ const LEGEND_ITEMS: readonly LegendItem[] = [
 const ARROWS_HELP =
   "An arrow starts at the step that produced the message. Votes and acknowledgements wait for the fsync, so their arrows include that time.";
 
-/** The compact legend. */
 export function Legend(): JSX.Element {
   return (
     <ul class="roles" aria-label="Legend">

@@ -76,7 +76,6 @@ function reset(): void {
   history.replaceState(null, "", "#");
 }
 
-/** Shows the first branch. */
 async function showFirstBranch(branch: Branch): Promise<void> {
   const address = parseFragment(location.hash);
   const step = address === null ? null : await resolveFragment(address, branch.length);

@@ -30,7 +30,6 @@ export function displayedRole({ role, running }: NodeView): DisplayedRole {
   return running ? role : "down";
 }
 
-/** The name of a role. */
 export function roleName(role: DisplayedRole): string {
   return SHAPES[role][1];
 }

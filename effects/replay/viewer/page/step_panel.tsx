@@ -48,7 +48,6 @@ export function StepPanel(): JSX.Element {
   );
 }
 
-/** A link to a step. */
 export function StepLink({ number, children }: { number: number; children: ComponentChildren }): JSX.Element {
   return (
     <a

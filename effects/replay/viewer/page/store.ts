@@ -19,16 +19,13 @@ export const errorMessage: Signal<string> = signal("");
 export const isLoaded: Signal<boolean> = signal(false);
 /** The recorded timeline, and its forks. */
 export const branches: Signal<readonly Branch[]> = signal([]);
-/** The index of the visible branch. */
 export const branchIndex: Signal<number> = signal(0);
 export const selected: Signal<number> = signal(0);
-/** The selected finding. */
 export const selectedFinding: Signal<Finding | null> = signal(null);
 /** The axis unit. */
 export const scale: Signal<AxisUnit> = signal("time");
 /** The visible range. */
 export const view: Signal<View> = signal({ from: 0, to: 100 });
-/** The selected step's details. */
 export const selectedDetails: Signal<StepDetails | null> = signal(null);
 /** Whether the recordings are still being written. */
 export const live: Signal<boolean> = signal(false);
@@ -45,7 +42,6 @@ export const palette: ReadonlySignal<Palette> = computed(() => {
   return currentPalette();
 });
 
-/** The branch that is shown. */
 export const branch: ReadonlySignal<Branch | null> = computed(() => branches.value[branchIndex.value] ?? null);
 export const roleSpans: ReadonlySignal<RoleSpans> = computed(() =>
   branch.value?.roleSpans ?? { starts: [], roles: [], silences: [] }

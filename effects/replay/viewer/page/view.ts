@@ -18,7 +18,6 @@ export function paddedView({ from, to }: View, axis: Axis): View {
   return clampView({ from: from - room, to: to + room }, axis);
 }
 
-/** Zooms by `factor` around `place`. */
 export function zoomView(view: View, factor: number, place: number, axis: Axis): View {
   const span = view.to - view.from;
   const wanted = Math.max(span * factor, axis.minSpan);

@@ -23,7 +23,6 @@ export interface Frame {
   readonly chapter: number | null;
 }
 
-/** The initial frame. */
 export function firstFrame({ size, options, leader }: Setup, chapter: number | null): Frame {
   const cluster = createCluster(size, options);
   return { cluster: leader === undefined ? cluster : cluster.elect(leader), action: null, notes: [], chapter };

@@ -8,7 +8,6 @@ import { runPlan } from "../run_plan.ts";
 import type { SimWorld } from "../workload.ts";
 import type { RunRecording } from "./recording.ts";
 
-/** A finished run. */
 export interface SubjectRun {
   readonly outcome: RunOutcome;
   /** The client history as JSON Lines. */

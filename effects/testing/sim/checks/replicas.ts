@@ -29,7 +29,6 @@ interface PendingProposal<Command> {
   readonly operation: number;
 }
 
-/** An instrumented state machine. */
 export interface InstrumentedMachine<Command, Reply, Query, Answer> {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   /** The number of commands fully applied. */
@@ -90,7 +89,6 @@ export class Replicas<Command, Reply, Query, Answer> {
     }
   }
 
-  /** Encodes a reply with the codec of `node`. */
   encodeReply(node: NodeId, reply: Reply): Bytes {
     return this.#newest.get(node)?.machine.codec.reply.encode(reply) ?? new Uint8Array();
   }

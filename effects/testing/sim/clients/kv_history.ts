@@ -40,7 +40,6 @@ export function asTransaction(command: KvCommand): KvCommand {
   return { ...transaction, expected: [{ key, value: expected }], steps: [step] };
 }
 
-/** The query that reads a key. */
 export function queryOf(key: string): KvQuery {
   return { type: "Get", cf: "default", keys: [encoder.encode(key)] };
 }

@@ -49,7 +49,6 @@ export class Requests<Command, Reply, Query, Answer> {
     return this.#parts.replicas.isAsked(id, query);
   }
 
-  /** Reads on a node. */
   async read(
     client: number,
     node: RaftNode<Command, Reply, Query, Answer>,
@@ -132,7 +131,6 @@ export class Requests<Command, Reply, Query, Answer> {
 // ---- Deadlines ----
 // Checks that nodes answer every request by its deadline.
 
-/** A request to a node. */
 interface TimedRequest<Node, A> {
   readonly node: Node;
   readonly timeoutMs: number;

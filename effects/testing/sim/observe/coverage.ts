@@ -4,7 +4,6 @@ import type { RoleName } from "../../../../core/outbox.ts";
 import { MESSAGE_TYPES as TAGS } from "../../../runtime/wire/message_table.ts";
 import type { Pair, Tally } from "./outcome.ts";
 
-/** All roles. */
 export const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
 
 /** Why a pair is exempt from required coverage. */

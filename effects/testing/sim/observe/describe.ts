@@ -31,7 +31,6 @@ export interface FailedRun {
   readonly unrepeatable?: boolean;
 }
 
-/** The number of trace lines shown. */
 const TRACE_LINES_SHOWN = 25;
 
 const NOT_REPRODUCIBLE =
@@ -75,7 +74,6 @@ export function describePlan(plan: Plan): readonly string[] {
   ];
 }
 
-/** Formats the continuous faults. */
 function describeContinuousFaults({ faults, seed }: Plan): readonly string[] {
   const { loss, duplication, reordering, clientRetries, clockDrift, delayMs, syncMs } = faults;
   const shares: readonly (readonly [number, string])[] = [

@@ -57,5 +57,4 @@ export interface RunOutcome {
   readonly tally: Tally;
 }
 
-/** A run that failed. */
 export type FailedOutcome = RunOutcome & { readonly failure: Failure };

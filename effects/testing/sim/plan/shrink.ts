@@ -133,7 +133,6 @@ const SIMPLIFICATIONS: readonly Simplification[] = [
   useConstantLatency("syncMs"),
 ];
 
-/** Disables all continuous faults. */
 function withoutContinuousFaults(plan: Plan): Plan | null {
   return CONTINUOUS_FAULTS.some((name) => plan.faults[name] > 0) ? withFaults(plan, NO_CONTINUOUS_FAULTS) : null;
 }
