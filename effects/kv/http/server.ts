@@ -89,12 +89,17 @@ export interface HttpServer {
 
 /** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound. */
 export function httpServer(options: HttpServerOptions): Either<Problem, HttpServer> {
+  return limitedHttpServer(options, () => true);
+}
+
+/** Like `httpServer`, but refuses new watches while `hasRoom` returns false. */
+export function limitedHttpServer(options: HttpServerOptions, hasRoom: () => boolean): Either<Problem, HttpServer> {
   const { listen, clock, hosts = [], origins = [], logger = errorLogger, token = () => O.none, tls } = options;
   const { adminToken, readToken } = options;
   const at = parseAddress(listen);
   if (E.isLeft(at)) return cannotListen(listen, at.left);
   const metrics = new HttpMetrics();
-  const service = serviceOf(options, metrics);
+  const service = serviceOf(options, metrics, hasRoom);
   const settings = {
     ...at.right,
     onListen: () => {},
@@ -143,12 +148,13 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
   }
 }
 
-function serviceOf(options: HttpServerOptions, httpMetrics: HttpMetrics): Service {
+function serviceOf(options: HttpServerOptions, httpMetrics: HttpMetrics, hasRoom: () => boolean): Service {
   const { clock, dataDir, limits, metrics, node, tls, token, tracer } = options;
   const all: HttpLimits = { ...DEFAULT_LIMITS, ...limits };
   const admission = new Admission(all, clock);
   const replies = new LargeReplies(all, clock);
-  const streams = new EventStreams(node, clock, all.maxWatchers, { ...options, token: token ?? (() => O.none) });
+  const tokens = { ...options, token: token ?? (() => O.none) };
+  const streams = new EventStreams(node, clock, all.maxWatchers, tokens, undefined, hasRoom);
   let reason: StopReason | undefined;
   node.stopped.then((stopped) => void (reason = stopped));
   const service: Service = {

@@ -1,6 +1,6 @@
 // Limits Redis and HTTP connections together, so that the log, the store and peers never run out of file descriptors.
 //
-// Excess Redis clients are refused. The HTTP server has no accept hook, so idle HTTP connections are closed instead.
+// Excess Redis clients and HTTP watches are refused. The HTTP server has no accept hook, so idle connections are closed.
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
 import { holdSpareFiles } from "../../runtime/disk/spare_files.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
@@ -46,14 +46,23 @@ export class ClientLimit {
 
   /** Whether one more client can be served. */
   hasRoom(): boolean {
-    if (this.#counted() < this.max) return true;
-    this.#warn("Refusing new clients");
-    return false;
+    return this.#isBelow(this.max, "Refusing new clients");
+  }
+
+  /** A watch is never idle, so watches must stay below the level at which closing idle connections disrupts the port. */
+  hasRoomForWatch(): boolean {
+    return this.#isBelow(this.max + ((this.#files.max - this.max) >> 2), "Refusing new watches");
   }
 
   close(): void {
     this.#cancel();
     holdSpareFiles(0);
+  }
+
+  #isBelow(max: number, warning: string): boolean {
+    if (this.#counted() < max) return true;
+    this.#warn(warning);
+    return false;
   }
 
   #poll(): void {

@@ -20,7 +20,7 @@ import type { NodeTracer } from "../../runtime/telemetry/trace.ts";
 import type { Tracer } from "../../runtime/telemetry/tracer.ts";
 import { tcpTransport } from "../../runtime/transport/tcp/tcp_transport.ts";
 import { isLoopback, isWildcard, parseAddress } from "../../runtime/transport/address.ts";
-import { httpServer } from "../http/server.ts";
+import { limitedHttpServer } from "../http/server.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import { kvStateMachine } from "../machine/kv_state_machine.ts";
@@ -164,6 +164,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
   opened.push(garbageLimit);
   const keep = <A extends Closable>(part: TaskEither<Problem, A>): TaskEither<Problem, A> =>
     pipe(part, TE.tapIO((opening) => () => opened.push(opening)));
+  let clientLimit: ClientLimit | undefined;
   return pipe(
     TE.Do,
     TE.tap(() => TE.fromEither(createDataDir(settings.data, "--data"))),
@@ -217,12 +218,13 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         ...{ token, readToken, adminToken, tls },
         tracer,
       };
+      const hasRoom = (): boolean => clientLimit?.hasRoomForWatch() ?? true;
       return pipe(
-        keep(serverAt(settings.http, (listen) => httpServer({ ...options, listen }))),
+        keep(serverAt(settings.http, (listen) => limitedHttpServer({ ...options, listen }, hasRoom))),
         TE.tapIO(({ address }) => () => bound.http = withConfiguredHost(settings.http, address)),
       );
     }),
-    TE.bindW("clients", ({ http }) => TE.right(clientLimitOf(logger, () => http.closeIdle?.()))),
+    TE.bindW("clients", ({ http }) => TE.right(clientLimit = clientLimitOf(logger, () => http.closeIdle?.()))),
     TE.tapIO(({ clients }) => () => opened.push({ close: () => clients?.close() })),
     TE.bindW("resp", ({ bound, clients, node, security: { adminToken, readToken, tls, token } }) => {
       const { memoryBytes } = settings;

@@ -36,6 +36,7 @@ export class EventStreams {
   readonly #maxStreams: number;
   readonly #tokens: Tokens;
   readonly #keepAliveLine: () => string;
+  readonly #hasRoom: () => boolean;
   readonly #open = new Set<EventStream>();
   #isClosed = false;
   /** All streams share one timer: resetting a timer per event would cost more than the event. */
@@ -47,12 +48,14 @@ export class EventStreams {
     maxStreams: number,
     tokens: Tokens = { token: () => O.none },
     keepAliveLine = (): string => ": nothing new",
+    hasRoom = (): boolean => true,
   ) {
     this.#node = node;
     this.#clock = clock;
     this.#maxStreams = maxStreams;
     this.#tokens = tokens;
     this.#keepAliveLine = keepAliveLine;
+    this.#hasRoom = hasRoom;
   }
 
   get size(): number {
@@ -66,7 +69,7 @@ export class EventStreams {
     listen: (signal: AbortSignal) => AsyncIterable<ServerEvent>,
   ): Either<HttpProblem, Response> {
     if (request.method === "HEAD") return E.right(textReply("", HEADERS["content-type"]));
-    if (this.#isClosed || this.#open.size >= this.#maxStreams) return E.left(TOO_MANY_WATCHES);
+    if (this.#isClosed || this.#open.size >= this.#maxStreams || !this.#hasRoom()) return E.left(TOO_MANY_WATCHES);
     const stream = new EventStream(startId, () => O.isNone(authorize(request, this.#tokens, "read")));
     this.#open.add(stream);
     this.#cancelTimer ??= this.#clock.after(KEEP_ALIVE_MS, () => void this.#tick());

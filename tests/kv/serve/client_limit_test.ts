@@ -1,9 +1,12 @@
 /** Clients cannot exhaust a node's file descriptors. */
-import { assertEquals, assertThrows } from "@std/assert";
+import { assertEquals, assertGreater, assertThrows } from "@std/assert";
+import { fileURLToPath } from "node:url";
 import { ClientLimit } from "../../../effects/kv/serve/client_limit.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { holdSpareFiles, withSpareFiles } from "../../../effects/runtime/disk/spare_files.ts";
 import type { Logger } from "../../../effects/runtime/logging/logger.ts";
+import { freeAddresses } from "../../ports.ts";
+import { runsLongTests } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";
 
 const test = testsThatNeed("read", "write");
@@ -42,6 +45,35 @@ test("idle HTTP connections are closed beyond the client limit", async () => {
   assertEquals(said, ["Closing idle HTTP connections"]);
   limit.close();
 });
+
+Deno.test(
+  "watches are refused before they make the HTTP port unusable",
+  { ignore: !runsLongTests || Deno.build.os === "windows" },
+  async () => {
+    const [data, [peer, http]] = [await Deno.makeTempDir(), freeAddresses(2)];
+    const cli = fileURLToPath(new URL("../../../effects/cli.ts", import.meta.url));
+    const node = new Deno.Command("sh", {
+      args: ["-c", 'ulimit -n 256; exec "$@"', "sh", Deno.execPath(), "run", "-A", cli, "serve", "--id", "1"]
+        .concat(["--cluster", `1=${peer}`, "--http", http, "--data", data]),
+      stdout: "null",
+      stderr: "null",
+    }).spawn();
+    const statusOf = (path: string): Promise<number> =>
+      fetch(`http://${http}${path}`).then((reply) => reply.text().then(() => reply.status), () => 0);
+    const watches: Response[] = [];
+    try {
+      for (let i = 0; i < 600 && await statusOf("/ready") !== 200; i++) await new Promise((go) => setTimeout(go, 100));
+      do watches.push(await fetch(`http://${http}/watch`)); while (watches.at(-1)?.ok && watches.length < 256);
+      assertEquals(watches.at(-1)?.status, 429);
+      assertGreater(watches.length, 64);
+      for (let i = 0; i < 20; i++) assertEquals(await statusOf("/health"), 200);
+    } finally {
+      await Promise.allSettled(watches.map(({ body }) => body?.cancel()));
+      await node[Symbol.asyncDispose]();
+      await Deno.remove(data, { recursive: true });
+    }
+  },
+);
 
 test("storage uses the spare descriptors and fails when none are left", () => {
   const full = Object.assign(new Error("Too many open files"), { code: "EMFILE" });
