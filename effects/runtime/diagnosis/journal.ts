@@ -14,6 +14,9 @@ const LOG_AFTER_MS = 60_000;
 /** These conditions are polled on every tick, so even a short break separates two incidents. */
 const POLLED_CONDITIONS: readonly Noticed["type"][] = ["Unreachable", "NoLeader", "Stalled", "Starved", "SlowApply"];
 
+/** A lockout ends when no handshake has been refused for this long. A single attempt can fail in another way. */
+const LOCKOUT_END_MS = 5_000;
+
 const MAX_ENTRIES_PER_TYPE = 50;
 const RETENTION_MS = 12 * 3_600_000;
 
@@ -36,6 +39,8 @@ interface OpenEntry {
   readonly last: number;
   readonly activeMs: number;
   readonly isLogged: boolean;
+  /** When the observation last included a refused handshake. */
+  readonly refusedAt?: number;
 }
 
 /**
@@ -81,16 +86,23 @@ export class Journal {
     const open = this.#open.get(subject);
     if (open !== undefined && POLLED_CONDITIONS.includes(noticed.type) && last - ms - open.last > ONGOING_MS) {
       this.#end(subject, open);
+    } else if (open?.refusedAt !== undefined && last - open.refusedAt > LOCKOUT_END_MS && !("refusal" in noticed)) {
+      this.#end(subject, { ...open, last: open.refusedAt });
+      return this.recordOngoing(noticed);
     }
     const before = this.#open.get(subject);
+    const refusedAt = "refusal" in noticed ? last : before?.refusedAt;
     this.#open.set(
       subject,
-      before === undefined ? { noticed, from: last - Math.round(ms), last, activeMs: ms, isLogged: false } : {
-        ...before,
-        noticed: mergeObservations(before.noticed, noticed),
-        last,
-        activeMs: before.activeMs + Math.min(ms, last - before.last),
-      },
+      before === undefined
+        ? { noticed, from: last - Math.round(ms), last, activeMs: ms, isLogged: false, refusedAt }
+        : {
+          ...before,
+          noticed: mergeObservations(before.noticed, noticed),
+          last,
+          refusedAt,
+          activeMs: before.activeMs + Math.min(ms, last - before.last),
+        },
     );
   }
 

@@ -116,7 +116,7 @@ export class SelfWatch {
     if (now - this.#secondAt < 1_000) return;
     this.#secondAt = now;
     this.#commits = node.role === "leader" ? [...this.#commits, node.commit].slice(-MAX_LAG_SECONDS) : [];
-    if (node.role === "leader" && this.#commits.length === MAX_LAG_SECONDS) this.#checkLaggards(node);
+    if (node.role === "leader" && this.#commits.length === MAX_LAG_SECONDS) this.#checkLaggards(node, now);
   }
 
   get #unwitnessed(): Unwitnessed {
@@ -206,10 +206,11 @@ export class SelfWatch {
     if (ms >= THRESHOLDS.slowWriteMs) journal.recordOngoing({ type: "Stalled", longestMs: ms }, ms);
   }
 
-  #checkLaggards({ commit, configuration, id, own }: Leader): void {
+  #checkLaggards({ commit, configuration, id, own }: Leader, now: number): void {
     configuration.members.forEach((peer, position) => {
       const { match } = own.progress[position];
-      if (peer === id || match >= this.#commits[0] || !this.#heard.has(peer)) return;
+      const isNew = now - (this.#memberSince.get(peer) ?? now) < THRESHOLDS.lagMs;
+      if (peer === id || isNew || match >= this.#commits[0] || !this.#heard.has(peer)) return;
       this.#parts.journal.recordOngoing({ type: "Behind", peer, entries: commit - match });
     });
   }

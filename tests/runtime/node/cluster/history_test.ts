@@ -1,4 +1,4 @@
-import { assertEquals, assertGreater, assertMatch, assertNotEquals } from "@std/assert";
+import { assertArrayIncludes, assertEquals, assertGreater, assertMatch, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -103,6 +103,44 @@ describe("the cluster id", () => {
     await fleet.waitFor(storage.close());
     await fleet.start(1);
     assertEquals(await fleet.add(1, 1), 2);
+  });
+});
+
+describe("the diagnosis", () => {
+  function diagnosisOf(fleet: Fleet): { readonly ongoing: readonly string[]; readonly steps: readonly string[] } {
+    const reports = { reports: [1, 2].map((id) => reportOf(fleet.node(id))), unanswered: [] };
+    const findings = diagnoseCollected(reports);
+    const ongoing = findings.filter(({ to }) => to === null).map(({ cause }) => cause.type);
+    return { ongoing, steps: adviseCollected(findings, reports) };
+  }
+
+  it("ends a lockout when the refused node has been stopped, and gives the next step", async () => {
+    await using fleet = await Fleet.running();
+    await fleet.wipe(3);
+    await fleet.start(3, { cluster: new Map([[3, "node-3"]]) });
+    await fleet.clock.advance(15_000);
+    assertArrayIncludes(diagnosisOf(fleet).ongoing, ["LockedOut"]);
+    await fleet.stop(3);
+    await fleet.clock.advance(15_000);
+    assertEquals(diagnosisOf(fleet).ongoing, ["Unheard"]);
+    assertMatch(diagnosisOf(fleet).steps.join(), /Check the process and the network of node 3/);
+  });
+
+  it("gives a new member time to catch up", async () => {
+    await using fleet = await Fleet.running();
+    await fleet.clock.advance(12_000);
+    await fleet.start(4);
+    const lags = (): boolean => reportOf(fleet.node(1)).observations.some(({ type }) => type === "Behind");
+    const joining = fleet.node(1).changeMembers({ add: new Map([[4, "node-4"]]) });
+    // The member answers, but does not receive the log.
+    fleet.network.setFilter((_from, to, parcel) =>
+      to !== 4 || parcel.type !== "Message" || parcel.message.type !== "Append"
+    );
+    await fleet.clock.advance(5_000);
+    assertEquals(lags(), false);
+    await fleet.clock.advance(7_000);
+    assertEquals(lags(), true);
+    await fleet.waitFor(joining);
   });
 });
 
