@@ -59,7 +59,8 @@ export function nextSteps(
     ...hasRival || rivals.length + alerted("OtherCluster").length > 0
       ? [
         "If both clusters were meant to be one, keep the one with the right data. Stop the nodes of the other, move " +
-        "their data directories aside, and add them as new nodes. Otherwise give each cluster its own addresses.",
+        "their data directories aside, and add them as new nodes. Otherwise give each cluster its own addresses, " +
+        "also in `--discover`.",
       ]
       : [],
     ...step(

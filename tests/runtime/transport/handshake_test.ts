@@ -70,6 +70,7 @@ Deno.test("a handshake", async (t) => {
       await refusal(world, node, hello(2, 1)),
     ];
     assertStringIncludes(reasons[0], "Node 2 belongs to cluster ffffffffffffffff, node 1 to 0123456789abcdef");
+    assertStringIncludes(reasons[0], "restored or recovered");
     assertStringIncludes(reasons[1], "Dialed node 3 but reached node 1");
     assertStringIncludes(reasons[2], "Two nodes use the id 1");
     assertEquals(reasons[3], "Node 2 lost its data: remove it and add it again.");

@@ -102,8 +102,9 @@ export function match(mine: Introduction, theirs: Introduction | UnknownVersion)
   if (mine.from === UNASSIGNED_ID) return E.left(DISCOVERING);
   if (theirs.cluster !== mine.cluster) {
     return E.left(
-      `Node ${theirs.from} belongs to cluster ${theirs.cluster}, node ${mine.from} to ${mine.cluster}: they were first ` +
-        "started with different initial members, or one of them was recovered without the other.",
+      `Node ${theirs.from} belongs to cluster ${theirs.cluster}, node ${mine.from} to ${mine.cluster} (these are cluster ` +
+        "names, not the ids that `status` shows): they were first started with different initial members, or one of " +
+        "them was restored or recovered without the other.",
     );
   }
   if (theirs.to !== mine.from) {
