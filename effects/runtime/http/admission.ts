@@ -52,13 +52,20 @@ export class Admission {
     return async () => {
       const length = contentLength(request);
       if (length > max) return E.left(tooLarge(max));
-      // Without Content-Length, reserve the maximum size until the body has been read.
-      let reserved = length >= 0 ? length : request.body === null ? 0 : max;
-      if (this.#buffered + reserved > this.#limits.maxBufferedSize) return E.left(BUFFER_LIMIT_REACHED);
-      this.#buffered += reserved;
+      let reserved = 0;
+      let isFull = false;
+      const reserve = (bytes: number): boolean => {
+        isFull = this.#buffered + bytes > this.#limits.maxBufferedSize;
+        if (isFull) return false;
+        this.#buffered += bytes;
+        reserved += bytes;
+        return true;
+      };
+      // Without Content-Length, each chunk is reserved as it arrives, so that many small bodies fit side by side.
+      if (!reserve(Math.max(length, 0))) return E.left(BUFFER_LIMIT_REACHED);
       try {
-        const body = await this.#read(request, length, max);
-        if (E.isLeft(body)) return body;
+        const body = await this.#read(request, length, max, reserve);
+        if (E.isLeft(body)) return isFull ? E.left(BUFFER_LIMIT_REACHED) : body;
         this.#buffered += body.right.length - reserved;
         reserved = body.right.length;
         return await use(body.right)();
@@ -72,7 +79,12 @@ export class Admission {
     this.#deadlines.close();
   }
 
-  #read(request: Request, length: number, max: number): Promise<Either<HttpProblem, Bytes>> {
+  #read(
+    request: Request,
+    length: number,
+    max: number,
+    reserve: (bytes: number) => boolean,
+  ): Promise<Either<HttpProblem, Bytes>> {
     // If the length is known, avoid touching `request.body`: creating the stream is slow.
     if (length === 0 || (length < 0 && request.body === null)) return Promise.resolve(EMPTY_BODY);
     const stream = length < 0 ? request.body?.getReader() : undefined;
@@ -88,7 +100,7 @@ export class Admission {
       };
       const reading = stream === undefined
         ? request.arrayBuffer().then((body) => E.right(new Uint8Array(body)))
-        : readAtMost(stream, max).then(E.fromOption(() => tooLarge(max)));
+        : readAtMost(stream, max, reserve).then(E.fromOption(() => tooLarge(max)));
       reading.then(settle, () => settle(E.left(BODY_INCOMPLETE)));
     });
   }

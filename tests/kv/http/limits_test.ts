@@ -72,7 +72,7 @@ serverTest("the total size of buffered bodies is limited, and released afterward
 }, { limits: { maxBodySize: 60, maxBufferedSize: 100 } });
 
 serverTest(
-  "a chunked body reserves the maximum body size until it is read, and then its own size",
+  "a chunked body counts with the bytes that have arrived, and is rejected once they do not fit",
   async ({ ask, node }) => {
     const { promise, resolve } = Promise.withResolvers<void>();
     const arrived = new Promise<void>((resolve) => node.proposing = resolve);
@@ -80,14 +80,16 @@ serverTest(
     const { readable, writable } = new TransformStream<Uint8Array<ArrayBuffer>, Uint8Array<ArrayBuffer>>();
     const writer = writable.getWriter();
     const first = ask("PUT", "/raw/default/a", { body: readable });
-    await writer.write(new Uint8Array(1));
-    await waitForBuffered(ask, (bytes) => bytes === "60");
-    await assertProblem(await ask("PUT", "/raw/default/b", { body: new Uint8Array(41) }), 429, "Overloaded");
+    await writer.write(new Uint8Array(50));
+    await waitForBuffered(ask, (bytes) => bytes === "50");
+    for (const body of [new Uint8Array(51), chunks(30, 21)]) {
+      await assertProblem(await ask("PUT", "/raw/default/b", { body }), 429, "Overloaded");
+    }
     await writer.close();
     await arrived;
     const whileWaiting = await buffered(ask);
     resolve();
-    assertEquals([(await first).status, whileWaiting, await buffered(ask)], [204, "1", "0"]);
+    assertEquals([(await first).status, whileWaiting, await buffered(ask)], [204, "50", "0"]);
   },
   { limits: { maxBodySize: 60, maxBufferedSize: 100 } },
 );

@@ -65,8 +65,8 @@ Deno.test("concurrent commands share one request, and so do concurrent reads", a
 });
 
 Deno.test("without the option, middleware sees every command and query in its own request", async () => {
-  // A request without Content-Length reserves the maximum body size, and a rejected one would be seen twice.
-  const served = await ServedCluster.started(1, { limits: { maxBodySize: 100 } });
+  // These requests have no Content-Length. One that was rejected as overloaded would be seen twice.
+  const served = await ServedCluster.started(1);
   const bodies: unknown[] = [];
   served.between = async (request, node) => {
     assertEquals(request.headers.has("idempotency-key"), request.url.includes("/propose"));
