@@ -14,6 +14,7 @@ import {
 } from "../../replay/edit/wrong_step.ts";
 import type { StepFunction } from "../../replay/etcd/tracked_node.ts";
 import { findAll } from "../../replay/open/find_recordings.ts";
+import { foreignLogsIn } from "../../replay/open/log_files.ts";
 import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
 import { addSummary, emptySummary, type RunSummary } from "../../replay/recording/summary.ts";
@@ -60,12 +61,27 @@ export function replay(options: ReplayOptions, output: Output): TaskEither<Probl
     TE.Do,
     TE.bindW("paths", () => options.files.length > 0 ? TE.right(options.files) : attempt(shippedRecordings)),
     TE.bindW("found", ({ paths }) => findAll(paths)),
+    TE.tap(({ found, paths }) => attempt(() => reportSkippedLogs(paths, found, output))),
     TE.bindW("replayFiles", ({ found }) => TE.fromEither(selectReplay(found))),
     TE.bindW("step", () => options.with === undefined ? TE.right(undefined) : loadReducer(options.with)),
     TE.flatMap(({ found, replayFiles, step }) =>
       replayFiles({ ...options, files: found.flatMap(({ files }) => files) }, output, step)
     ),
   );
+}
+
+/** Beside raftfold's own files, a directory's other logs are not read, because they belong to another run. */
+async function reportSkippedLogs(
+  paths: readonly string[],
+  found: readonly FoundRecording[],
+  output: Output,
+): Promise<void> {
+  const read = new Set(found.flatMap(({ files }) => files));
+  for (const path of paths.filter((path) => !read.has(path))) {
+    for (const log of await foreignLogsIn(path, 0)) {
+      if (!read.has(log)) output.err(`warning: ${log} is in another format and was not checked. Replay it separately.`);
+    }
+  }
 }
 
 function selectReplay(found: readonly FoundRecording[]): Either<Problem, ReplayFiles> {

@@ -31,10 +31,10 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
   return [...new Set(found)];
 }
 
-/** The logs of other implementations in a directory and its direct subdirectories. */
-export async function foreignLogsIn(folder: string): Promise<readonly string[]> {
+/** The logs of other implementations in a directory, and by default in its direct subdirectories. */
+export async function foreignLogsIn(folder: string, depth = 1): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const path of await logsIn(folder.replace(/[\\/]+$/, ""), 1).catch(() => [])) {
+  for (const path of await logsIn(folder.replace(/[\\/]+$/, ""), depth).catch(() => [])) {
     const reader = new ForeignReader();
     for await (const lines of readLogLines(path)) {
       if (!lines.some((line) => reader.take(line).length > 0 && reader.messages > 0)) continue;

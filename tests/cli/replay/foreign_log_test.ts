@@ -76,3 +76,11 @@ Deno.test("the logged timeline has an arrow for every message, and no restart be
     "Node 3 leads term 2",
   ]);
 });
+
+test("replay names the logs that it skips in a directory with a log in raftfold's format", () =>
+  withFiles([TESTS], async ([log]) => {
+    const folder = log.slice(0, -"/1.log".length);
+    assertEquals((await run("replay", folder)).err.includes("not checked"), false);
+    await Deno.writeTextFile(`${folder}/own.jsonl`, '{"nodes":[1,2,3]}\n{"node":1,"message":{"type":"Campaign"}}\n');
+    assertStringIncludes((await run("replay", folder)).err, "1.log is in another format and was not checked");
+  }));
