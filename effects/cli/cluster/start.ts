@@ -1,13 +1,13 @@
 // `start`: a cluster of RaftKV nodes on this machine, one process each.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
 import type { ViewerServer } from "../../replay/viewer/server.ts";
-import { systemClock, wait } from "../../runtime/clock/clock.ts";
+import { type Clock, systemClock, wait } from "../../runtime/clock/clock.ts";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { createDataDir } from "../../runtime/input/data_dir.ts";
@@ -16,9 +16,16 @@ import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
-import { addressesOf, describeExit, type NodeAddresses, recordingDirOf, startChild } from "./child_node.ts";
+import {
+  addressesOf,
+  type ChildNode,
+  describeExit,
+  type NodeAddresses,
+  type NodeExit,
+  recordingDirOf,
+  startChild,
+} from "./child_node.ts";
 import { PORT_OFFSETS, type StartOptions } from "./options.ts";
-import { Supervisor } from "./supervisor.ts";
 
 /** Starts the nodes, prints their addresses, and stops them on a signal. */
 export function startCluster(options: StartOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -193,4 +200,81 @@ async function findLeader(all: readonly NodeAddresses[], signal: AbortSignal): P
     await wait(100, systemClock, signal);
   }
   return O.none;
+}
+
+/** Dependencies of {@linkcode Supervisor}. */
+export interface SupervisorParts {
+  readonly clock: Pick<Clock, "after">;
+  /** Prints a status line. */
+  readonly print: (line: string) => void;
+  readonly describe: (end: NodeExit) => string;
+}
+
+/** The initial restart delay. It doubles each time the node exits before becoming ready. */
+const INITIAL_RESTART_MS = 3_000;
+const MAX_RESTART_MS = 60_000;
+
+/** Ctrl-C can stop a node before this process sees the signal. Waiting this long avoids announcing a restart. */
+const SIGNAL_GRACE_MS = 250;
+
+/** Keeps child nodes running until `stop` is called. */
+export class Supervisor {
+  /** Resolves with none when all nodes are first ready, or with the status of a node that exits before then. */
+  readonly started: Promise<Option<NodeExit>>;
+  readonly #parts: SupervisorParts;
+  readonly #nodes: ChildNode[];
+  readonly #stopping = new AbortController();
+  readonly #ends: Promise<Option<NodeExit>>[];
+
+  /** Spawns one node per function in `starts`. */
+  constructor(starts: readonly (() => ChildNode)[], parts: SupervisorParts) {
+    this.#parts = parts;
+    this.#nodes = starts.map((start) => start());
+    const allReady = Promise.all(this.#nodes.map(({ ready }) => ready)).then(() => O.none);
+    this.started = Promise.race([allReady, ...this.#nodes.map(({ ended }) => ended.then(O.some))]);
+    this.#ends = starts.map((start, i) => this.#supervise(i, start));
+  }
+
+  /** The process id of each node's latest start. */
+  get pids(): readonly number[] {
+    return this.#nodes.map(({ pid }) => pid);
+  }
+
+  /** Signals the nodes that still run after `graceMs`, and returns the exit statuses of those that were running. */
+  async stop(signal: Deno.Signal = "SIGTERM", graceMs = 0): Promise<readonly NodeExit[]> {
+    this.#stopping.abort();
+    const ends = Promise.all(this.#ends);
+    if (graceMs > 0) {
+      const timer = new AbortController();
+      await Promise.race([ends, wait(graceMs, this.#parts.clock, timer.signal)]);
+      timer.abort();
+    }
+    for (const node of this.#nodes) node.stop(signal);
+    return (await ends).flatMap(O.match(() => [], (end) => [end]));
+  }
+
+  /** Restarts one node until shutdown. Resolves with its last exit status, or none if it was awaiting a restart. */
+  async #supervise(i: number, start: () => ChildNode): Promise<Option<NodeExit>> {
+    const { describe, print } = this.#parts;
+    const first = await this.#nodes[i].ended;
+    if (O.isSome(await this.started)) return O.some(first); // startup failed, so nothing is restarted
+    for (let end = first, pause = INITIAL_RESTART_MS;;) {
+      await this.#wait(SIGNAL_GRACE_MS);
+      if (this.#stopping.signal.aborted) return O.some(end);
+      print(`${describe(end)}\nThe other nodes keep running. Restarting node ${end.id} in ${pause / 1_000} s.`);
+      await this.#wait(pause);
+      if (this.#stopping.signal.aborted) return O.none;
+      const node = this.#nodes[i] = start();
+      pause = Math.min(2 * pause, MAX_RESTART_MS);
+      void node.ready.then(() => {
+        pause = INITIAL_RESTART_MS;
+        print(`Node ${end.id} is running again.`);
+      });
+      end = await node.ended;
+    }
+  }
+
+  #wait(ms: number): Promise<void> {
+    return wait(ms, this.#parts.clock, this.#stopping.signal);
+  }
 }

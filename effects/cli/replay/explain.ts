@@ -1,37 +1,58 @@
 // The `explain` command: describes what happened in a run, and why.
-import { stat } from "node:fs/promises";
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
+import * as E from "fp-ts/lib/Either.js";
 import * as T from "fp-ts/lib/Task.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import type { DescribeOptions, Describer } from "../../replay/explain/describe_entry.ts";
-import { describeKvData } from "../../replay/explain/kv_data.ts";
-import { linesOfSentences, type Sentence } from "../../replay/common/sentence.ts";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
+import { stat } from "node:fs/promises";
+import type { Entry } from "../../../core/entry.ts";
+import { many } from "../../replay/common/describe.ts";
+import { linesOfSentences, Narrator, type Sentence } from "../../replay/common/sentence.ts";
 import { explainOddities } from "../../replay/explain/anomalies.ts";
-import { explainFindings, findingsInRanges } from "../../replay/explain/findings.ts";
-import { formatExtent, timeRangeOf } from "../../replay/explain/format_time.ts";
+import { describeEntry, type DescribeOptions, type Describer } from "../../replay/explain/describe_entry.ts";
+import { explainFindings, findingsInRanges, type KnownElsewhere } from "../../replay/explain/findings.ts";
+import { formatExtent, isDated, type TimeRange, timeRangeOf } from "../../replay/explain/format_time.ts";
+import { describeKvData } from "../../replay/explain/kv_data.ts";
 import { explainLeadership } from "../../replay/explain/leadership.ts";
+import { formatNote, type LogIncident, type LogNote, LogNotes } from "../../replay/explain/log_notes.ts";
+import {
+  describeGroup,
+  explainLoggedEntry,
+  explainLoggedStep,
+  explainLoggedTerms,
+  loggedEntries,
+  loggedTerms,
+} from "../../replay/explain/logged.ts";
 import { explainRange } from "../../replay/explain/time_range.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
+import type { CheckedGroup, LogStory } from "../../replay/message_log/check_log.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
-import { foreignLogOf, reportsOf } from "../../replay/open/read_recordings.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";
+import { findLogs, readLogLines } from "../../replay/open/log_files.ts";
+import { foreignLogOf, reportsOf } from "../../replay/open/read_recordings.ts";
 import { clustersBelow } from "../../replay/open/search_folder.ts";
+import { buildLoggedTimeline, groupsByRelevance, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
+import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
+import type { Finding } from "../../runtime/findings/finding.ts";
+import { nextSteps } from "../../runtime/findings/next_steps.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { attempt, attemptNow, orThrow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { formatTimeRange, hasTimeOption, resolveTimeRange } from "./time_options.ts";
-import { answerQuery, type Chapter, type Explanation, MAX_TERMS } from "./explain_chapters.ts";
-import { explainForeignLog } from "./explain_log.ts";
-import { type CommandInput, openInput, remainingBytes, ReplayDiverged } from "./input.ts";
+import { answerQuery, type Chapter, type Explanation, MAX_TERMS, resolveStep } from "./explain_chapters.ts";
+import { type CommandInput, NotFound, openInput, remainingBytes, ReplayDiverged } from "./input.ts";
 import { loadModule, loadReducer } from "./load_module.ts";
 import type { ExplainOptions } from "./options.ts";
-import { explainLogsOnly, readLogs } from "./read_logs.ts";
+import {
+  formatTimeRange,
+  hasTimeOption,
+  resolveTimeRange,
+  resolveTimeRangeIn,
+  type TimeOptions,
+} from "./time_options.ts";
 
 /** The timeline of each cluster, with the chapters to print before their explanation. */
 interface PrefacedTimelines {
@@ -285,4 +306,200 @@ function formatChapters(chapters: readonly Chapter[]): readonly string[] {
     if (title === "") return lines;
     return [...(i === 0 ? [] : [""]), title, ...lines.map((line) => `  ${line}`)];
   });
+}
+
+interface ForeignLog {
+  readonly report: LogReport;
+  readonly story: LogStory;
+  readonly timeline: LoggedTimeline;
+}
+
+const MAX_GROUPS = 3;
+const MAX_ENTRIES = 10;
+
+function explainForeignLog(
+  { report, story }: Omit<ForeignLog, "timeline">,
+  options: ExplainOptions,
+  words: DescribeOptions,
+): Either<Problem, Explanation> {
+  const timeline = buildLoggedTimeline(story);
+  const withNames = ({ sentences, title }: Chapter): Chapter => ({
+    title: story.names.inText(title),
+    sentences: sentences.map((sentence) => ({ ...sentence, text: story.names.inText(sentence.text) })),
+  });
+  const safety = { title: "Safety", sentences: describeReport(report) };
+  return pipe(
+    // The user's `--data` module may throw.
+    E.flatten(attemptNow(() => answer({ report, story, timeline }, options, words))),
+    E.map((chapters) => ({ timelines: [timeline], chapters: [safety, ...chapters.map(withNames)] })),
+  );
+}
+
+function answer(
+  { story, timeline }: ForeignLog,
+  options: ExplainOptions,
+  words: DescribeOptions,
+): Either<Problem, readonly Chapter[]> {
+  const { clientError, index, key, logs, step, term, ticket } = options;
+  if (clientError !== undefined || ticket !== undefined || logs.length > 0) {
+    return refused("--client-error, --ticket and --logs need raftfold's own recordings. Use --term, --index or --key.");
+  }
+  if (step !== undefined) {
+    return pipe(
+      resolveStep(timeline, step),
+      E.map((number) => [{ title: "Step", sentences: explainLoggedStep(timeline, number) }]),
+    );
+  }
+  if (key !== undefined || index !== undefined) {
+    const isWanted = (entry: Entry): boolean =>
+      (index ?? entry.index) === entry.index &&
+      (key === undefined || new TextDecoder().decode(entry.data).includes(key) ||
+        describeEntry(entry, words).includes(key));
+    const chapters = chaptersOf(
+      story,
+      "Entries",
+      (group) =>
+        loggedEntries(group, isWanted).slice(-MAX_ENTRIES).flatMap((entry) =>
+          explainLoggedEntry(story, group, entry, words)
+        ),
+    );
+    const what = key === undefined
+      ? `--index: no logged append carries index ${index}`
+      : `--key: no logged entry contains ${key}`;
+    return chapters.length > 0 ? E.right(chapters) : E.left(new NotFound(`${what}.`));
+  }
+  return pipe(
+    resolveTimeRange(timeline, options),
+    E.map((range) =>
+      chaptersOf(story, "Leadership", (group) => {
+        const terms = new Map([...loggedTerms(group, range)].filter(([one]) => one === (term ?? one)));
+        return explainLoggedTerms(story, terms, MAX_TERMS);
+      })
+    ),
+    E.filterOrElseW(
+      (chapters) => term === undefined || chapters.length > 0,
+      () => new NotFound(`--term: the log shows nothing of term ${term}.`),
+    ),
+  );
+}
+
+/** A chapter for each of the first groups that have something to say. Failed tests and violations come first. */
+function chaptersOf(
+  story: LogStory,
+  title: string,
+  explain: (group: CheckedGroup) => Chapter["sentences"],
+): readonly Chapter[] {
+  const chapters = groupsByRelevance(story)
+    .map((group) => ({
+      title: story.groups.length === 1 ? title : `${title} of ${describeGroup(group)}`,
+      sentences: explain(group),
+    }))
+    .filter(({ sentences }) => sentences.length > 0);
+  if (chapters.length <= MAX_GROUPS) return chapters;
+  const text = `The log has ${many(chapters.length - MAX_GROUPS, "more group")}. --run <name> selects a Go test.`;
+  return [...chapters.slice(0, MAX_GROUPS), { title: "", sentences: [{ depth: 0, text, steps: [] }] }];
+}
+
+/** The evidence found in node logs. */
+interface LogEvidence {
+  readonly elsewhere: KnownElsewhere;
+  /** Errors that match no finding, and the line counts. */
+  readonly rest: readonly Sentence[];
+}
+
+/** The maximum number of log lines shown per finding. */
+const MAX_LISTED = 5;
+/** Log lines up to this long before or after the recordings are included. */
+const MARGIN_MS = 60_000;
+
+/** Reads the logs at `paths` and matches their lines to `findings`. A null `range` means the whole timeline. */
+function readLogs(
+  timeline: Timeline,
+  paths: readonly string[],
+  { findings, range }: { readonly findings: readonly Finding[]; readonly range: TimeRange | null },
+): TaskEither<Problem, LogEvidence> {
+  const extent = timeRangeOf(timeline);
+  if (extent === null || !isDated(extent)) {
+    return TE.left(new BadInput("--logs: these recordings have no dates, so log lines cannot be matched to them."));
+  }
+  const whole = range ?? { from: extent.from - MARGIN_MS, to: extent.to + MARGIN_MS };
+  return pipe(
+    collectNotes(paths, new LogNotes(findings.map((finding) => toIncident(finding, extent)), whole)),
+    TE.map(({ files, notes }) => buildLogEvidence(notes, files.length, extent)),
+  );
+}
+
+/** Lists the incidents, errors and warnings in the logs at `paths`, for when there is no recording. */
+function explainLogsOnly(
+  paths: readonly string[],
+  options: TimeOptions,
+): TaskEither<Problem, readonly Sentence[]> {
+  const all = collectNotes(paths, new LogNotes([], { from: -Infinity, to: Infinity }));
+  // A time without a date can only be resolved once the logs' extent is known, which takes a first pass.
+  const chosen = !hasTimeOption(options) ? all : pipe(
+    all,
+    TE.flatMapEither(({ notes }) => resolveTimeRangeIn(notes.extent, options)),
+    TE.flatMap((range) => collectNotes(paths, new LogNotes([], range))),
+  );
+  return pipe(
+    chosen,
+    TE.map(({ files, notes: { elsewhere, extent, fullDisks, known } }) => {
+      const narrator = new Narrator();
+      if (extent === null || elsewhere.length === 0) narrator.say(0, "The logs contain no warnings or errors.");
+      else for (const note of elsewhere) narrator.say(0, formatNote(note, extent));
+      for (const step of nextSteps(fullDisks, { voters: [], hasLeader: true })) narrator.say(0, `Next: ${step}`);
+      narrator.say(
+        0,
+        `Read ${many(known, "line")} in ${
+          many(files.length, "file")
+        }. Recordings (serve --record) would also show elections and messages.`,
+      );
+      return narrator.sentences;
+    }),
+  );
+}
+
+function collectNotes(
+  paths: readonly string[],
+  notes: LogNotes,
+): TaskEither<Problem, { readonly files: readonly string[]; readonly notes: LogNotes }> {
+  return attempt(async () => {
+    const files = await findLogs(paths);
+    for (const file of files) await notes.read(readLogLines(file));
+    if (notes.known === 0) {
+      throw new BadInput(
+        `--logs: ${paths.join(", ")}: no node log lines found. serve logs to standard error, and ` +
+          "start to <data>/<node>/node.log.",
+      );
+    }
+    return { files, notes };
+  });
+}
+
+function buildLogEvidence(notes: LogNotes, files: number, extent: TimeRange): LogEvidence {
+  const { elsewhere, foreign, known } = notes;
+  const incidents = elsewhere.filter(({ finding }) => finding !== null);
+  const errors = elsewhere.filter(({ finding, level }) => finding === null && level === "error");
+  const narrator = new Narrator();
+  for (const line of formatNotes(errors, extent)) narrator.say(0, line);
+  const skipped = foreign === 0 ? "" : ` Skipped: ${many(foreign, "line")} in an unrecognized format.`;
+  narrator.say(0, `Read: ${many(known, "node log line")} in ${many(files, "file")}.${skipped}`);
+  return {
+    elsewhere: {
+      findings: notes.fullDisks,
+      incidents: incidents.map(({ node, text }) => `${text} This appears only in the log of node ${node}.`),
+      of: (finding) => formatNotes(notes.of(finding), extent),
+    },
+    rest: narrator.sentences,
+  };
+}
+
+function formatNotes(notes: readonly LogNote[], extent: TimeRange): readonly string[] {
+  const lines = notes.slice(0, MAX_LISTED).map((note) => formatNote(note, extent));
+  const more = notes.slice(MAX_LISTED).reduce((sum, { count }) => sum + count, 0);
+  return more === 0 ? lines : [...lines, `And ${many(more, "other log line")}.`];
+}
+
+function toIncident({ cause, from, to }: Finding, extent: TimeRange): LogIncident {
+  return { from, to: to ?? extent.to, nodes: nodesOf(cause), finding: cause.type };
 }

@@ -1,10 +1,11 @@
 // `simulate`: runs simulations on all cores and reports violated checks.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { SeedResult } from "../../testing/sim/batch/job.ts";
@@ -13,25 +14,23 @@ import { loadSubject } from "../../testing/sim/batch/run_seed.ts";
 import type { Subject } from "../../testing/sim/batch/subject.ts";
 import { BatchTotals } from "../../testing/sim/batch/totals.ts";
 import { investigateFailure } from "../../testing/sim/investigate_failure.ts";
-import { missingPairs, unexpectedPairs } from "../../testing/sim/observe/coverage.ts";
-import type { FailedRun } from "../../testing/sim/observe/describe.ts";
-import type { FailedOutcome } from "../../testing/sim/observe/outcome.ts";
+import {
+  MESSAGE_TYPES,
+  missingPairs,
+  ROLES,
+  unexpectedPairs,
+  whyUnreachable,
+} from "../../testing/sim/observe/coverage.ts";
+import { type FailedRun, tellFailure } from "../../testing/sim/observe/describe.ts";
+import type { FailedOutcome, Pair, Tally } from "../../testing/sim/observe/outcome.ts";
 import type { PlanOptions } from "../../testing/sim/plan/plan_options.ts";
 import { PROFILES } from "../../testing/sim/plan/profiles.ts";
 import { countSeeds, describeSeeds, MAX_SEED, type SeedRange, seedsIn } from "../../testing/sim/plan/seeds.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { Progress } from "../terminal/progress.ts";
-import { commandLine } from "./report.ts";
 import type { SimulateCommandOptions } from "./options.ts";
-import {
-  describeFailed,
-  describeReport,
-  describeUnexpected,
-  hasPassed,
-  reportToJson,
-  type SimulationReport,
-} from "./simulate_report.ts";
+import { commandLine, faultRows, formatCount, table } from "./report.ts";
 
 /** Dependencies that tests replace. */
 export interface Overrides {
@@ -261,4 +260,131 @@ function reproCommand(
 ): string {
   if (deployments) return commandLine("simulate", { seeds, deployments });
   return commandLine("simulate", { seeds, profile, nodes, clients, seconds, leaseReads });
+}
+
+/** The results of many runs. */
+interface SimulationReport {
+  /** The seeds, in command-line syntax. */
+  readonly seeds: string;
+  readonly profile: string;
+  /** Set if deployments were simulated, for which reducer steps are not counted. */
+  readonly deployments?: boolean;
+  readonly workers: number;
+  readonly elapsedMs: number;
+  readonly tally: Tally;
+  /** The runs that failed, in the order of their seeds. */
+  readonly failures: readonly FailedRun[];
+  /** Required (message, role) pairs that did not occur. */
+  readonly missing: readonly Pair[];
+  /** Rare pairs that did not occur. */
+  readonly rare: readonly Pair[];
+  /** Pairs that occurred although they are listed as unreachable. */
+  readonly unexpected: readonly Pair[];
+  /** Whether there were enough runs for a missing pair to count as a failure. */
+  readonly complete: boolean;
+}
+
+/** Whether all runs passed and the coverage requirements were met. */
+function hasPassed({ failures, missing, unexpected, complete }: SimulationReport): boolean {
+  return failures.length === 0 && unexpected.length === 0 && (missing.length === 0 || !complete);
+}
+
+/** The report as a table, followed by the failures. */
+function describeReport(report: SimulationReport): readonly string[] {
+  if (report.deployments) return [...summary(report), ...report.failures.flatMap(describeFailed)];
+  return [
+    ...summary(report),
+    "",
+    ...coverageMatrix(report.tally),
+    "",
+    ...describeMissing(report),
+    ...describeUnexpected(report),
+    ...report.failures.flatMap(describeFailed),
+  ];
+}
+
+/** The report for `--json`. */
+function reportToJson(report: SimulationReport): unknown {
+  return { good: hasPassed(report), ...report, hoursAnHour: realTimeFactor(report) };
+}
+
+/** Formats a failed run. */
+function describeFailed(run: FailedRun): readonly string[] {
+  const [title, ...lines] = tellFailure(run);
+  return ["", title, ...lines.map((line) => `  ${line}`)];
+}
+
+function summary(report: SimulationReport): readonly string[] {
+  const { tally, seeds, profile, workers, elapsedMs, failures } = report;
+  const { answered, rejected, unknown } = tally.requests;
+  const rows: readonly (readonly [string, string])[] = [
+    [
+      "runs",
+      `${formatCount(tally.runs)}: seeds ${seeds}, ${
+        report.deployments ? "deployments" : `profile ${profile}`
+      }, ${workers} at a time`,
+    ],
+    [
+      "simulated",
+      `${(tally.simulatedMs / 3_600_000).toFixed(2)} hours in ${(elapsedMs / 1000).toFixed(1)} s: ` +
+      `${formatCount(realTimeFactor(report))} times real time`,
+    ],
+    ["steps", `${formatCount(tally.steps)} of the reducer`],
+    ...faultRows(tally.faults),
+    ["elections", formatCount(tally.elections)],
+    ["commits", `${formatCount(tally.commits)} entries`],
+    ["snapshots", `${formatCount(tally.snapshotsRestored)} installed`],
+    [
+      "requests",
+      `${formatCount(answered)} answered, ${formatCount(rejected)} rejected, ${formatCount(unknown)} unknown`,
+    ],
+    ["failures", failures.length === 0 ? "none" : `${formatCount(failures.length)} of ${formatCount(tally.runs)} runs`],
+  ];
+  const uncounted = report.deployments ? ["steps", "elections", "commits", "snapshots"] : [];
+  return table(rows.filter(([name]) => !uncounted.includes(name)), 11);
+}
+
+/** The number of messages handled, by type and role. "-" marks unreachable pairs. */
+function coverageMatrix({ coverage }: Tally): readonly string[] {
+  const rows = MESSAGE_TYPES.map((type) =>
+    ROLES.map((role) => {
+      const count = coverage[`${type} ${role}`] ?? 0;
+      return count === 0 && whyUnreachable(type, role) !== null ? "-" : formatCount(count);
+    })
+  );
+  const width = 15;
+  const line = (name: string, cells: readonly string[]): string =>
+    name.padEnd(25) + cells.map((cell) => cell.padStart(width)).join("");
+  const named = MESSAGE_TYPES.flatMap((type, i) => rows[i].every((cell) => cell === "-") ? [] : [line(type, rows[i])]);
+  return [line("message", ROLES), ...named];
+}
+
+function describeMissing({ missing, rare, complete }: SimulationReport): readonly string[] {
+  const seen = rare.length === 0 ? [] : [`Rare pairs not seen: ${describePairs(rare)}.`];
+  if (missing.length === 0) return ["All required (message, role) pairs were covered.", ...seen];
+  return [
+    `Not seen: ${describePairs(missing)}.`,
+    complete
+      ? "A batch of this size must cover these pairs, so something prevents them from occurring."
+      : "This is not a failure: full coverage is required only from 100 default-size chaos runs.",
+    ...seen,
+  ];
+}
+
+/** A line that lists the supposedly unreachable pairs that occurred, if any. */
+function describeUnexpected({ unexpected }: SimulationReport): readonly string[] {
+  if (unexpected.length === 0) return [];
+  return [
+    `Seen, but listed as unreachable: ${describePairs(unexpected)}. This is a bug either in the node or ` +
+    "in effects/testing/sim/observe/coverage.ts.",
+  ];
+}
+
+function describePairs(pairs: readonly Pair[]): string {
+  const byMessage = groupBy(pairs.map((pair) => pair.split(" ")), ([type]) => type);
+  return [...byMessage].map(([type, roles]) => `${type} at a ${roles.map(([, role]) => role).join(", ")}`).join("; ");
+}
+
+function realTimeFactor({ tally, elapsedMs }: SimulationReport): number {
+  return Math.round(tally.simulatedMs / Math.max(elapsedMs, 1));
 }

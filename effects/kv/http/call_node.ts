@@ -1,15 +1,17 @@
 // Calls the node on behalf of an HTTP request and maps its errors to HTTP errors.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { type Awaitable, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 import { nodeProblem, type RequestKind } from "../../runtime/http/node_problem.ts";
-import type { ProposeError, ReadOptions, RequestOptions } from "../../runtime/node/raft_node.ts";
-import { areUnderstood } from "../later_commands.ts";
+import type { ProposeError, RaftNode, ReadOptions, RequestOptions } from "../../runtime/node/raft_node.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import { type Call, type KvNode, withinSpan } from "./call.ts";
+
+/** Caches positive results, because support is never withdrawn. */
+const UNDERSTOOD = new WeakSet<object>();
 
 /** Proposes a command and passes its reply to `use`. */
 export function propose<A>(
@@ -80,4 +82,18 @@ export function callNode<A, B>(
 /** Throws for a reply that does not match its command. That is a bug, and results in a 500. */
 export function throwUnexpectedReply(reply: KvReply | KvAnswer): never {
   throw new Error(`Unexpected reply type ${reply.type} from the state machine.`);
+}
+
+/**
+ * Whether every member can decode the typed commands that need log time. A log without timestamps either has an old
+ * member or no command yet, so a no-op is proposed to find out which.
+ */
+async function areUnderstood(
+  node: Pick<RaftNode<KvCommand, KvReply, never, never>, "propose" | "status">,
+): Promise<boolean> {
+  if (UNDERSTOOD.has(node)) return true;
+  if (node.status().time === undefined) await node.propose({ type: "Delete", cf: "default", keys: [] });
+  if (node.status().time === undefined) return false;
+  UNDERSTOOD.add(node);
+  return true;
 }

@@ -1,8 +1,13 @@
 // The HTTP server of a node.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import { Readable } from "node:stream";
+import { pipeline } from "node:stream/promises";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { Admission } from "../../runtime/http/admission.ts";
 import { EventStreams } from "../../runtime/http/event_stream.ts";
@@ -11,23 +16,21 @@ import { INTERNAL_ERROR } from "../../runtime/http/http_problem.ts";
 import { LargeReplies } from "../../runtime/http/large_replies.ts";
 import { isCaughtUp } from "../../runtime/http/readiness.ts";
 import { problemReply } from "../../runtime/http/reply.ts";
-import { errorLogger } from "../../runtime/logging/writers.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
+import { errorLogger } from "../../runtime/logging/writers.ts";
 import type { StopReason } from "../../runtime/node/raft_node.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
-import type { Metric } from "../../runtime/telemetry/metric.ts";
+import { Histogram, type Metric } from "../../runtime/telemetry/metric.ts";
 import { noTracer, type Tracer } from "../../runtime/telemetry/tracer.ts";
-import { formatAddress, isLoopback, parseAddress } from "../../runtime/transport/address.ts";
+import { formatAddress, type HostAndPort, isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../cannot_listen.ts";
 import { currentOf, type ServerCertificate } from "../server_certificate.ts";
 import type { KvNode, Service } from "./call.ts";
 import { collectOverview } from "./endpoints/cluster.ts";
-import { HttpMetrics } from "./http_metrics.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 import { nodeMetrics } from "./node_metrics.ts";
-import { type HttpListener, serveInNode } from "./node_server.ts";
 import { ENDPOINTS, findEndpoint } from "./routes.ts";
 
 /** Options of {@linkcode httpServer}. */
@@ -285,3 +288,152 @@ class RunningServer implements HttpServer {
 const BIND_RETRY_MS = 5;
 
 const GRACE_MS = 5_000;
+
+interface Series {
+  readonly labels: { readonly method: string; readonly route: string };
+  readonly durations: Histogram;
+  readonly statuses: Map<number, number>;
+}
+
+/** Counts requests by method and route pattern, which keeps the label cardinality bounded. */
+class HttpMetrics {
+  readonly #series = new Map<string, Series>();
+
+  /** Records a completed request. */
+  observe(method: string, route: string, status: number, seconds: number): void {
+    const name = `${method} ${route}`;
+    let series = this.#series.get(name);
+    if (series === undefined) {
+      series = { labels: { method, route }, durations: new Histogram(), statuses: new Map() };
+      this.#series.set(name, series);
+    }
+    series.durations.observe(seconds);
+    series.statuses.set(status, (series.statuses.get(status) ?? 0) + 1);
+  }
+
+  metrics({ admission, replies, streams }: {
+    readonly admission: Pick<Admission, "requests" | "buffered">;
+    readonly replies: Pick<LargeReplies, "held">;
+    readonly streams: Pick<EventStreams, "size">;
+  }): readonly Metric[] {
+    const series = [...this.#series.values()];
+    return [
+      {
+        name: "raftfold_http_requests_total",
+        type: "counter",
+        help: "Completed HTTP requests.",
+        samples: series.flatMap(({ labels, statuses }) =>
+          [...statuses].map(([status, value]) => ({ labels: { ...labels, status: String(status) }, value }))
+        ),
+      },
+      {
+        name: "raftfold_http_request_duration_seconds",
+        type: "histogram",
+        help: "Time from request headers to response headers.",
+        distributions: series.map(({ labels, durations }) => ({ labels, histogram: durations })),
+      },
+      {
+        name: "raftfold_http_requests_waiting",
+        type: "gauge",
+        help: "HTTP requests waiting for the node.",
+        samples: [{ value: admission.requests }],
+      },
+      {
+        name: "raftfold_http_buffered_bytes",
+        type: "gauge",
+        help: "Memory reserved for request bodies.",
+        samples: [{ value: admission.buffered }],
+      },
+      {
+        name: "raftfold_http_unread_bytes",
+        type: "gauge",
+        help: "Memory held by large responses that clients have not read.",
+        samples: [{ value: replies.held }],
+      },
+      {
+        name: "raftfold_http_watchers",
+        type: "gauge",
+        help: "Open HTTP watches.",
+        samples: [{ value: streams.size }],
+      },
+    ];
+  }
+}
+
+/** The subset of `Deno.HttpServer` that RaftKV uses. */
+export interface HttpListener {
+  readonly addr: HostAndPort;
+  /** Resolves once the port is bound, or rejects. Absent for `Deno.serve`, which binds synchronously. */
+  readonly listening?: Promise<void>;
+  /** Resolves when the server has stopped. Rejects if accepting connections fails. */
+  readonly finished: Promise<void>;
+  /** Stops accepting requests and resolves when those in flight are answered. */
+  shutdown(): Promise<void>;
+}
+
+export interface ListenOptions extends HostAndPort {
+  /** Certificate and private key as PEM, for HTTPS. */
+  readonly cert?: string;
+  readonly key?: string;
+  /** Produces the response when the handler throws. */
+  readonly onError: (error: unknown) => Response;
+}
+
+/** Matches Deno's limit. It includes the request line, which may hold a long key. */
+const MAX_HEADER_BYTES = 400_000;
+
+/** An equivalent of `Deno.serve` for Node and Bun. */
+export function serveInNode(
+  { hostname, port, cert, key, onError }: ListenOptions,
+  handler: (request: Request) => Promise<Response>,
+): HttpListener & Required<Pick<HttpListener, "listening">> {
+  const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
+    // Writing fails if the client has disconnected.
+    handleRequest(request, response, (request) => handler(request).catch(onError)).catch(() => response.destroy());
+  };
+  const options = { cert, key, maxHeaderSize: MAX_HEADER_BYTES };
+  const server = cert === undefined ? createServer(options, answerTo) : createSecureServer(options, answerTo);
+  const listening = once(server, "listening").then(() => {});
+  listening.catch(() => {}); // `finished` rejects with the same error
+  const finished = once(server, "close").then(() => {});
+  server.listen(port, hostname);
+  return {
+    get addr() {
+      const bound = server.address();
+      return { hostname, port: bound === null || typeof bound === "string" ? port : bound.port };
+    },
+    listening,
+    finished,
+    shutdown: () =>
+      new Promise((resolve) => {
+        const close = (): void => {
+          server.close(() => resolve());
+          server.closeIdleConnections();
+        };
+        if (server.listening) close(); // synchronously, so that a new listener can bind the port
+        else listening.then(close, resolve); // closing before the bind completes would not prevent it
+      }),
+  };
+}
+
+async function handleRequest(
+  incoming: IncomingMessage,
+  outgoing: ServerResponse,
+  handler: (request: Request) => Promise<Response>,
+): Promise<void> {
+  const { method = "GET", url = "/", headers } = incoming;
+  const disconnected = new AbortController();
+  outgoing.once("close", () => disconnected.abort());
+  const target = url.startsWith("/") ? `http://${headers.host ?? "localhost"}${url}` : url;
+  const request = new Request(target, {
+    method,
+    headers: Object.entries(headers).map(([name, value]): [string, string] => [name, String(value)]),
+    signal: disconnected.signal,
+    ...method === "GET" || method === "HEAD" ? {} : { body: Readable.toWeb(incoming), duplex: "half" },
+  });
+  Object.defineProperty(request, "url", { value: target }); // `Request` would normalize dots in keys
+  const { status, headers: own, body } = await handler(request);
+  outgoing.writeHead(status, Object.fromEntries(own));
+  if (body === null) outgoing.end();
+  else await pipeline(body, outgoing);
+}

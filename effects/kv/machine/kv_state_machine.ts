@@ -1,6 +1,6 @@
 // RaftKV as a replicated state machine.
 import type { Bytes } from "../../../core/entry.ts";
-import { systemClock } from "../../runtime/clock/clock.ts";
+import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
 import { digestOf } from "../../runtime/node/digest.ts";
 import type { Batch, QueriedAt, Restored, StateMachine, WatchHooks } from "../../runtime/node/state_machine.ts";
 import { Engine } from "../engine/engine.ts";
@@ -10,15 +10,16 @@ import { answerQuery } from "./answer_query.ts";
 import type { KvCommand, KvReply } from "./command.ts";
 import { kvCommandCodec } from "./command_codec.ts";
 import { execute } from "./execute.ts";
-import { ExpiredKeys } from "./expired_keys.ts";
 import { mayGrow } from "./growth.ts";
 import { toWatchers, watchedBytes, withoutDetails } from "./key_changes.ts";
 import { KeySpace } from "./key_space.ts";
 import { kvMerging } from "./merging.ts";
-import type { KvAnswer, KvQuery } from "./query.ts";
+import type { Expired, KvAnswer, KvQuery } from "./query.ts";
 import { kvReplyCodec } from "./reply_codec.ts";
-import { ReadThrottle } from "./read_throttle.ts";
 import { executeLimited, transact } from "./transaction.ts";
+
+/** The minimum number of keys that are kept. */
+const MIN_KEPT = 10_000;
 
 /** How often an idle leader appends a timestamp while deleted collections are being reclaimed. */
 const GARBAGE_INTERVAL_MS = 50;
@@ -130,4 +131,86 @@ export function kvStateMachine(
       sync: async () => (await scheduler.run(between(() => durability.sync())))[0],
     },
   };
+}
+
+class ExpiredKeys {
+  #keys: Bytes[] = [];
+  #count = 0;
+
+  add(key: Bytes): void {
+    this.#count++;
+    if (this.#keys.push(key) >= 2 * MIN_KEPT) this.#keys = this.#keys.slice(MIN_KEPT);
+  }
+
+  /** The keys that expired after the first `count`. */
+  after(count: number): Expired {
+    const added = this.#count - count;
+    return { type: "Expired", keys: added > 0 ? this.#keys.slice(-added) : [], count: this.#count };
+  }
+}
+
+// Spreads bursts of reads over several event-loop turns. Many clients may read large values at once, on the thread that
+// also sends heartbeats.
+
+/** The time budget for back-to-back reads. */
+const BURST_MS = 4;
+
+/** A longer gap between two reads means that other work has run. */
+const PAUSE_MS = 0.5;
+
+export class ReadThrottle {
+  readonly #clock: Clock;
+  readonly #turn: Pick<Clock, "now">;
+  /** The time spent in the current burst. */
+  #ms = 0;
+  #endedAt = 0;
+  /** Reads deferred to a later turn, in order. */
+  #waiting: (() => void)[] = [];
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#turn = turnTime(clock);
+  }
+
+  /** Estimates the current time without reading the clock. */
+  now(): number {
+    return Math.max(this.#turn.now(), this.#endedAt);
+  }
+
+  /** Whether a read may start at `now`. Call `ended` after the read. */
+  hasTime(now: number): boolean {
+    if (this.#waiting.length === 0 && now - this.#endedAt > PAUSE_MS) this.#ms = 0;
+    return this.#ms < BURST_MS;
+  }
+
+  /** Accounts for a read that started at `began`. */
+  ended(began: number): void {
+    this.#endedAt = this.#clock.now();
+    this.#ms += this.#endedAt - began;
+    if (this.#waiting.length > 0 && this.#ms < BURST_MS) this.#waiting.shift()?.();
+  }
+
+  /** Runs `read` as soon as the budget allows. */
+  async run<A>(read: () => A | Promise<A>): Promise<A> {
+    if (!this.hasTime(this.#clock.now())) {
+      await new Promise<void>((resolve) => {
+        if (this.#waiting.push(resolve) === 1) this.#pause();
+      });
+    }
+    const began = this.#clock.now();
+    try {
+      return read(); // Only the synchronous part counts.
+    } finally {
+      this.ended(began);
+    }
+  }
+
+  /** `soon` is not enough: while immediates are pending, Deno polls sockets only every 61 turns. */
+  #pause(): void {
+    this.#clock.after(1, () => {
+      this.#ms = 0;
+      this.#waiting.shift()?.();
+      if (this.#waiting.length > 0) this.#pause();
+    });
+  }
 }

@@ -1,22 +1,22 @@
 // Turns one client's input bytes into output bytes, without touching a socket.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { allows, lackOf, type Rights } from "../../runtime/http/token.ts";
 import { type CommandTable, findSubcommand, fitsArity, type FoundCommand } from "../engine/command_table.ts";
 import { unknownCommand, unknownSubcommand, wrongArity } from "../engine/errors.ts";
-import { error } from "../engine/reply.ts";
+import { error, type ErrorReply } from "../engine/reply.ts";
 import { isWord } from "../engine/words.ts";
 import { WORD_BYTES } from "../machine/cluster_limits.ts";
 import { type Action, answer } from "./action.ts";
 import type { RequestMemory } from "./client_memory.ts";
+import { type Client, isSubscribed } from "./client_state.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
 import { NO_AUTH } from "./error_replies.ts";
 import { Pipeline } from "./pipeline.ts";
 import { isQueued, tooManyWords } from "./queued_transaction.ts";
-import { refusalOf } from "./refusal.ts";
 import { ReplyWriter } from "./reply_writer.ts";
 import { RequestParser, type RespRequest } from "./request_parser.ts";
 
@@ -193,4 +193,44 @@ function sizeOf(request: RespRequest): number {
   let size = Math.max(0, request.length - FEW_WORDS) * WORD_BYTES;
   for (let i = 0; i < request.length; i++) size += request[i].length;
   return size;
+}
+
+// Rejects requests that the connection's state does not allow. Many clients ignore the reply to `SELECT`, so after a
+// rejected `SELECT`, data commands are rejected too. Otherwise they would write to the wrong database.
+
+/**
+ * A pool may pass a connection with a rejected `SELECT` to another user. After this long it is closed, so that the pool
+ * replaces it.
+ */
+const CLOSE_AFTER_MS = 10_000;
+
+const WRONG_DATABASE = error(
+  "ERR DB index is out of range: an earlier SELECT was rejected and only database 0 exists; send SELECT 0 to continue",
+);
+
+/** In RESP2, the replies to other commands would be indistinguishable from messages. */
+const WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
+  ...["subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"],
+  ...["ping", "quit", "reset"],
+]);
+
+function notWhileSubscribed({ name }: CommandSpec): ErrorReply {
+  return error(
+    `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
+  );
+}
+
+/** The action that rejects this command, if the connection's state forbids it. */
+function refusalOf(spec: CommandSpec, client: Client, now: () => number): Option<Action> {
+  if (client.protocol === 2 && isSubscribed(client) && !WHILE_SUBSCRIBED.has(spec.name)) {
+    return O.some(answer(notWhileSubscribed(spec)));
+  }
+  const { databaseRefusedAt } = client;
+  if (O.isNone(databaseRefusedAt) || !usesKeys(spec)) return O.none;
+  const isOver = now() - databaseRefusedAt.value > CLOSE_AFTER_MS;
+  return O.some(isOver ? { type: "Close", reply: O.some(WRONG_DATABASE) } : answer(WRONG_DATABASE));
+}
+
+function usesKeys({ data, group }: CommandSpec): boolean {
+  return data !== undefined && group !== "pubsub";
 }

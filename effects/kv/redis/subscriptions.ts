@@ -1,16 +1,21 @@
 // The subscriptions of this node's clients. Messages travel through the log, which a node follows while it has
 // subscribers.
 import type { Bytes } from "../../../core/entry.ts";
+import { concatBytes } from "../../runtime/bytes.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { AppliedCommand, RaftNode } from "../../runtime/node/raft_node.ts";
-import { matchesGlob } from "../engine/glob.ts";
+import { literalPrefix, matchesGlob } from "../engine/glob.ts";
 import { bulk, type RespReply, text } from "../engine/reply.ts";
 import { asLatin1 } from "../engine/words.ts";
-import type { KvCommand, KvReply } from "../machine/command.ts";
+import type { KvCommand, KvReply, Publish } from "../machine/command.ts";
+import type { AllDeleted, KeyChange } from "../machine/events.ts";
 import { eventsOf } from "../machine/key_changes.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { Client, TopicKind } from "./client_state.ts";
-import { keyEvent, keyEvents, matchesKeyEvents } from "./key_events.ts";
+
+const ASCII = new TextEncoder();
+const PREFIX = "__key";
+const KEYSPACE = ASCII.encode("__keyspace@0__:");
 
 type WatchedNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "watch">;
 
@@ -138,4 +143,39 @@ export class Subscriptions {
 
 function push(topic: Topic | undefined, items: readonly RespReply[]): void {
   for (const client of topic?.clients ?? []) client.push({ type: "Push", items });
+}
+
+/** Whether a subscription can match a keyspace notification. */
+function matchesKeyEvents(kind: TopicKind, name: Bytes): boolean {
+  const prefix = asLatin1(kind === "pattern" ? literalPrefix(name) : name, PREFIX.length);
+  return kind === "pattern" ? PREFIX.startsWith(prefix) : prefix === PREFIX;
+}
+
+type Message = Pick<Publish, "channel" | "message">;
+
+/** The notifications for a change. As in Redis, `FLUSHDB` produces none. */
+function keyEvents(change: KeyChange | AllDeleted): readonly Message[] {
+  if (change.type === "AllDeleted") return [];
+  return change.cf === "default" ? namesOf(change).flatMap((event) => keyEvent(change.key, event)) : [];
+}
+
+/** `__keyspace@0__:KEY` receives the event name, and `__keyevent@0__:EVENT` receives the key. */
+function keyEvent(key: Bytes, event: string): readonly Message[] {
+  return [
+    { channel: concatBytes([KEYSPACE, key]), message: ASCII.encode(event) },
+    { channel: ASCII.encode(`__keyevent@0__:${event}`), message: key },
+  ];
+}
+
+function namesOf(change: KeyChange): readonly string[] {
+  switch (change.type) {
+    case "Set":
+      return (change.deadline ?? Infinity) < Infinity ? ["set", "expire"] : ["set"];
+    case "Expires":
+      return [change.deadline < Infinity ? "expire" : "persist"];
+    case "Changed":
+      return [change.event];
+    case "Deleted":
+      return ["del"];
+  }
 }

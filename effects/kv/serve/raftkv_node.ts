@@ -1,49 +1,56 @@
 // Assembles a RaftKV node: storage, transport, store, Raft node and client servers.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { systemClock } from "../../runtime/clock/clock.ts";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
+import { createServer, type Server } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { expiryAlarm } from "../../runtime/diagnosis/observation.ts";
+import { isAuthorized, rightsOf } from "../../runtime/http/token.ts";
 import { createDataDir } from "../../runtime/input/data_dir.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
-import type { Meters, NodeSettings, Recorder } from "../../runtime/node/settings.ts";
+import { discoverCluster } from "../../runtime/node/discovery.ts";
+import { memoryShares } from "../../runtime/node/memory_budget.ts";
 import type { ClientAddresses, RaftNode } from "../../runtime/node/raft_node.ts";
+import type { Meters, NodeSettings, Recorder } from "../../runtime/node/settings.ts";
 import { startNode } from "../../runtime/node/start_node.ts";
+import { volumeSpace } from "../../runtime/platform/volume.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
-import type { Metric } from "../../runtime/telemetry/metric.ts";
+import { Histogram, type Metric } from "../../runtime/telemetry/metric.ts";
 import type { NodeTracer } from "../../runtime/telemetry/trace.ts";
 import type { Tracer } from "../../runtime/telemetry/tracer.ts";
+import { formatAddress, isLoopback, isWildcard, parseAddress } from "../../runtime/transport/address.ts";
 import { tcpTransport } from "../../runtime/transport/tcp/tcp_transport.ts";
-import { isLoopback, isWildcard, parseAddress } from "../../runtime/transport/address.ts";
+import { DEFAULT_LIMITS, type HttpLimits } from "../http/limits.ts";
+import { expiryGauge } from "../http/node_metrics.ts";
 import { limitedHttpServer } from "../http/server.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
-import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import { kvStateMachine } from "../machine/kv_state_machine.ts";
+import type { KvAnswer, KvQuery } from "../machine/query.ts";
+import { splitAddress } from "../redis/address.ts";
 import { DEFAULT_RESP_LIMITS, type RespLimits } from "../redis/limits.ts";
 import { respServer } from "../redis/mod.ts";
 import { keepSharingBudget } from "../share_budget.ts";
 import { memoryStore } from "../store/memory_store.ts";
 import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
-import { announcedAddresses, withConfiguredHost } from "./announced_addresses.ts";
 import { ClientLimit } from "./client_limit.ts";
-import { expiryAlarm } from "../../runtime/diagnosis/observation.ts";
-import { expiryGauge } from "../http/node_metrics.ts";
-import { clientSecurity } from "./client_security.ts";
-import { logLimitIn, segmentBytesOf } from "./log_limit.ts";
-import { NodeHistograms } from "./node_histograms.ts";
-import { whileServingReason } from "./waiting_server.ts";
+import { type ClientSecurity, clientSecurity } from "./client_security.ts";
+import { limitGarbage } from "./garbage_limit.ts";
 import { openFiles } from "./open_files.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
-import { discoverCluster } from "../../runtime/node/discovery.ts";
-import { memoryShares } from "../../runtime/node/memory_budget.ts";
-import { DEFAULT_LIMITS, type HttpLimits } from "../http/limits.ts";
-import { limitGarbage } from "./garbage_limit.ts";
+
+/** The log may take one eighth of a small volume. */
+const VOLUME_TO_LOG_RATIO = 8;
+
+/** Volumes of at least this many bytes use the normal limit. */
+const LARGE_VOLUME_BYTES = 2 ** 31;
 
 /** A running RaftKV node. */
 export interface RaftKvNode {
@@ -334,5 +341,148 @@ function serverAt(
       close: () => server.close(),
       closeIdle: () => server.closeIdle?.(),
     })),
+  );
+}
+
+/** The compaction threshold in bytes if `folder` is on a small volume, otherwise undefined. */
+function logLimitIn(folder: string): number | undefined {
+  return logLimitOf(volumeSpace(folder)?.totalBytes ?? 0);
+}
+
+/** The compaction threshold for a volume of `size` bytes. */
+export function logLimitOf(size: number): number | undefined {
+  return size > 0 && size < LARGE_VOLUME_BYTES ? Math.floor(size / VOLUME_TO_LOG_RATIO) : undefined;
+}
+
+/** Segments are deleted only as a whole, so a small log needs small segments. */
+export function segmentBytesOf(logLimit: number | undefined): number | undefined {
+  return logLimit === undefined ? undefined : Math.min(Math.max(Math.floor(logLimit / 8), 2 ** 20), 2 ** 24);
+}
+
+export class NodeHistograms implements Meters {
+  readonly #syncs = new Histogram();
+  readonly #applies = new Histogram();
+
+  sync(ms: number): void {
+    this.#syncs.observe(ms / 1_000);
+  }
+
+  apply(ms: number): void {
+    this.#applies.observe(ms / 1_000);
+  }
+  metrics(): readonly Metric[] {
+    return [
+      {
+        name: "raftfold_log_sync_seconds",
+        type: "histogram",
+        help: "Latency of log fsyncs.",
+        distributions: [{ histogram: this.#syncs }],
+      },
+      {
+        name: "raftfold_apply_seconds",
+        type: "histogram",
+        help: "Latency of applying a batch of entries.",
+        distributions: [{ histogram: this.#applies }],
+      },
+    ];
+  }
+}
+
+// Answers on the HTTP port while a node waits in discovery, so that `status` and `doctor` can tell an empty node from a
+// dead one, and can show what it waits for.
+
+/** An ordinary start waits less than this, and opens the port only once. */
+const DELAY_MS = 3_000;
+
+/** Runs `discover`, which reports each reason for waiting, and frees the port before returning. */
+async function whileServingReason<A>(
+  { clock, listen, logger, security }: {
+    readonly clock: Clock;
+    readonly listen: Address | undefined;
+    readonly logger: Logger;
+    readonly security: ClientSecurity;
+  },
+  discover: (onWait: (reason: string) => void) => Promise<A>,
+): Promise<A> {
+  const at = parseAddress(listen ?? "");
+  const began = clock.now();
+  let reason = "";
+  let opening: Promise<Server | null> | undefined;
+  const open = (hostname: string, port: number): Promise<Server | null> =>
+    new Promise((resolve) => {
+      const tls = security.tls?.();
+      const server = tls === undefined ? createServer() : createSecureServer({ cert: tls.certificate, key: tls.key });
+      server.on("request", ({ headers }, response) => {
+        const maySee = rightsOf(security, (token) => isAuthorized(headers.authorization ?? null, token)) !== "none";
+        const message = `The node is empty and has no id yet. ${
+          maySee ? `It waits because ${reason}.` : "Send the token for details."
+        }`;
+        response.writeHead(503, { "content-type": "application/json", connection: "close" });
+        response.end(JSON.stringify({ error: { type: "Unhealthy", message, executed: "no", discovering: true } }));
+      });
+      server.on("error", ({ message }) => {
+        logger.log("warn", "Cannot answer HTTP requests during discovery.", { listen: listen ?? "", reason: message });
+        resolve(null);
+      });
+      server.listen(port, hostname, () => resolve(server));
+    });
+  try {
+    return await discover((why) => {
+      reason = why;
+      if (E.isRight(at) && at.right.port > 0 && clock.now() - began >= DELAY_MS) {
+        opening ??= open(at.right.hostname, at.right.port);
+      }
+    });
+  } finally {
+    const server = await opening;
+    if (server) await new Promise((resolve) => server.close(resolve).closeAllConnections());
+  }
+}
+
+/** The addresses of one client server. */
+export interface ClientServerAddress {
+  /** The bound address, if the server is running. */
+  readonly bound: Option<Address>;
+  /** The explicitly advertised address, if any. */
+  readonly advertised: Address | undefined;
+}
+
+/**
+ * Combines the host in `listen` with the bound port, because a DNS name outlives the IP address that it resolves to.
+ */
+export function withConfiguredHost(listen: Address | undefined, bound: Option<Address>): Option<Address> {
+  const named = pipe(O.fromNullable(listen), O.flatMap(splitAddress));
+  return pipe(
+    bound,
+    O.flatMap(splitAddress),
+    O.flatMap(({ port }) => pipe(named, O.map(({ hostname }) => formatAddress({ hostname, port })))),
+  );
+}
+
+/** The address to announce for each server. `peer` is this node's peer address. */
+export function announcedAddresses(
+  servers: Readonly<Record<string, ClientServerAddress>>,
+  peer: Address | undefined,
+): ClientAddresses {
+  const host = pipe(O.fromNullable(peer), O.flatMap(splitAddress), O.map(({ hostname }) => hostname));
+  return Object.fromEntries(
+    Object.entries(servers).flatMap(([name, { advertised, bound }]) => {
+      const address = advertised ?? pipe(bound, O.flatMap((bound) => reachable(bound, host)), O.toUndefined);
+      return address === undefined ? [] : [[name, address]];
+    }),
+  );
+}
+
+/**
+ * Replaces a wildcard host with the peer host. A loopback address is announced only in a loopback cluster, because
+ * remote clients would otherwise connect to themselves.
+ */
+function reachable(bound: Address, host: Option<string>): Option<Address> {
+  return pipe(
+    splitAddress(bound),
+    O.flatMap(({ hostname, port }) => {
+      if (isWildcard(hostname)) return pipe(host, O.map((hostname) => formatAddress({ hostname, port })));
+      return isLoopback(hostname) && !pipe(host, O.exists(isLoopback)) ? O.none : O.some(bound);
+    }),
   );
 }

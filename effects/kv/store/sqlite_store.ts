@@ -7,12 +7,13 @@
 // Only while a snapshot or a full disk blocks checkpoints does `sync()` rely on an fsynced WAL.
 //
 // Flushes and the WAL shrink as the volume fills. If it is full all the same, flushing waits for space.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../core/entry.ts";
-import { type Clock, systemClock, wait } from "../../runtime/clock/clock.ts";
+import { type Cancel, type Clock, systemClock, wait } from "../../runtime/clock/clock.ts";
 import {
   type Durability,
   type Restored,
@@ -24,15 +25,18 @@ import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import { detachEarly } from "./sqlite/blob.ts";
 import type { Memtable } from "./sqlite/memtable.ts";
 import { Memtables } from "./sqlite/memtables.ts";
-import { ReadingConnection } from "./sqlite/reading_connection.ts";
-import { SnapshotChunks } from "./sqlite/snapshot_chunks.ts";
+import { PairReader } from "./sqlite/pair_reader.ts";
 import { storeError } from "./sqlite/row_checksum.ts";
-import { PAGE_BYTES } from "./sqlite/schema.ts";
-import { Vacuum } from "./sqlite/vacuum.ts";
+import { connect, PAGE_BYTES } from "./sqlite/schema.ts";
 import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
 import { WriteQueue } from "./sqlite/write_queue.ts";
 import { firstPairs, type KvStore, StoreFailure, type ValueLengths } from "./store.ts";
+
+/** The delay after a delete, during which new writes may reuse the space. */
+const DELAY_MS = 5000;
+const STEP_DELAY_MS = 10;
+const MIN_FREE_BYTES = 4 << 20;
 
 const FULL_DISK_RETRY_MS = 500;
 
@@ -322,5 +326,136 @@ class OpenSqliteStore implements SqliteStore {
     await this.#checkpoint(false);
     if (this.#status.freeBytes === 0) await this.#worker.call({ type: "TruncateWal" });
     return true;
+  }
+}
+
+/**
+ * The main thread's read-only connection. It keeps a read transaction open, because starting one costs more than
+ * reading a value. Call `refresh` to see later commits.
+ */
+export class ReadingConnection {
+  readonly #database: DatabaseSync;
+  readonly #readers: PairReader[] = [];
+  #inTransaction = false;
+  #isClosed = false;
+
+  constructor(path: string, cacheBytes: number) {
+    this.#database = connect(path, cacheBytes >> 10, (database) => database.exec("PRAGMA query_only = ON"));
+  }
+
+  /** Returns the reader for a family, starting a transaction if none is open. */
+  table(family: number): PairReader {
+    if (!this.#inTransaction) this.#database.exec("BEGIN");
+    this.#inTransaction = true;
+    return this.#readers[family] ??= new PairReader(this.#database, family);
+  }
+
+  /** Ends the read transaction, which also allows SQLite to reset its WAL. */
+  refresh(): void {
+    this.#readers.forEach((reader) => reader.invalidate());
+    if (this.#inTransaction) this.#database.exec("ROLLBACK");
+    this.#inTransaction = false;
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#inTransaction = false;
+    this.#database.close();
+  }
+}
+
+/** Iterates over a snapshot's chunks, prefetching one chunk ahead. */
+class SnapshotChunks implements AsyncIterableIterator<Bytes> {
+  readonly #worker: WorkerClient;
+  readonly #snapshot: number;
+  #prefetched: Promise<Bytes | null>;
+  #ended = false;
+
+  /** Starts reading the snapshot with the given id once `pinned` resolves. */
+  constructor(worker: WorkerClient, snapshot: number, pinned: Promise<unknown>) {
+    this.#worker = worker;
+    this.#snapshot = snapshot;
+    this.#prefetched = pinned.then(() => worker.call({ type: "NextChunk", snapshot }));
+    this.#prefetched.catch(() => {}); // `next` reports the failure.
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async next(): Promise<IteratorResult<Bytes, undefined>> {
+    if (this.#ended) return { done: true, value: undefined };
+    const chunk = await this.#prefetched;
+    if (chunk === null) return await this.return();
+    this.#prefetched = this.#worker.call({ type: "NextChunk", snapshot: this.#snapshot });
+    this.#prefetched.catch(() => {});
+    return { done: false, value: chunk };
+  }
+
+  /** Releases the snapshot's read transaction. */
+  async return(): Promise<IteratorReturnResult<undefined>> {
+    const wasEnded = this.#ended;
+    this.#ended = true;
+    if (!wasEnded) {
+      await this.#prefetched;
+      await this.#worker.call({ type: "Unpin", snapshot: this.#snapshot });
+    }
+    return { done: true, value: undefined };
+  }
+}
+
+/** Whether enough of the file is unused to justify moving pages. On a nearly full volume, little is enough. */
+function needsVacuum({ fileBytes, freeBytes, scratchBytes }: DatabaseStatus): boolean {
+  return freeBytes >= Math.min(Math.max(MIN_FREE_BYTES, fileBytes / 4), scratchBytes / 4);
+}
+
+interface VacuumParts {
+  readonly clock: Clock;
+  readonly status: () => DatabaseStatus;
+  readonly requestFlush: () => void;
+  /** Releases some free pages. Resolves with false if it has to be retried later. */
+  readonly step: () => Promise<boolean>;
+}
+
+/** Returns disk space to the file system after deletes, in small background steps. */
+class Vacuum {
+  readonly #parts: VacuumParts;
+  #cancelFlush: Cancel | null = null;
+  #cancelStep: Cancel | null = null;
+  #isStopped = false;
+
+  constructor(parts: VacuumParts) {
+    this.#parts = parts;
+  }
+
+  /** Call after a delete. In an idle store the tombstones would otherwise stay in the memtable indefinitely. */
+  deleted(): void {
+    if (this.#isStopped) return;
+    this.#cancelFlush ??= this.#parts.clock.after(DELAY_MS, () => {
+      this.#cancelFlush = null;
+      this.#parts.requestFlush();
+    });
+  }
+
+  /** Call after opening the database and after each flush. */
+  startIfNeeded(): void {
+    if (this.#cancelStep === null && needsVacuum(this.#parts.status())) this.#schedule(STEP_DELAY_MS);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelFlush?.();
+    this.#cancelStep?.();
+  }
+
+  #schedule(ms: number): void {
+    if (this.#isStopped) return;
+    const { clock, status, step } = this.#parts;
+    this.#cancelStep = clock.after(ms, async () => {
+      const progressed = await step().catch(() => false); // The store's next operation reports a failure.
+      this.#cancelStep = null;
+      if (status().freeBytes > 0) this.#schedule(progressed ? STEP_DELAY_MS : DELAY_MS);
+    });
   }
 }

@@ -5,10 +5,12 @@
 // time (`log_time.ts`), only the entry and session counts apply.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { Reader } from "../wire/reader.ts";
+import { Slab } from "../wire/slab.ts";
+import { Writer } from "../wire/writer.ts";
 import type { Arrival, Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
 import type { Retention } from "./stamp.ts";
-import { type CachedReply, decodeSession, encodeSession, type StoredSession } from "./stored_session.ts";
 import type { SystemRecord } from "./system_record.ts";
 
 export type { CachedReply };
@@ -337,4 +339,56 @@ class ReplyBudget {
     }
     return excess;
   }
+}
+
+/** A cached reply. */
+interface CachedReply {
+  readonly name: string;
+  readonly sequence: number;
+  /** The encoded reply, once there is one. */
+  reply: Bytes;
+}
+
+interface StoredSession {
+  /** The index of the last entry that used the session. */
+  used: number;
+  /** `LogTime.age` at that entry. */
+  time: number;
+  /** A hash of a key's command. It is 0 for sessions, and for keys stored by older releases. */
+  readonly digest: number;
+  acknowledged: number;
+  readonly replies: Map<number, CachedReply>;
+}
+
+/** Shared, to avoid an allocation per session. */
+const WRITER = new Writer();
+const SLAB = new Slab();
+
+/** `time` and `digest` are optional trailing fields, which older releases ignore. */
+function encodeSession({ used, time, digest, acknowledged, replies }: StoredSession): Bytes {
+  const writer = WRITER;
+  writer.reset();
+  writer.varint(used);
+  writer.varint(acknowledged);
+  writer.varint(replies.size);
+  for (const { sequence, reply } of replies.values()) {
+    writer.varint(sequence);
+    writer.bytes(reply);
+  }
+  if (time > 0 || digest > 0) writer.varint(time);
+  if (digest > 0) writer.varint(digest);
+  return SLAB.copy(writer.view());
+}
+
+function decodeSession(name: string, value: Bytes): StoredSession {
+  const reader = new Reader(value);
+  const [used, acknowledged, count] = [reader.varint(), reader.varint(), reader.varint()];
+  const replies = new Map<number, CachedReply>();
+  for (let i = 0; i < count; i++) {
+    const sequence = reader.varint();
+    replies.set(sequence, { name, sequence, reply: reader.bytes().slice() });
+  }
+  const time = reader.rest > 0 ? reader.varint() : 0;
+  const digest = reader.rest > 0 ? reader.varint() : 0;
+  return { used, time, digest, acknowledged, replies };
 }

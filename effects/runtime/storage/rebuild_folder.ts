@@ -1,12 +1,20 @@
 // Replaces a corrupt log with a new one built from the intact data. The old files are renamed, not deleted. Their intact
 // entries after a gap are used once peers have filled it.
 import * as E from "fp-ts/lib/Either.js";
-import { type Bytes, type Entry, ORIGIN } from "../../../core/entry.ts";
+import * as O from "fp-ts/lib/Option.js";
+import { type Bytes, type Entry, type EntryId, ORIGIN } from "../../../core/entry.ts";
+import { Log } from "../../../core/log.ts";
+import { concatBytes } from "../bytes.ts";
+import { contentOf } from "../disk/content_of.ts";
+import { readEntryId, writeEntryId } from "../wire/entry.ts";
+import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import type { Folder } from "./folder.ts";
-import { LogMetadata, type LogState } from "./log/log_metadata.ts";
+import { LogMetadata, type LogState, stillLost } from "./log/log_metadata.ts";
 import { beginRecord, isCompleteButCorrupt, recordAt, sealRecord } from "./log/record.ts";
 import { fingerprint, readParts, writeEntryPart } from "./log/record_parts.ts";
+import { listSegments, readSegments, recoverLog } from "./log/recover_log.ts";
+import type { Replay } from "./log/replay_records.ts";
 import {
   endOfData,
   intactRecords,
@@ -16,26 +24,10 @@ import {
   segmentName,
   sequenceOf,
 } from "./log/segment.ts";
-import {
-  type LogTerms,
-  planRebuild,
-  type RebuildPlan,
-  type SalvagedLog,
-  termIn,
-  termsToRestore,
-} from "./rebuild_plan.ts";
+import { readSyncMark } from "./log/sync_mark.ts";
 import { snapshotName } from "./snapshots/snapshot_format.ts";
 import { type Pause, verifySnapshot } from "./snapshots/snapshot_reader.ts";
 import type { FormerLog, RepairOptions } from "./storage.ts";
-import * as O from "fp-ts/lib/Option.js";
-import { Log } from "../../../core/log.ts";
-import { contentOf } from "../disk/content_of.ts";
-import { Reader } from "../wire/reader.ts";
-import { listSegments, readSegments, recoverLog } from "./log/recover_log.ts";
-import type { Replay } from "./log/replay_records.ts";
-import { readSyncMark } from "./log/sync_mark.ts";
-import { concatBytes } from "../bytes.ts";
-import { readEntryId, writeEntryId } from "../wire/entry.ts";
 
 const PARTIAL = "rebuilding.part";
 const CORRUPT = ".corrupt";
@@ -235,4 +227,109 @@ function findEnd(folder: Folder, sequences: readonly number[]): Pick<SalvagedLog
   return chain === null || synced > position || !metadata.isCurrent || O.isNone(metadata.owner)
     ? null
     : { metadata, position };
+}
+
+// The rest of this file is pure policy: it decides what the directory is rebuilt from.
+//
+// The repair works entry by entry. The log's metadata gives the term that each index had, and an index and a term
+// identify an entry (§5.3). So an intact entry with that term is the lost one, whichever record or peer it comes from.
+
+/** What a corrupt log still proves. */
+interface SalvagedLog {
+  /** The log as of the last record before the corruption. Later records may have overwritten uncommitted entries. */
+  readonly prefix: Log;
+  /** The commit index as of that record. */
+  readonly commit: number;
+  /** The metadata as of the log's true end. */
+  readonly metadata: LogMetadata;
+  /** The log position of that end. */
+  readonly position: number;
+}
+
+/** The terms of a log's entries, as far back as they are known, and its commit index. */
+interface LogTerms {
+  /** The first known entry of each term. */
+  readonly starts: readonly EntryId[];
+  readonly last: EntryId;
+  readonly commit: number;
+}
+
+function termIn({ starts, last }: LogTerms, index: number): number | undefined {
+  return index > last.index ? undefined : starts.findLast((start) => start.index <= index)?.term;
+}
+
+/** The terms to restore. If the log is corrupt again before an `earlier` repair has ended, they include that one's. */
+function termsToRestore(
+  { hard, lost, position: { last }, termStarts }: LogMetadata,
+  earlier: LogTerms | null,
+): LogTerms {
+  const commit = O.toNullable(hard)?.commit ?? 0;
+  if (lost === null || earlier === null || termIn(earlier, last.index) !== last.term) {
+    return { starts: termStarts, last, commit };
+  }
+  const starts = [...termStarts, ...earlier.starts.filter(({ index }) => index > last.index)];
+  return { starts, last: earlier.last, commit: Math.max(commit, earlier.commit) };
+}
+
+interface RebuildPlan {
+  readonly log: Log;
+  readonly state: LogState;
+}
+
+/** The copies of the data that exist besides the log's intact prefix. */
+interface OtherCopies {
+  /** The latest intact snapshot, or `ORIGIN`. */
+  readonly snapshot: EntryId;
+  /** The applied index of a durable state machine, or 0. */
+  readonly applied: number;
+  /** The log's entries that intact records hold, by index. */
+  readonly entries: ReadonlyMap<number, Entry>;
+  readonly hasPeers: boolean;
+}
+
+/** Returns the new log, or the reason why no safe one exists. */
+function planRebuild(
+  { prefix, commit, metadata }: SalvagedLog,
+  terms: LogTerms,
+  { snapshot, applied, entries, hasPeers }: OtherCopies,
+): E.Either<string, RebuildPlan> {
+  const { last } = metadata.position;
+  const index = Math.max(applied, snapshot.index);
+  if (index > last.index) return E.left("the state is ahead of the log, so the log may be an old copy");
+  const isCommitted = index <= commit && prefix.knows(index);
+  const term = index === snapshot.index ? snapshot.term : isCommitted ? prefix.termAt(index) : termIn(terms, index);
+  if (term === undefined) return E.left(`the term of entry ${index} is unknown`);
+
+  const keepsPrefix = prefix.matches(index, term);
+  const log = extended(keepsPrefix ? withoutOverwritten(prefix, terms) : Log.after({ index, term }), terms, entries);
+  const lost = stillLost(metadata.lost ?? { index: last.index, term: last.term }, log.last);
+  if (lost !== null && !hasPeers) return E.left("no other node has a copy of the lost entries");
+
+  const before = O.toNullable(metadata.hard) ?? { term: 0, vote: O.none };
+  // A leader never resends entries that a follower has acknowledged in its term. A new term resets that progress.
+  const election = log.matches(last.index, last.term) ? before : { term: before.term + 1, vote: O.none };
+  // A log must not hold two configuration changes beyond its commit index, so that is restored with the entries.
+  const restored = termIn(terms, log.last.index) === log.last.term ? Math.min(terms.commit, log.last.index) : 0;
+  const hard = O.some({ ...election, commit: Math.max(index, keepsPrefix ? commit : 0, restored) });
+  const covered = snapshot.index >= log.snapshot.index ? snapshot : ORIGIN;
+  const position = { compacted: log.snapshot, covered, last: log.last };
+  return E.right({ log, state: { owner: metadata.owner, peers: metadata.peers, hard, lost, position } });
+}
+
+/** Truncates the entries that a record after the corruption has replaced. */
+function withoutOverwritten(prefix: Log, terms: LogTerms): Log {
+  const entries = prefix.slice(prefix.first, prefix.last.index);
+  const end = entries.findIndex(({ index, term }) =>
+    index > terms.last.index || (termIn(terms, index) ?? term) !== term
+  );
+  return end < 0 ? prefix : Log.of(prefix.snapshot, entries.slice(0, end));
+}
+
+function extended(log: Log, terms: LogTerms, entries: ReadonlyMap<number, Entry>): Log {
+  if (termIn(terms, log.last.index) !== log.last.term) return log;
+  const run: Entry[] = [];
+  for (let next = entries.get(log.last.index + 1); next !== undefined; next = entries.get(next.index + 1)) {
+    run.push(next);
+  }
+  return run.length === 0 ? log : log.append(run);
 }

@@ -7,7 +7,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { extractError } from "../../../effects/cli/cluster/child_node.ts";
 import { serveCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { serveOptions } from "../../../effects/cli/cluster/serve_options.ts";
-import { settingsOf } from "../../../effects/cli/cluster/serve_settings.ts";
+import { settingsOf } from "../../../effects/cli/cluster/serve.ts";
 import { command } from "../../../effects/cli/command.ts";
 import { envVariableOf, kebabCase, withEnvironment } from "../../../effects/cli/parameter.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";

@@ -1,6 +1,6 @@
 // The throttling of read bursts.
 import { assertEquals, assertRejects } from "@std/assert";
-import { ReadThrottle } from "../../../effects/kv/machine/read_throttle.ts";
+import { ReadThrottle } from "../../../effects/kv/machine/kv_state_machine.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 
 /** A clock whose time and timers the test controls. */

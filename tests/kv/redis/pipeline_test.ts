@@ -1,12 +1,11 @@
 // The ordering and concurrency limits of one connection's requests.
 import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { ReplyOrder } from "../../../effects/kv/redis/reply_order.ts";
+import { Pipeline, ReplyOrder } from "../../../effects/kv/redis/pipeline.ts";
 import { ReplyWriter } from "../../../effects/kv/redis/reply_writer.ts";
 import { plainSet } from "../../../effects/kv/commands/strings.ts";
 import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import type { KvQuery } from "../../../effects/kv/machine/query.ts";
-import { Pipeline } from "../../../effects/kv/redis/pipeline.ts";
 import { rejection } from "./fake_node.ts";
 import { bytes, characters, CLUE, MemoryLogger, request, TestClient, turn } from "./test_client.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { workerUrl } from "../../../effects/kv/store/sqlite/start_worker.ts";
+import { workerUrl } from "../../../effects/kv/store/sqlite/worker_client.ts";
 
 describe("workerUrl()", () => {
   it("uses a local module directly", () => {

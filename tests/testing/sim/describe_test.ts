@@ -9,7 +9,7 @@ import {
   whyRare,
   whyUnreachable,
 } from "../../../effects/testing/sim/observe/coverage.ts";
-import { seedList } from "../../../effects/cli/testing/seed_list.ts";
+import { seedList } from "../../../effects/cli/testing/options.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import type { Pair } from "../../../effects/testing/sim/observe/outcome.ts";

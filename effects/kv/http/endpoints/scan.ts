@@ -1,12 +1,14 @@
 // `GET /raw/{cf}?start=&limit=`: lists pairs in byte order of their keys. Passing the response's `next` as `start`
 // fetches the next page.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Awaitable, HttpProblem } from "../../../runtime/http/http_problem.ts";
 import {
@@ -20,11 +22,10 @@ import { readOptions } from "../../../runtime/http/request_options.ts";
 import type { ReadOptions } from "../../../runtime/node/raft_node.ts";
 import type { Scan, ScannedPairs } from "../../machine/query.ts";
 import type { ColumnFamily, Pairs } from "../../store/pair.ts";
-import { read, throwUnexpectedReply } from "../call_node.ts";
 import type { Call, HttpResult } from "../call.ts";
+import { read, throwUnexpectedReply } from "../call_node.ts";
 import { familyOf } from "../column_family.ts";
 import { bytesOf, type Encoding, stringOf } from "../encoding.ts";
-import { formatCursor, matchesCursor, parseCursor, type ScanCursor } from "../scan_cursor.ts";
 
 export function getScan(call: Call): HttpResult {
   return pipe(
@@ -137,4 +138,51 @@ function pairsReply(call: Call, found: ScannedPairs, encoding: Encoding): Either
   // Percent-encoding takes up to three characters per byte. The last quarter is reserved for other parameters.
   if (4 * key.length > maxUrlLength) return replies.json(request, { pairs, next: formatCursor(key, encoding) });
   return pipe(stringOf(key, encoding), E.flatMap((next) => replies.json(request, { pairs, next })));
+}
+
+// The scan cursor for a key that is too long for a URL: a prefix of the key and a digest of the whole key.
+//
+// ```text
+// position   "~" · prefix of the key in base64 · "." · digest of the key in base64
+// ```
+//
+// With `encoding=utf8`, a key could also start with `~`, so the cursor is preceded by a NUL byte.
+
+interface ScanCursor {
+  readonly prefix: Bytes;
+  readonly digest: string;
+}
+
+/** The number of key bytes in a cursor. */
+const PREFIX_BYTES = 2_048;
+
+const ASCII = new TextDecoder("latin1");
+const CURSOR_PATTERN = /^~([\w-]+)\.([\w-]{43})$/;
+
+/** Formats the cursor for a key that is longer than {@linkcode PREFIX_BYTES}. */
+function formatCursor(key: Bytes, encoding: Encoding): string {
+  const prefix = Buffer.from(key.subarray(0, PREFIX_BYTES)).toString("base64url");
+  return `${cursorMarker(encoding)}~${prefix}.${digestOfKey(key)}`;
+}
+
+/** Parses a decoded `start` parameter as a cursor. Returns undefined for an ordinary key. */
+function parseCursor(start: Bytes, encoding: Encoding): ScanCursor | undefined {
+  const text = ASCII.decode(start);
+  const mark = cursorMarker(encoding);
+  const match = text.startsWith(mark) ? CURSOR_PATTERN.exec(text.slice(mark.length)) : null;
+  if (match === null || match[1].length % 4 === 1) return undefined;
+  return { prefix: Buffer.from(match[1], "base64url"), digest: match[2] };
+}
+
+/** Whether the cursor refers to `key`. */
+function matchesCursor({ digest }: ScanCursor, key: Bytes): boolean {
+  return key.length > PREFIX_BYTES && digestOfKey(key) === digest;
+}
+
+function cursorMarker(encoding: Encoding): string {
+  return encoding === "utf8" ? "\0" : "";
+}
+
+function digestOfKey(key: Bytes): string {
+  return createHash("sha256").update(key).digest("base64url");
 }

@@ -1,17 +1,21 @@
 // The schema of a SQLite store: one table per family, one for system records, and `facts`, which holds the format
 // version, the applied index and the row counts. Version 2 added checksums and incremental vacuum.
-import { DatabaseSync } from "node:sqlite";
+import { DatabaseSync, type StatementSync } from "node:sqlite";
+import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { withSpareFiles } from "../../../runtime/disk/spare_files.ts";
-import { NO_BYTES } from "../../../../core/entry.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { SQLITE_FULL_FSYNC } from "../../../runtime/platform/fsync.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";
+import { blob } from "./blob.ts";
 import { createFile } from "./database_files.ts";
 import { PairReader } from "./pair_reader.ts";
-import { corruptTable, RECORDS, tableName } from "./row_checksum.ts";
-import { TableWriter } from "./table_writer.ts";
+import { corruptTable, RECORDS, rowChecksum, tableName } from "./row_checksum.ts";
+
+/** The row counts for which statements are prepared. */
+const ROWS = [256, 16, 1] as const;
+const COLUMNS = 3;
 
 const MAJOR = 2;
 const VERSION = `${MAJOR}.0`;
@@ -24,13 +28,15 @@ export const PAGE_BYTES = 8192;
 
 // REAL makes a corrupt checksum read as a wrong number, where a large INTEGER would throw. The column precedes the
 // value, so that reading it does not touch the value's overflow pages.
-const COLUMNS = "(key BLOB PRIMARY KEY, checksum REAL NOT NULL, value BLOB NOT NULL)";
+const COLUMN_DEFINITIONS = "(key BLOB PRIMARY KEY, checksum REAL NOT NULL, value BLOB NOT NULL)";
 
 const SCHEMA = [
   // Client values go into a rowid table, where a new row is appended and only the small key index is written at
   // random. Clustering them by key would rewrite a whole page of values per insert.
   ...[...STORED_FAMILIES.keys(), RECORDS].map((table) =>
-    `CREATE TABLE ${tableName(table)} ${COLUMNS} ${STORED_FAMILIES[table] === "default" ? "" : "WITHOUT ROWID"}`.trim()
+    `CREATE TABLE ${tableName(table)} ${COLUMN_DEFINITIONS} ${
+      STORED_FAMILIES[table] === "default" ? "" : "WITHOUT ROWID"
+    }`.trim()
   ),
   "CREATE TABLE facts (name TEXT PRIMARY KEY, value) WITHOUT ROWID",
 ];
@@ -146,5 +152,92 @@ export class Tables {
     for (const table of [...this.families, this.#records]) table.flush();
     writeFacts(this.#database, applied, this.#records.count, this.families.map(({ count }) => count));
     this.#database.exec("COMMIT");
+  }
+}
+
+type StatementKind = "insert" | "upsert" | "remove";
+
+/** Tracks a table's row count and writes many rows per statement, because a call into SQLite costs more than a row. */
+class TableWriter {
+  /** The number of rows as of the last `flush`. */
+  count: number;
+  readonly #database: DatabaseSync;
+  readonly #table: number;
+  readonly #statements = new Map<string, StatementSync>();
+  /** Key, checksum and value of each buffered row. */
+  #puts: (Bytes | number)[] = [];
+  #removals: Bytes[] = [];
+
+  constructor(database: DatabaseSync, table: number, count: number) {
+    this.#database = database;
+    this.#table = table;
+    this.count = count;
+  }
+
+  /** Writes a row, or deletes it if `value` is null. Each key may be set only once between flushes. */
+  set(key: Bytes, value: Bytes | null): void {
+    if (value === null) {
+      if (this.#removals.push(blob(key)) >= ROWS[0]) this.#flushRemovals();
+    } else if (this.#puts.push(blob(key), rowChecksum(this.#table, key, value), blob(value)) >= COLUMNS * ROWS[0]) {
+      this.#flushPuts();
+    }
+  }
+
+  /** Deletes all rows. SQLite frees the table's pages without decoding them. */
+  clear(): void {
+    this.#database.exec(`DELETE FROM ${tableName(this.#table)}`);
+    this.count = 0;
+  }
+
+  flush(): void {
+    this.#flushPuts();
+    this.#flushRemovals();
+  }
+
+  #flushPuts(): void {
+    for (const [rows, at] of statementRanges(this.#puts.length / COLUMNS)) {
+      const values = this.#puts.slice(COLUMNS * at, COLUMNS * (at + rows));
+      // Inserting first yields the number of new keys, and is the only pass if all keys are new.
+      const added = Number(this.#statement("insert", rows).run(...values).changes);
+      if (added < rows) this.#statement("upsert", rows).run(...values);
+      this.count += added;
+    }
+    this.#puts = [];
+  }
+
+  #flushRemovals(): void {
+    for (const [rows, at] of statementRanges(this.#removals.length)) {
+      this.count -= Number(this.#statement("remove", rows).run(...this.#removals.slice(at, at + rows)).changes);
+    }
+    this.#removals = [];
+  }
+
+  #statement(kind: StatementKind, rows: number): StatementSync {
+    const name = `${kind} ${rows}`;
+    let statement = this.#statements.get(name);
+    if (statement === undefined) this.#statements.set(name, statement = this.#database.prepare(this.#sql(kind, rows)));
+    return statement;
+  }
+
+  #sql(kind: StatementKind, rows: number): string {
+    const table = tableName(this.#table);
+    const repeat = (item: string): string => Array(rows).fill(item).join(", ");
+    switch (kind) {
+      case "insert":
+        return `INSERT OR IGNORE INTO ${table} VALUES ${repeat("(?, ?, ?)")}`;
+      case "upsert":
+        return `INSERT INTO ${table} VALUES ${repeat("(?, ?, ?)")}
+          ON CONFLICT (key) DO UPDATE SET checksum = excluded.checksum, value = excluded.value`;
+      case "remove":
+        return `DELETE FROM ${table} WHERE key IN (${repeat("?")})`;
+    }
+  }
+}
+
+/** Splits `count` rows into ranges that match the prepared statements. */
+function* statementRanges(count: number): Generator<readonly [rows: number, offset: number]> {
+  let at = 0;
+  for (const rows of ROWS) {
+    for (; count - at >= rows; at += rows) yield [rows, at];
   }
 }

@@ -5,20 +5,38 @@
  *
  * @module
  */
-import type { DatabaseSync } from "node:sqlite";
+import { DatabaseSync } from "node:sqlite";
 import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
+import { concatBytes } from "../../../runtime/bytes.ts";
+import { describeFileError } from "../../../runtime/input/file_error.ts";
 import { type Restored, StateCorruption } from "../../../runtime/node/state_machine.ts";
 import { fsyncDirectory } from "../../../runtime/platform/fsync.ts";
-import { databasePath, hasQuarantined, newestDatabase, quarantine, removeOthers } from "./database_files.ts";
-import { lockFolder } from "./folder_lock.ts";
-import { PinnedSnapshot } from "./pinned_snapshot.ts";
+import { reasonOf } from "../../../runtime/problem.ts";
+import { SnapshotDecoder } from "../snapshot_decoder.ts";
+import { SnapshotEncoder } from "../snapshot_encoder.ts";
+import { StoreFailure } from "../store.ts";
+import { free } from "./blob.ts";
+import {
+  checkWritable,
+  completePart,
+  createFile,
+  databasePath,
+  hasQuarantined,
+  makeFolder,
+  newestDatabase,
+  partPath,
+  quarantine,
+  removeOthers,
+} from "./database_files.ts";
+import { pagesOf } from "./page_reader.ts";
 import { storeError } from "./row_checksum.ts";
-import { SnapshotLoader } from "./snapshot_loader.ts";
+import { connect, createTables, Tables } from "./schema.ts";
 import type { Open, Opened, ResultOf, WorkerReply, WorkerRequest } from "./worker_messages.ts";
 import { WritingConnection } from "./writing_connection.ts";
-import { concatBytes } from "../../../runtime/bytes.ts";
-import { free } from "./blob.ts";
+
+/** How long to wait for a terminated worker to release the lock. */
+const LOCK_TIMEOUT_MS = 1000;
 
 class DatabaseWorker {
   #folder = "";
@@ -208,6 +226,115 @@ function attempt(server: DatabaseWorker, request: WorkerRequest): WorkerReply {
   } catch (thrown) {
     const error = storeError(thrown);
     return { type: error instanceof StateCorruption ? "Corrupt" : "Failed", message: error.message };
+  }
+}
+
+/**
+ * Creates and locks `folder` until the returned connection is closed or the process exits. The lock is an exclusive
+ * transaction on an empty database, which works on every platform. Without it, a second process would delete the files
+ * of a restore in progress as leftovers.
+ */
+function lockFolder(folder: string): DatabaseSync {
+  const refused = (why: string): StoreFailure => new StoreFailure(`Cannot open the store in ${folder}: ${why}.`);
+  try {
+    makeFolder(folder);
+    checkWritable(folder);
+    createFile(`${folder}/lock`);
+  } catch (error) {
+    throw refused(describeFileError(error));
+  }
+  const lock = new DatabaseSync(`${folder}/lock`);
+  try {
+    lock.exec(`PRAGMA busy_timeout = ${LOCK_TIMEOUT_MS}; BEGIN EXCLUSIVE`);
+    return lock;
+  } catch (error) {
+    lock.close();
+    throw refused(causeOf(reasonOf(error)));
+  }
+}
+
+/** Explains a SQLite error. It matches the message because not every runtime exposes the error code. */
+function causeOf(message: string): string {
+  if (message.includes("is locked")) return "it is open already. Stop the node or the command that uses it";
+  return message.includes("is full") ? "the disk is full" : message;
+}
+
+/** Holds a read transaction, which in WAL mode does not see later commits. */
+class PinnedSnapshot {
+  readonly path: string;
+  readonly #database: DatabaseSync;
+  readonly #chunks: Iterator<Uint8Array<ArrayBuffer>, void>;
+
+  constructor(path: string) {
+    this.path = path;
+    this.#database = connect(path, 2 << 10, (database) => {
+      database.exec("BEGIN");
+      database.prepare("SELECT * FROM facts").all(); // The first read fixes the snapshot.
+    });
+    this.#chunks = chunksOf(this.#database);
+  }
+
+  /** Returns the next encoded chunk, or null at the end. */
+  next(): Uint8Array<ArrayBuffer> | null {
+    return this.#chunks.next().value ?? null;
+  }
+
+  close(): void {
+    this.#chunks.return?.();
+    this.#database.close();
+  }
+}
+
+function* chunksOf(database: DatabaseSync): Generator<Uint8Array<ArrayBuffer>, void> {
+  const encoder = new SnapshotEncoder();
+  for (const { family, bytes, lengths } of pagesOf(database)) {
+    encoder.addMany(family, bytes, lengths);
+    free(bytes);
+    yield* encoder.ready.splice(0);
+  }
+  encoder.end();
+  yield* encoder.ready;
+}
+
+/** Builds a new database from a snapshot under a temporary name, so a crash leaves the old one in place. */
+class SnapshotLoader {
+  readonly #folder: string;
+  readonly #number: number;
+  readonly #database: DatabaseSync;
+  readonly #tables: Tables;
+  readonly #decoder = new SnapshotDecoder((family, key, value) => this.#tables.families[family].set(key, value));
+
+  /** Starts building `pairs-<number>.db` in `folder`. */
+  constructor(folder: string, number: number) {
+    this.#folder = folder;
+    this.#number = number;
+    removeOthers(folder, number - 1);
+    this.#database = connect(partPath(folder, number), 2 << 10, (database) => {
+      // A partial database is never read, so one fsync at the end is enough.
+      database.exec("PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF;");
+      createTables(database);
+      database.exec("BEGIN");
+    });
+    this.#tables = new Tables(this.#database);
+  }
+
+  load(chunk: Bytes): void {
+    this.#decoder.push(chunk);
+    for (const table of this.#tables.families) table.flush(); // Buffered rows are views into the chunk.
+    free(chunk);
+  }
+
+  /** Makes the new database the current one. Throws if the snapshot is truncated. */
+  complete({ index, records }: Restored): void {
+    this.#decoder.end();
+    this.#tables.commit(index, records);
+    this.#database.close();
+    completePart(this.#folder, this.#number);
+  }
+
+  abandon(): void {
+    this.#database.close();
+    removeOthers(this.#folder, this.#number - 1);
   }
 }
 

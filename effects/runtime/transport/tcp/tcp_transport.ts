@@ -1,26 +1,32 @@
 // The TCP transport, with mutual TLS or on loopback.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
 import { isIP } from "node:net";
+import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { type Clock, wait } from "../../clock/clock.ts";
 import type { Logger } from "../../logging/logger.ts";
+import { reasonOf } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
-import { type HostAndPort, isLoopback, isWildcard, parseAddress } from "../address.ts";
+import { formatAddress, type HostAndPort, isLoopback, isWildcard, parseAddress } from "../address.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../limits.ts";
 import type { TlsFiles } from "../tls/credentials.ts";
 import { tlsTcp } from "../tls/tls_tcp.ts";
 import type { LocalNode, OpenTransport, Transport, TransportError, TransportHandler } from "../transport.ts";
-import { denoTcp } from "./deno_tcp.ts";
 import { resolver } from "./dial.ts";
 import { isBindable } from "./former_address.ts";
 import { nodeTcp } from "./node_tcp.ts";
 import { OpenTcpTransport } from "./open_tcp_transport.ts";
-import type { Listener, Network } from "./socket.ts";
+import type { Listener, Network, Socket } from "./socket.ts";
 import { newContext, type TransportContext } from "./transport_context.ts";
+
+const READ_BYTES = 256 * 1024;
+
+/** The delay before accepting again after a listener error, such as running out of file descriptors. */
+const ACCEPT_PAUSE_MS = 100;
 
 /** Options for {@linkcode tcpTransport}. */
 export interface TcpTransportOptions {
@@ -199,4 +205,122 @@ export async function listenWhenResolved(
     }
     log.log("warn", "Waiting for this node's host name to resolve.", { host: at.hostname, reason: result.left });
   }
+}
+
+/** Unauthenticated TCP on Deno's native sockets, which use a third less CPU time than its `node:net`. */
+function denoTcp(clock: Clock): Network {
+  return { dial, listen: (at) => Promise.resolve(listen(at, clock)), close: () => {} };
+}
+
+async function dial(address: Address, _id: NodeId, signal: AbortSignal): Promise<Socket> {
+  const parsed = parseAddress(address);
+  if (E.isLeft(parsed)) throw new Error(parsed.left);
+  return new TcpSocket(await Deno.connect({ ...parsed.right, signal }));
+}
+
+function listen(at: HostAndPort, clock: Clock): Either<string, Listener> {
+  try {
+    return E.right(new TcpListener(Deno.listen({ ...at }), clock));
+  } catch (error) {
+    return E.left(reasonOf(error));
+  }
+}
+
+class TcpSocket implements Socket {
+  readonly #conn: Deno.TcpConn;
+  readonly remote: string;
+  readonly #buffer = new Uint8Array(READ_BYTES);
+  #isClosed = false;
+
+  constructor(conn: Deno.TcpConn) {
+    this.#conn = conn;
+    this.remote = conn.remoteAddr.hostname;
+    conn.setNoDelay(true);
+    conn.setKeepAlive(true);
+  }
+
+  async read(): Promise<Option<Bytes>> {
+    const length = await this.#conn.read(this.#buffer);
+    return length === null ? O.none : O.some(this.#buffer.subarray(0, length));
+  }
+
+  async write(bytes: Bytes): Promise<void> {
+    let written = await this.#conn.write(bytes);
+    while (written < bytes.length) written += await this.#conn.write(bytes.subarray(written));
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#conn.close();
+  }
+
+  certifies(): boolean {
+    return true;
+  }
+}
+
+class TcpListener implements Listener {
+  readonly #listener: Deno.TcpListener;
+  readonly #clock: Clock;
+  readonly address: Address;
+  #isClosed = false;
+  #done: Promise<void> = Promise.resolve();
+  #wake: () => void = () => {};
+
+  constructor(listener: Deno.TcpListener, clock: Clock) {
+    this.#listener = listener;
+    this.#clock = clock;
+    this.address = formatAddress(listener.addr);
+  }
+
+  start(accept: (socket: Socket) => void): void {
+    this.#done = this.#loop(accept);
+  }
+
+  close(): Promise<void> {
+    if (!this.#isClosed) {
+      this.#isClosed = true;
+      this.#listener.close();
+      this.#wake();
+    }
+    return this.#done;
+  }
+
+  // `accept` throws if a connection was reset while queued, which would end a `for await` over the listener.
+  async #loop(accept: (socket: Socket) => void): Promise<void> {
+    while (!this.#isClosed) {
+      try {
+        handleAccepted(await this.#listener.accept(), accept);
+      } catch (error) {
+        if (!this.#isClosed && !isConnectionError(error)) await this.#pause();
+      }
+    }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#clock.after(ACCEPT_PAUSE_MS, resolve);
+      this.#wake = () => {
+        cancel();
+        resolve();
+      };
+    });
+  }
+}
+
+// Setting socket options throws if the connection has already been reset.
+function handleAccepted(conn: Deno.TcpConn, accept: (socket: Socket) => void): void {
+  let socket: Socket;
+  try {
+    socket = new TcpSocket(conn);
+  } catch {
+    return conn.close();
+  }
+  accept(socket);
+}
+
+function isConnectionError(error: unknown): boolean {
+  return error instanceof Deno.errors.NotConnected || error instanceof Deno.errors.ConnectionReset ||
+    error instanceof Deno.errors.ConnectionAborted;
 }

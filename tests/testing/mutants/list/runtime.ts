@@ -134,7 +134,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "second-repair-forgets-the-first",
     area: "shell",
-    file: "effects/runtime/storage/rebuild_plan.ts",
+    file: "effects/runtime/storage/rebuild_folder.ts",
     find: "stillLost(metadata.lost ?? {",
     replace: "stillLost({",
     description:
