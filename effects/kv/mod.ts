@@ -17,10 +17,9 @@ export {
 } from "./redis/mod.ts";
 export type { ServerCertificate } from "./server_certificate.ts";
 export * from "./machine/command.ts";
-export { kvCommandCodec, MAX_COMMAND_LENGTH } from "./machine/command_codec.ts";
+export { kvCommandCodec, kvReplyCodec, MAX_COMMAND_LENGTH } from "./machine/command_codec.ts";
 export { type MemoryStore, memoryStore, type MemoryStoreOptions } from "./store/memory_store.ts";
 export * from "./machine/query.ts";
-export { kvReplyCodec } from "./machine/reply_codec.ts";
 export * from "./store/pair.ts";
 export { kvStateMachine } from "./machine/kv_state_machine.ts";
 export { type KvStore, MAX_SCAN_BYTES, StoreFailure, type ValueLengths } from "./store/store.ts";

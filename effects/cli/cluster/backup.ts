@@ -15,8 +15,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
-import { withProgress } from "../terminal/progress.ts";
+import { type Output, withProgress } from "../terminal/output.ts";
 import type { BackupOptions } from "./options.ts";
 import {
   authorizationHeaders,

@@ -8,9 +8,14 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { basename } from "node:path";
 import type { NodeId } from "../../../core/entry.ts";
-import { knownConfiguration } from "../../kv/operations/known_configuration.ts";
-import { planRecovery, type RecoveryPlan, runRecovery } from "../../kv/operations/recover.ts";
-import { planSkip, runSkip } from "../../kv/operations/skip_entry.ts";
+import {
+  knownConfiguration,
+  planRecovery,
+  planSkip,
+  type RecoveryPlan,
+  runRecovery,
+  runSkip,
+} from "../../kv/operations/recover.ts";
 import { sqliteStore } from "../../kv/store/sqlite_store.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Durability } from "../../runtime/node/state_machine.ts";

@@ -15,8 +15,7 @@ import { attemptNow, type Problem } from "../../runtime/problem.ts";
 import { systemRandom } from "../../runtime/random/random.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
-import { type Progress, withProgress } from "../terminal/progress.ts";
+import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import { formatMembers } from "./members.ts";
 import type { RestoreOptions } from "./options.ts";
 

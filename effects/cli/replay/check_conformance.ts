@@ -20,8 +20,7 @@ import {
 import type { StepFunction } from "../../replay/etcd/tracked_node.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
-import { type Progress, withProgress } from "../terminal/progress.ts";
+import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import type { ConformOptions } from "./options.ts";
 import { allRecordings, shippedRecordings } from "./recordings.ts";
 

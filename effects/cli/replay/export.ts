@@ -9,11 +9,10 @@ import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, orThrow, Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
+import type { Output, Progress } from "../terminal/output.ts";
 import type { ExportOptions } from "./options.ts";
 import { cannotWrite, prepareOutputPath, writeFile } from "./output_files.ts";
 import { exportLines } from "../../replay/recording/export_jsonl.ts";
-import type { Progress } from "../terminal/progress.ts";
 import { type CommandInput, openInput } from "./input.ts";
 import { LogWriter } from "../../replay/message_log/native/log_writer.ts";
 

@@ -17,8 +17,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { attempt, describePlace, type Problem } from "../../runtime/problem.ts";
 import { Failure } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
-import { type Progress, withProgress } from "../terminal/progress.ts";
+import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 
 export interface InputOptions {
   /** The run to read from an etcd conformance recording, or the Go test of a log. */

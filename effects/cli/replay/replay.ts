@@ -6,7 +6,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { many } from "../../replay/common/describe.ts";
+import { inWords, many } from "../../replay/common/describe.ts";
 import { linesOfSentences } from "../../replay/common/sentence.ts";
 import {
   describeWrongStep,
@@ -30,6 +30,8 @@ import { findAll } from "../../replay/open/find_recordings.ts";
 import { foreignLogsIn } from "../../replay/open/log_files.ts";
 import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
+import { describePlace } from "../../replay/recording/record.ts";
+import type { CutEnd, Difference } from "../../replay/recording/replayed.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { addSummary, emptySummary, type RunSummary, summaryToJson } from "../../replay/recording/summary.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
@@ -37,23 +39,12 @@ import { checkFile, readLines } from "../../runtime/input/reader.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
-import { type Progress, withProgress } from "../terminal/progress.ts";
+import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import { checkConformance, type ConformanceResult } from "./check_conformance.ts";
 import { remainingBytes } from "./input.ts";
 import { loadReducer } from "./load_module.ts";
 import type { ReplayOptions } from "./options.ts";
 import { shippedRecordings } from "./recordings.ts";
-import {
-  describeDifference,
-  describeEvents,
-  describeReplayResult,
-  describeSummary,
-  describeUnfinished,
-  type ReplayResult,
-  replayResultToJson,
-  unfinishedRuns,
-} from "./replay_report.ts";
 import { formatNumber, formatTable, reasonRows } from "./summary_table.ts";
 
 const MAX_LISTED_NODES = 12;
@@ -362,4 +353,134 @@ function toJson({ name, nodes, report, story }: FoldedLog): object {
     ignored: story.ignored,
     objections: story.objections,
   };
+}
+
+/** The result for one recording. */
+interface ReplayResult {
+  readonly name: string;
+  readonly summary: RunSummary;
+  /** The first difference of each run that has one. */
+  readonly differences: readonly Difference[];
+  /** The runs that lack an end record. */
+  readonly cuts: readonly CutEnd[];
+}
+
+/** A summary line, followed by notes about gaps and unfinished runs. */
+function describeReplayResult({ cuts, name, summary, differences }: ReplayResult): readonly string[] {
+  const { nodes, runs, steps } = summary;
+  const verdict = differences.length === 0 ? "as recorded" : "not as recorded";
+  return [
+    `${name}: node ${[...nodes].join(", ")}, ${many(runs, "run")}, ${many(steps, "step")}, ${verdict}`,
+    ...describeGaps(summary, cuts),
+  ];
+}
+
+/** The table of statistics. */
+function describeSummary(summary: RunSummary, seconds: number): readonly string[] {
+  const { firstTerm, lastTerm, campaigns, followings, faults } = summary;
+  const rate = Math.round(summary.steps / Math.max(seconds, 0.001));
+  return formatTable([
+    ["runs", `${formatNumber(summary.runs)}, of ${many(summary.nodes.size, "node")}`],
+    ["steps", `${formatNumber(summary.steps)} in ${seconds.toFixed(1)} s: ${formatNumber(rate)} a second`],
+    ["terms", Number.isFinite(firstTerm) ? `${formatNumber(firstTerm)} to ${formatNumber(lastTerm)}` : "none"],
+    ["elections", `${formatNumber(summary.elected)} won`],
+    ...reasonRows("campaigns because of", campaigns),
+    ...reasonRows("became follower because of", followings),
+    ["commits", `${many(summary.committed, "entry", "entries")}, counted on every node`],
+    ["configurations", `${many(summary.configurations, "change")} applied, counted on every node`],
+    [
+      "snapshots",
+      `${formatNumber(summary.snapshotsMade)} made, ${formatNumber(summary.snapshotsSent)} sent, ` +
+      `${formatNumber(summary.snapshotsInstalled)} installed`,
+    ],
+    ["rejected", many(summary.rejected, "request")],
+    ["refused", `${many(summary.refused, "input")} that no correct sender produces`],
+    ...reasonRows("faults", faults),
+  ]);
+}
+
+function replayResultToJson(replayed: readonly ReplayResult[], total: RunSummary, seconds: number): object {
+  return {
+    recordings: replayed.map(({ cuts, name, summary, differences }) => {
+      return { name, summary: summaryToJson(summary), differences, cuts };
+    }),
+    total: summaryToJson(total),
+    differences: replayed.reduce((sum, { differences }) => sum + differences.length, 0),
+    unfinished: unfinishedRuns(replayed).length,
+    seconds,
+  };
+}
+
+/** The unfinished runs whose files may be truncated. */
+function unfinishedRuns(replayed: readonly ReplayResult[]): readonly CutEnd[] {
+  return replayed.flatMap(({ cuts }) => cuts.filter(({ whole }) => !whole));
+}
+
+/** The error message for an unfinished run. */
+function describeUnfinished(cut: CutEnd): string {
+  return `${
+    describeUnfinishedEnd(cut)
+  }. It has no end record: the node crashed or is still running, or the file is truncated. ` +
+    "Accept it with --unfinished, or copy the file again.";
+}
+
+/** Only the latest unfinished runs are listed. */
+const MAX_LISTED = 5;
+
+function describeGaps({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly CutEnd[]): readonly string[] {
+  const lines: string[] = [];
+  const unknown = cuts.filter(({ whole }) => !whole);
+  const crashed = cut - unknown.length;
+  if (crashed > 0) {
+    lines.push(
+      `  ${many(crashed, "run")} without an end record: the node crashed and restarted; nothing is missing`,
+    );
+  }
+  if (unknown.length > 0) {
+    const why = "the node crashed or is still running, or a file is truncated";
+    lines.push(`  ${many(unknown.length, "run")} without an end record: ${why}`);
+  }
+  if (unknown.length > MAX_LISTED) {
+    lines.push(`    ${many(unknown.length - MAX_LISTED, "earlier run")}; --json lists all of them`);
+  }
+  lines.push(...unknown.slice(-MAX_LISTED).map((cut) => `    ${describeUnfinishedEnd(cut)}`));
+  if (gaps > 0) lines.push(`  the recorder left out ${many(leftOut, "step")} in ${many(gaps, "place")}`);
+  if (unreachable > 0) {
+    lines.push(`  ${many(unreachable, "step")} precede the first complete keyframe and cannot be replayed`);
+  }
+  return lines;
+}
+
+function describeUnfinishedEnd({ bytes, place, run, steps }: CutEnd): string {
+  const what = run === 0 ? "the run that starts here is empty" : `run ${run} stops here, after step ${steps}`;
+  const torn = bytes === 0 ? "" : `; ${many(bytes, "byte")} of a torn record follow`;
+  return `${describePlace(place)}: ${what}${torn}`;
+}
+
+/** Describes a divergence and its file position. */
+function describeDifference({ run, node, step, message, details, place }: Difference): readonly string[] {
+  const what = message === null ? "" : ` (${message})`;
+  return [`  run ${run} of node ${node}, step ${step}${what}: ${details}`, `    ${describePlace(place)}`];
+}
+
+/** The statistics of one recording, in at most two lines. */
+function describeEvents(summary: RunSummary): readonly string[] {
+  const { firstTerm, lastTerm, elected, committed, snapshotsMade, snapshotsSent, snapshotsInstalled } = summary;
+  const terms = Number.isFinite(firstTerm) ? `terms ${firstTerm} to ${lastTerm}` : "no term";
+  const parts = [terms, `${many(elected, "election")} won`, `${many(committed, "entry", "entries")} committed`];
+  if (snapshotsMade + snapshotsSent + snapshotsInstalled > 0) {
+    parts.push(`snapshots: ${snapshotsMade} made, ${snapshotsSent} sent, ${snapshotsInstalled} installed`);
+  }
+  const reasons = [
+    ...formatCounts("campaigned because of", summary.campaigns),
+    ...formatCounts("became follower because of", summary.followings),
+    ...formatCounts("faults:", summary.faults),
+  ];
+  return [parts.join(", "), ...(reasons.length > 0 ? [reasons.join("; ")] : [])];
+}
+
+function formatCounts(title: string, counts: ReadonlyMap<string, number>): readonly string[] {
+  if (counts.size === 0) return [];
+  const sorted = [...counts].sort(([, a], [, b]) => b - a);
+  return [`${title} ${sorted.map(([reason, count]) => `${inWords(reason)} (${count})`).join(", ")}`];
 }

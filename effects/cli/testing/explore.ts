@@ -12,8 +12,7 @@ import type { Exploration } from "../../testing/explore/exploration.ts";
 import { NODE_RULES, PRESETS } from "../../testing/explore/presets.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { kebabCase } from "../parameter.ts";
-import type { Output } from "../terminal/output.ts";
-import { withProgress } from "../terminal/progress.ts";
+import { type Output, withProgress } from "../terminal/output.ts";
 import type { ExploreOptions } from "./explore_options.ts";
 import { formatCount, table } from "./report.ts";
 

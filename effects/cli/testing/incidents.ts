@@ -14,8 +14,7 @@ import { describeExpectedFinding, type ExpectedFinding } from "../../testing/inc
 import { selfCommand } from "../../testing/processes/self_command.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
-import { withProgress } from "../terminal/progress.ts";
+import { type Output, withProgress } from "../terminal/output.ts";
 import type { IncidentsOptions } from "./options.ts";
 import { commandLine, table } from "./report.ts";
 

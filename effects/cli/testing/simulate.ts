@@ -27,8 +27,7 @@ import type { PlanOptions } from "../../testing/sim/plan/plan_options.ts";
 import { PROFILES } from "../../testing/sim/plan/profiles.ts";
 import { countSeeds, describeSeeds, MAX_SEED, type SeedRange, seedsIn } from "../../testing/sim/plan/seeds.ts";
 import type { ExitCode } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
-import { Progress } from "../terminal/progress.ts";
+import { type Output, Progress } from "../terminal/output.ts";
 import type { SimulateCommandOptions } from "./options.ts";
 import { commandLine, faultRows, formatCount, table } from "./report.ts";
 

@@ -7,7 +7,7 @@ import { command, parent, typed } from "../engine/definition.ts";
 import { fail, NO_SUCH_DATABASE } from "../engine/errors.ts";
 import { integer, line, NIL, ONE, oneIf, type RespReply, text, ZERO } from "../engine/reply.ts";
 import { countSteps, type Steps } from "../engine/steps.ts";
-import type { KeyType } from "../machine/attributes.ts";
+import type { KeyType } from "../machine/key_space.ts";
 import { parseInt64 } from "../machine/int64.ts";
 import { MAX_COMPACT, MAX_COMPACT_ZSET, sortedIntegers } from "./members.ts";
 import { int, keyword, parseOptions } from "./parse.ts";

@@ -8,7 +8,7 @@ import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
 import { bulk, forProtocol, integer, list, pairList, type RespReply, text } from "../engine/reply.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
 import { hash48, readUint48, UINT48, withUint48 } from "../engine/words.ts";
-import type { KeyType } from "../machine/attributes.ts";
+import type { KeyType } from "../machine/key_space.ts";
 import { parseInt64 } from "../machine/int64.ts";
 import type { Pair } from "../store/pair.ts";
 import { keyword, symmetricInt } from "./parse.ts";

@@ -2,8 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { parseSafe } from "./integer.ts";
-import { isWord, toLower } from "./words.ts";
+import { isWord, parseSafe, toLower } from "./words.ts";
 
 /** An argument, as `COMMAND DOCS` describes it. */
 export interface Argument {

@@ -1,6 +1,9 @@
-// Conversions between the words of a request and strings.
+// Conversions between the words of a request and strings or integers.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { Slab } from "../../runtime/wire/slab.ts";
+
+const MINUS = 0x2d;
+const ZERO = 0x30;
 
 const UTF_8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const CHUNK = 4_096;
@@ -104,4 +107,27 @@ export function hash48(bytes: Bytes): number {
     low = Math.imul(low ^ low >>> 15 ^ bytes[i], 0x2c1b3c6d) + 1;
   }
   return (high >>> 0) * 0x1_0000 + (low >>> 16) || 1;
+}
+
+// Integers are parsed as in Redis: no plus sign, leading zeros or spaces.
+const SAFE_DIGITS = 15; // Every 15-digit integer is exact as a double.
+
+/** Parses the bytes in [from, to). Returns NaN if they are not an integer of at most 15 digits. */
+export function parseSafe(bytes: Bytes, from: number, to: number): number {
+  const negative = bytes[from] === MINUS;
+  const first = negative ? from + 1 : from;
+  if (to - first > SAFE_DIGITS) return NaN;
+  if (to - first === 1 && bytes[first] === ZERO && !negative) return 0;
+  if (!areDigits(bytes, first, to)) return NaN;
+  let value = 0;
+  for (let i = first; i < to; i++) value = value * 10 + (bytes[i] - ZERO);
+  return negative ? -value : value;
+}
+
+function areDigits(bytes: Bytes, from: number, to: number): boolean {
+  if (from >= to || bytes[from] === ZERO) return false;
+  for (let i = from; i < to; i++) {
+    if (bytes[i] < ZERO || bytes[i] > ZERO + 9) return false;
+  }
+  return true;
 }

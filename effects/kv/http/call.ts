@@ -1,13 +1,20 @@
-// The context that RaftKV's HTTP handlers receive.
+// The context of RaftKV's HTTP handlers, and their calls to the node, whose errors become HTTP errors.
+import type { Either } from "fp-ts/lib/Either.js";
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { HttpCall, HttpService } from "../../runtime/http/front_end.ts";
-import type { HttpProblem } from "../../runtime/http/http_problem.ts";
-import type { RaftNode, StopReason } from "../../runtime/node/raft_node.ts";
+import { type Awaitable, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
+import { nodeProblem, type RequestKind } from "../../runtime/http/node_problem.ts";
+import type { ProposeError, RaftNode, ReadOptions, RequestOptions, StopReason } from "../../runtime/node/raft_node.ts";
 import type { ClusterStatus } from "../../runtime/status/cluster_status.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { HttpLimits } from "./limits.ts";
+
+/** Caches positive results, because support is never withdrawn. */
+const UNDERSTOOD = new WeakSet<object>();
 
 /** The methods of a RaftKV node that the HTTP server uses. */
 export type KvNode =
@@ -53,4 +60,89 @@ export type Handler = (call: Call) => HttpResult;
 export function withinSpan<A>({ service, span }: Call, ask: (node: KvNode) => A): A {
   const { node, tracer } = service;
   return span === undefined || tracer === undefined ? ask(node) : tracer.within(span, () => ask(node));
+}
+
+/** Proposes a command and passes its reply to `use`. */
+export function propose<A>(
+  call: Call,
+  command: KvCommand,
+  options: RequestOptions,
+  use: (reply: KvReply) => Awaitable<Either<HttpProblem, A>>,
+): TaskEither<HttpProblem, A> {
+  return callNode(
+    call,
+    "write",
+    (node) => node.propose(command, options),
+    (reply) => options.idempotencyKey === undefined || isReplyTo(command, reply) ? use(reply) : E.left(KEY_REUSED),
+  );
+}
+
+/**
+ * Like `propose`, for a command that the earliest release cannot decode. Fails with 501 until all members support it.
+ */
+export function proposeIfSupported<A>(
+  ...[call, ...request]: Parameters<typeof propose<A>>
+): TaskEither<HttpProblem, A> {
+  return async () =>
+    await areUnderstood(call.service.node) ? await propose(call, ...request)() : E.left(UNSUPPORTED_BY_MEMBER);
+}
+
+const UNSUPPORTED_BY_MEMBER = problem(
+  501,
+  "NotUnderstood",
+  "A member may run a release that does not support this request. Upgrade all nodes first.",
+);
+
+/**
+ * Older releases stored idempotency keys without a digest of the command. A mismatched reply type still reveals reuse.
+ */
+function isReplyTo({ type }: KvCommand, reply: KvReply): boolean {
+  return reply.type === (type === "Delete" ? "Count" : type === "Transaction" ? "Executed" : "Written");
+}
+
+const KEY_REUSED = nodeProblem({ type: "Rejected", reason: "KeyReused", leader: O.none }, "write");
+
+/** Runs a query and passes its answer to `use`. */
+export function read<A>(
+  call: Call,
+  query: KvQuery,
+  options: ReadOptions,
+  use: (answer: KvAnswer) => Awaitable<Either<HttpProblem, A>>,
+): TaskEither<HttpProblem, A> {
+  return callNode(call, "read", (node) => node.read(query, options), use);
+}
+
+/**
+ * Calls the node under admission control and passes the result to `use`. These are one step because each `TE.map` or
+ * `TE.flatMap` adds 10 % to a small request.
+ */
+export function callNode<A, B>(
+  call: Call,
+  kind: RequestKind,
+  ask: (node: KvNode) => Promise<Either<ProposeError, A>>,
+  use: (answer: A) => Awaitable<Either<HttpProblem, B>>,
+): TaskEither<HttpProblem, B> {
+  return call.service.admission.admit(async () => {
+    const answer = await withinSpan(call, ask);
+    return E.isLeft(answer) ? E.left(nodeProblem(answer.left, kind)) : use(answer.right);
+  });
+}
+
+/** Throws for a reply that does not match its command. That is a bug, and results in a 500. */
+export function throwUnexpectedReply(reply: KvReply | KvAnswer): never {
+  throw new Error(`Unexpected reply type ${reply.type} from the state machine.`);
+}
+
+/**
+ * Whether every member can decode the typed commands that need log time. A log without timestamps either has an old
+ * member or no command yet, so a no-op is proposed to find out which.
+ */
+async function areUnderstood(
+  node: Pick<RaftNode<KvCommand, KvReply, never, never>, "propose" | "status">,
+): Promise<boolean> {
+  if (UNDERSTOOD.has(node)) return true;
+  if (node.status().time === undefined) await node.propose({ type: "Delete", cf: "default", keys: [] });
+  if (node.status().time === undefined) return false;
+  UNDERSTOOD.add(node);
+  return true;
 }

@@ -1,15 +1,20 @@
 // Parses and validates JSON request bodies.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
+import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import type * as t from "io-ts";
+import { pipe } from "fp-ts/lib/function.js";
+import * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";
+import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
 import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 import { both, parseQuery } from "../../runtime/http/query_string.ts";
 import { writeOptions } from "../../runtime/http/request_options.ts";
+import { isBase64 } from "../../runtime/input/json.ts";
 import type { RequestOptions } from "../../runtime/node/raft_node.ts";
 import type { Call, HttpResult } from "./call.ts";
+import { type Encoding, stringOf } from "./encoding.ts";
+
+const ENCODER = new TextEncoder();
 
 const DECODER = new TextDecoder("utf-8", { fatal: true });
 
@@ -69,3 +74,22 @@ function requireJson(request: Request): Either<HttpProblem, void> {
 
 const ACCEPTED: Either<HttpProblem, void> = E.right(undefined);
 const WRONG_CONTENT_TYPE = problem(415, "UnsupportedMediaType", "Content-Type must be application/json.");
+
+export function jsonOf(bytes: Bytes, encoding: Encoding): string | { readonly base64: string } {
+  const text = stringOf(bytes, encoding);
+  return E.isRight(text) ? text.right : { base64: toBase64(bytes) };
+}
+
+/** A key or value in JSON: a string, or `{"base64": "…"}` for bytes that are not valid UTF-8. */
+export const JsonBytes: t.Type<Bytes> = new t.Type(
+  "JsonBytes",
+  (value): value is Bytes => value instanceof Uint8Array,
+  (value, context) => {
+    if (typeof value === "string" && value.isWellFormed()) return t.success(ENCODER.encode(value));
+    const { base64, ...others } = Object(value);
+    return isBase64(base64) && Object.keys(others).length === 0
+      ? t.success(fromBase64(base64))
+      : t.failure(value, context, 'must be a string or {"base64": "…"}');
+  },
+  t.identity,
+);

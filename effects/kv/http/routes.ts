@@ -3,16 +3,20 @@ import { type Endpoint, isReading, type RouteMatch } from "../../runtime/http/fr
 import { signInPage } from "../../runtime/status/page.ts";
 import type { Handler, Service } from "./call.ts";
 import { withPreconditions } from "./conditions.ts";
-import { getBackup } from "./endpoints/backup.ts";
-import { getCluster, getStatusPage } from "./endpoints/cluster.ts";
-import { getDiagnosis } from "./endpoints/diagnosis.ts";
-import { deleteKv, getKv, putKv } from "./endpoints/kv.ts";
-import { onlyReads, postRaw } from "./endpoints/long_key.ts";
-import { deleteMember, postMembers, postTimeReset, postTransfer } from "./endpoints/members.ts";
-import { getMetrics } from "./endpoints/metrics.ts";
-import { deleteRaw, getRaw, putRaw } from "./endpoints/raw.ts";
-import { getScan } from "./endpoints/scan.ts";
-import { getHealth, getLeader, getMembers, getReady, getStatus } from "./endpoints/status.ts";
+import { deleteMember, getBackup, postMembers, postTimeReset, postTransfer } from "./endpoints/members.ts";
+import {
+  getCluster,
+  getDiagnosis,
+  getHealth,
+  getLeader,
+  getMembers,
+  getMetrics,
+  getReady,
+  getStatus,
+  getStatusPage,
+} from "./endpoints/status.ts";
+import { deleteKv, deleteRaw, getKv, getRaw, putKv, putRaw } from "./endpoints/stored_value.ts";
+import { getScan, onlyReads, postRaw } from "./endpoints/scan.ts";
 import { postTransaction } from "./endpoints/transaction.ts";
 import { getWatch } from "./endpoints/watch.ts";
 

@@ -28,7 +28,7 @@ import { formatAddress, type HostAndPort, isLoopback, parseAddress } from "../..
 import { cannotListen } from "../cannot_listen.ts";
 import { currentOf, type ServerCertificate } from "../server_certificate.ts";
 import type { KvNode, Service } from "./call.ts";
-import { collectOverview } from "./endpoints/cluster.ts";
+import { collectOverview } from "./endpoints/status.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 import { nodeMetrics } from "./node_metrics.ts";
 import { ENDPOINTS, findEndpoint } from "./routes.ts";

@@ -5,9 +5,8 @@ import { keyError, READONLY, toNumber, toText } from "./arguments.ts";
 import { load, OPCODES, type Untyped } from "./fengari_modules.ts";
 import { meter } from "./meter.ts";
 import { pow } from "./portable_math.ts";
-import { LuaString, NIL, NUMBER, readSlot, USERDATA, writeSlot } from "./slots.ts";
+import { instructionLoop, LuaString, modulo, NIL, NUMBER, pushFrame, readSlot, USERDATA, writeSlot } from "./vm.ts";
 import { Table, type Value } from "./table.ts";
-import { instructionLoop, modulo, pushFrame } from "./vm.ts";
 
 /** Lua's C API, with conversions between stack slots and values. */
 export interface Fengari {

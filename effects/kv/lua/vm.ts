@@ -8,20 +8,7 @@ import { toText } from "./arguments.ts";
 import type { Untyped } from "./fengari_modules.ts";
 import { meter } from "./meter.ts";
 import { pow } from "./portable_math.ts";
-import {
-  BOOLEAN,
-  LUA_FUNCTION,
-  LuaString,
-  NATIVE_FUNCTION,
-  NIL,
-  NUMBER,
-  readSlot,
-  type Slot,
-  STRING,
-  TABLE,
-  writeSlot,
-} from "./slots.ts";
-import { MAX_FREE_KEY_LENGTH, Table } from "./table.ts";
+import { MAX_FREE_KEY_LENGTH, type Reference, Table, type Value } from "./table.ts";
 
 /** The opcodes of Lua 5.3. The bitwise ones and `//` are missing, because they are syntax errors in 5.1. */
 const enum Op {
@@ -481,4 +468,65 @@ function decodeSize(byte: number): number {
 /** Charges for stack slots with their call frames, or for a closure and its upvalues. */
 function allocateObjects(count: number): void {
   meter.allocate(OBJECT_BYTES * count, 3 * OBJECT_BYTES * count);
+}
+
+/** The tagged slot that fengari's stack, constants and upvalues consist of. */
+export interface Slot {
+  type: number;
+  value: Untyped;
+}
+
+/** fengari's type tags. */
+export const NIL = 0, BOOLEAN = 1, USERDATA = 2, NUMBER = 3, TABLE = 5, LUA_FUNCTION = 6, THREAD = 8, STRING = 20;
+const NATIVE_FUNCTION = 22;
+
+/** Where an interpreter object caches its `Reference`, which must be unique to serve as a table key. */
+const REFERENCE = Symbol("reference");
+
+export const JSON_NULL: Reference = referenceTo(USERDATA, {});
+
+/** Replaces fengari's byte strings. It needs bytes only for error messages and metamethods. */
+export class LuaString {
+  constructor(readonly text: string) {}
+
+  getstr(): Uint8Array {
+    return fromLatin1(this.text);
+  }
+
+  tsslen(): number {
+    return this.text.length;
+  }
+}
+
+export function readSlot({ type, value }: Slot): Value {
+  if (type === STRING) return value.text;
+  if (type === NUMBER || type === TABLE) return value;
+  return type === NIL ? undefined : type === BOOLEAN ? Boolean(value) : referenceTo(type, value);
+}
+
+export function writeSlot(slot: Slot, value: Value): void {
+  if (typeof value === "string") {
+    slot.type = STRING;
+    slot.value = new LuaString(value);
+  } else if (typeof value === "object" && !(value instanceof Table)) {
+    slot.type = value.type;
+    slot.value = value.value;
+  } else {
+    slot.type = typeof value === "object"
+      ? TABLE
+      : typeof value === "number"
+      ? NUMBER
+      : value === undefined
+      ? NIL
+      : BOOLEAN;
+    slot.value = value ?? null;
+  }
+}
+
+function referenceTo(type: number, value: Untyped): Reference {
+  return value[REFERENCE] ??= {
+    kind: type === USERDATA ? "userdata" : type === THREAD ? "thread" : "function",
+    type,
+    value,
+  };
 }

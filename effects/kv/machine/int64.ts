@@ -5,8 +5,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { Reader } from "../../runtime/wire/reader.ts";
 import { WireError } from "../../runtime/wire/wire_error.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
-import { parseSafe } from "../engine/integer.ts";
-import { asLatin1, fromLatin1 } from "../engine/words.ts";
+import { asLatin1, fromLatin1, parseSafe } from "../engine/words.ts";
 
 /** A sign and 19 digits. */
 const MAX_LENGTH = 20;

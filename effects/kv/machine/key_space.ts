@@ -1,26 +1,18 @@
 // The keys as commands and queries see them. A key is invisible from the first entry whose log time reaches its
 // deadline, even if its rows are deleted later.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { fail, WRONG_TYPE } from "../engine/errors.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
-import { copyWord } from "../engine/words.ts";
+import { copyWord, newWord, UINT48 } from "../engine/words.ts";
 import type { ColumnFamily, Pairs, StoredFamily } from "../store/pair.ts";
-import type { PairStore } from "../store/store.ts";
-import {
-  type Attributes,
-  decodeAttributes,
-  decodeDueRow,
-  dueRow,
-  encodeAttributes,
-  PLAIN_STRING,
-} from "./attributes.ts";
+import { type PairStore, StoreFailure } from "../store/store.ts";
+import { StoredLimits } from "./cluster_limits.ts";
 import { Journal, WRITE_COPIES } from "./journal.ts";
 import { Pages } from "./pages.ts";
 import { Registries } from "./registries.ts";
-import { StoredLimits } from "./cluster_limits.ts";
 
 /** The cleanup done at each timestamp in the log. Replicas must agree on these numbers to stay byte-identical. */
 const EXPIRED_PER_SWEEP = 1_000;
@@ -322,4 +314,66 @@ export class KeySpace {
     if (value === null) this.store.remove(family, key);
     else this.store.put(family, key, value);
   }
+}
+
+// The stored type and deadline of a key. A string without a deadline has no attributes row. A collection also has an
+// empty value in the `default` family, so that scans and counts include it.
+//
+// ```text
+// attributes  type (1) · deadline in Unix milliseconds, or 0 (8) · collections only: root page id (6)
+// due         deadline (8, big-endian, so that rows sort by deadline) · key
+// ```
+
+const TYPES = ["string", "hash", "list", "set", "zset", "stream"] as const;
+const DEADLINE_BYTES = 8;
+
+export type KeyType = (typeof TYPES)[number];
+
+export interface Attributes {
+  readonly type: KeyType;
+  /** `Infinity` if the key does not expire. */
+  readonly deadline: number;
+  /** The root of a collection's first tree. Its second tree has the next id. */
+  readonly root: number;
+}
+
+export const PLAIN_STRING: Attributes = { type: "string", deadline: Infinity, root: 0 };
+
+function encodeAttributes({ type, deadline, root }: Attributes): Bytes {
+  const bytes = newWord(1 + DEADLINE_BYTES + (type === "string" ? 0 : UINT48));
+  bytes[0] = TYPES.indexOf(type);
+  writeNumber(bytes, 1, 1 + DEADLINE_BYTES, deadline === Infinity ? 0 : deadline);
+  writeNumber(bytes, 1 + DEADLINE_BYTES, bytes.length, root);
+  return bytes;
+}
+
+function decodeAttributes(bytes: Bytes): Attributes {
+  const type = TYPES.at(bytes[0]);
+  if (type === undefined || bytes.length !== 1 + DEADLINE_BYTES + (type === "string" ? 0 : UINT48)) {
+    throw new StoreFailure(`Cannot read a value of type ${bytes[0]}: it was stored by a newer version.`);
+  }
+  const root = type === "string" ? 0 : readNumber(bytes, 1 + DEADLINE_BYTES, bytes.length);
+  return { type, deadline: readNumber(bytes, 1, 1 + DEADLINE_BYTES) || Infinity, root };
+}
+
+/** The row key in the `due` family. */
+function dueRow(deadline: number, key: Bytes): Bytes {
+  const bytes = newWord(DEADLINE_BYTES + key.length);
+  writeNumber(bytes, 0, DEADLINE_BYTES, deadline);
+  bytes.set(key, DEADLINE_BYTES);
+  return bytes;
+}
+
+function decodeDueRow(row: Bytes): { readonly deadline: number; readonly key: Bytes } {
+  return { deadline: readNumber(row, 0, DEADLINE_BYTES), key: row.slice(DEADLINE_BYTES) };
+}
+
+function writeNumber(bytes: Bytes, from: number, to: number, number: number): void {
+  for (; to > from; number = Math.floor(number / 256)) bytes[--to] = number; // Storing keeps the low byte.
+}
+
+function readNumber(bytes: Bytes, from: number, to: number): number {
+  let number = 0;
+  while (from < to) number = number * 256 + bytes[from++];
+  return number;
 }

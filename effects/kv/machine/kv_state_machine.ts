@@ -8,15 +8,13 @@ import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/st
 import type { KvStore } from "../store/store.ts";
 import { answerQuery } from "./answer_query.ts";
 import type { KvCommand, KvReply } from "./command.ts";
-import { kvCommandCodec } from "./command_codec.ts";
-import { execute } from "./execute.ts";
+import { kvCommandCodec, kvReplyCodec } from "./command_codec.ts";
+import { execute, executeLimited, transact } from "./execute.ts";
 import { mayGrow } from "./growth.ts";
 import { toWatchers, watchedBytes, withoutDetails } from "./key_changes.ts";
 import { KeySpace } from "./key_space.ts";
 import { kvMerging } from "./merging.ts";
 import type { Expired, KvAnswer, KvQuery } from "./query.ts";
-import { kvReplyCodec } from "./reply_codec.ts";
-import { executeLimited, transact } from "./transaction.ts";
 
 /** The minimum number of keys that are kept. */
 const MIN_KEPT = 10_000;

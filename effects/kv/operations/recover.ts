@@ -2,21 +2,24 @@
 //
 // The node's whole log is treated as committed, and configuration changes that remove the other members are appended.
 // Entries that only the lost nodes had are lost.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import * as E from "fp-ts/lib/Either.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Change, changeConfiguration, type ConfChange } from "../../../core/conf_change.ts";
 import { decodeConfChange, proposeConfChange } from "../../../core/conf_change_bytes.ts";
-import { configuration, type ConfigurationIds, isJoint, isVoter } from "../../../core/configuration.ts";
-import { type Entry, entryAt, isConfChange, NO_BYTES, type NodeId } from "../../../core/entry.ts";
+import { configuration, type ConfigurationIds, isJoint, isVoter, NO_MEMBERS } from "../../../core/configuration.ts";
+import { EMPTY_PROPOSAL, type Entry, entryAt, isConfChange, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
-import { refused } from "../../runtime/input/bad_input.ts";
+import { type Clock, dateOf, systemClock } from "../../runtime/clock/clock.ts";
+import { BadInput, refused } from "../../runtime/input/bad_input.ts";
+import { firstTermOfEpoch, memberChange, RECORD_VERSION } from "../../runtime/node/cluster_record.ts";
+import { loadMetadata, saveMetadata } from "../../runtime/node/metadata.ts";
+import type { Durability } from "../../runtime/node/state_machine.ts";
+import { SystemState } from "../../runtime/node/system_state.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import { type Random, randomName, systemRandom } from "../../runtime/random/random.ts";
-import type { OpenStorage } from "../../runtime/storage/storage.ts";
-import { type Clock, dateOf, systemClock } from "../../runtime/clock/clock.ts";
-import { loadMetadata, saveMetadata } from "../../runtime/node/metadata.ts";
-import { firstTermOfEpoch, memberChange, RECORD_VERSION } from "../../runtime/node/cluster_record.ts";
+import type { Found, OpenStorage } from "../../runtime/storage/storage.ts";
 
 /** The configuration as of a log index. */
 export interface KnownConfiguration {
@@ -113,4 +116,46 @@ function finalConfiguration(log: Log, known: KnownConfiguration): ConfigurationI
 
 function membersOf(ids: ConfigurationIds): readonly NodeId[] {
   return configuration(ids).members;
+}
+
+/**
+ * Returns the newest of the initial members, the snapshot's configuration and a durable state machine's. Later changes
+ * are in the log.
+ */
+export function knownConfiguration(
+  { identity, snapshot }: Found,
+  durable: Option<Pick<Durability, "index" | "records">>,
+): KnownConfiguration {
+  const first = O.isSome(identity) ? [...identity.value.members.keys()] : [];
+  let known: KnownConfiguration = { index: 0, configuration: { ...NO_MEMBERS, voters: first } };
+  if (O.isSome(snapshot)) known = snapshot.value;
+  if (O.isNone(durable) || durable.value.index <= known.index) return known;
+  const { index, records } = durable.value;
+  if (!records.some(({ key, value }) => key === "members" && value !== null)) return known;
+  const system = new SystemState();
+  system.restore(records);
+  return { index, configuration: system.configuration };
+}
+
+// Replaces a command that crashes every state machine with an empty entry, in the log of a stopped node.
+//
+// This must be done on every node that has the entry before any of them starts, or the replicas will diverge.
+
+/** Returns the log suffix from `index` with that entry emptied, or the error on the left. */
+export function planSkip({ found: { log } }: OpenStorage, index: number): Either<Problem, readonly Entry[]> {
+  const refused = (why: string): Either<Problem, never> => E.left(new BadInput(`Cannot skip entry ${index}: ${why}`));
+  if (index <= log.snapshot.index) {
+    return refused(`it was already applied; the log is compacted up to index ${log.snapshot.index}.`);
+  }
+  if (index > log.last.index) {
+    return refused(`the log of this node ends at ${log.last.index}. There is nothing to do here.`);
+  }
+  if (isConfChange(log.at(index))) return refused("it is a configuration change, not a command.");
+  return E.right([entryAt(EMPTY_PROPOSAL, index, log.termAt(index)), ...log.slice(index + 1, log.last.index)]);
+}
+
+/** Replaces the log suffix atomically, in one record. Rejects with a `StorageFailure`. */
+export async function runSkip(storage: OpenStorage, entries: readonly Entry[]): Promise<void> {
+  storage.write([{ type: "Persist", hardState: O.none, entries, snapshot: O.none, sync: true, then: [] }]);
+  await storage.sync();
 }

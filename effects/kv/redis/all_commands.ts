@@ -2,16 +2,13 @@
 import { DATA_COMMANDS } from "../commands/mod.ts";
 import { CommandTable } from "../engine/command_table.ts";
 import { CLIENT } from "./commands/client.ts";
-import { CLUSTER } from "./commands/cluster.ts";
+import { CLUSTER, ROLE, WAIT } from "./commands/cluster.ts";
 import { commandCommand } from "./commands/command.ts";
 import { CONFIG } from "./commands/config.ts";
 import { dataCommand } from "./commands/data.ts";
-import { INFO, TIME } from "./commands/info.ts";
-import { MONITORING_COMMANDS } from "./commands/monitoring.ts";
+import { INFO, MONITORING_COMMANDS, TIME } from "./commands/info.ts";
 import { RAFT } from "./commands/raft.ts";
-import { ROLE } from "./commands/role.ts";
 import { transactionCommands } from "./commands/transactions.ts";
-import { WAIT } from "./commands/wait.ts";
 import type { CommandSpec } from "./context.ts";
 import * as connection from "./commands/connection.ts";
 import * as publish from "./commands/publish.ts";

@@ -1,12 +1,13 @@
-// Per-connection state.
-import * as O from "fp-ts/lib/Option.js";
+// Per-connection state, including the requests queued between `MULTI` and `EXEC`.
 import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Rights } from "../../runtime/http/token.ts";
 import type { WatchedKey } from "../engine/call.ts";
-import type { Protocol, RespReply } from "../engine/reply.ts";
+import { error, line, type Protocol, type RespReply } from "../engine/reply.ts";
+import { WORD_BYTES } from "../machine/cluster_limits.ts";
 import type { Expectation } from "../machine/command.ts";
-import type { QueuedTransaction } from "./queued_transaction.ts";
+import type { RespRequest } from "./request_parser.ts";
 
 /** The kinds of subscription. Shard channels are ordinary channels whose messages are labeled `smessage`. */
 export type TopicKind = "channel" | "pattern" | "shard";
@@ -85,4 +86,45 @@ export function newClient(
 
 export function isSubscribed({ topics: { channel, pattern, shard } }: Client): boolean {
   return channel.size > 0 || pattern.size > 0 || shard.size > 0;
+}
+
+/** Commands that run immediately inside a transaction. */
+const NOT_QUEUED: ReadonlySet<string> = new Set(["multi", "exec", "discard", "watch", "quit", "reset"]);
+
+const QUEUED = line("QUEUED");
+
+export class QueuedTransaction {
+  readonly requests: RespRequest[] = [];
+  /** Set when a request was rejected, which makes `EXEC` fail. */
+  isAborted = false;
+  #size = 0;
+  #words = 0;
+
+  get memory(): number {
+    return this.isAborted && this.requests.length === 0 ? 0 : this.#size + WORD_BYTES * this.#words;
+  }
+
+  /** Queues a request and returns `QUEUED`, or an error if the transaction grows too large. */
+  add(request: RespRequest, maxBytes: number, maxWords: number): RespReply {
+    if (this.isAborted) return QUEUED;
+    this.#size += request.reduce((sum, word) => sum + word.length, 0);
+    this.#words += request.length;
+    if (this.#size > maxBytes || this.#words > maxWords) {
+      this.isAborted = true;
+      this.requests.length = 0;
+      return this.#size > maxBytes
+        ? error(`ERR a transaction must be at most ${maxBytes} bytes`)
+        : tooManyWords(maxWords);
+    }
+    this.requests.push(request.map((word) => word.slice()));
+    return QUEUED;
+  }
+}
+
+export function tooManyWords(maxWords: number): RespReply {
+  return error(`ERR a request or transaction must have at most ${maxWords} words (request-max-memory)`);
+}
+
+export function isQueued({ name }: { readonly name: string }): boolean {
+  return !NOT_QUEUED.has(name);
 }

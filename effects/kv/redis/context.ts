@@ -1,10 +1,12 @@
 // The server and client state that connection-level commands use.
 import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { Tokens } from "../../runtime/http/token.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
+import { type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
 import type { CommandInfo } from "../engine/command_table.ts";
 import type { DataCommand } from "../engine/context.ts";
 import type { Action } from "./action.ts";
@@ -92,4 +94,14 @@ export function newCounters(): RespCounters {
     bytesReceived: 0,
     bytesSent: 0,
   };
+}
+
+/** Looks up the RESP address that a member advertises. */
+export function advertisedBy(node: Pick<RespNode, "status">): (id: NodeId) => Option<Address> {
+  return (id) => O.fromNullable(node.status().members.find((member) => member.id === id)?.clients?.["resp"]);
+}
+
+/** Parses `host:port`, with an IPv6 host in brackets. */
+export function splitAddress(address: Address): Option<HostAndPort> {
+  return O.fromEither(parseAddress(address));
 }

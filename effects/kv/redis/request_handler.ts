@@ -12,11 +12,10 @@ import { isWord } from "../engine/words.ts";
 import { WORD_BYTES } from "../machine/cluster_limits.ts";
 import { type Action, answer } from "./action.ts";
 import type { RequestMemory } from "./client_memory.ts";
-import { type Client, isSubscribed } from "./client_state.ts";
+import { type Client, isQueued, isSubscribed, tooManyWords } from "./client_state.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
 import { NO_AUTH } from "./error_replies.ts";
 import { Pipeline } from "./pipeline.ts";
-import { isQueued, tooManyWords } from "./queued_transaction.ts";
 import { ReplyWriter } from "./reply_writer.ts";
 import { RequestParser, type RespRequest } from "./request_parser.ts";
 

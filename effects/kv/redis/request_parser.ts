@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { parseSafe } from "../engine/integer.ts";
+import { parseSafe } from "../engine/words.ts";
 import { WORD_BYTES } from "../machine/cluster_limits.ts";
 import { splitInline } from "./inline.ts";
 import type { RespLimits } from "./limits.ts";

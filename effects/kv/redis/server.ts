@@ -1,4 +1,4 @@
-// Starts the Redis server.
+// Starts the Redis server, on Deno's listener or on Node's.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import { on, once } from "node:events";

@@ -33,17 +33,16 @@ import { limitedHttpServer } from "../http/server.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import { kvStateMachine } from "../machine/kv_state_machine.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
-import { splitAddress } from "../redis/address.ts";
+import { splitAddress } from "../redis/context.ts";
 import { DEFAULT_RESP_LIMITS, type RespLimits } from "../redis/limits.ts";
 import { respServer } from "../redis/mod.ts";
 import { keepSharingBudget } from "../share_budget.ts";
 import { memoryStore } from "../store/memory_store.ts";
 import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
-import { ClientLimit } from "./client_limit.ts";
+import { ClientLimit, openFiles } from "./client_limit.ts";
 import { type ClientSecurity, clientSecurity } from "./client_security.ts";
 import { limitGarbage } from "./garbage_limit.ts";
-import { openFiles } from "./open_files.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
 
 /** The log may take one eighth of a small volume. */

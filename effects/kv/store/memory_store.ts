@@ -5,8 +5,7 @@ import type { Durability, Restored, SystemRecord } from "../../runtime/node/stat
 import type { OrderedMap } from "./ordered_map.ts";
 import { STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import { emptyFamilies, type Families, PairsInMemory } from "./pairs_in_memory.ts";
-import { SnapshotDecoder } from "./snapshot_decoder.ts";
-import { SnapshotEncoder } from "./snapshot_encoder.ts";
+import { SnapshotDecoder, SnapshotEncoder } from "./snapshot_format.ts";
 import { type KvStore, StoreFailure } from "./store.ts";
 
 /** Options for {@linkcode memoryStore}. */

@@ -1,4 +1,4 @@
-// The snapshot stream that all stores share. Sizes are in bytes.
+// The snapshot stream that all stores share, with its encoder and decoder. Sizes are in bytes.
 //
 // ```text
 // stream  "RFKV" · major (1) · minor (1) · pairs · end
@@ -10,6 +10,10 @@
 // families `attributes` and `due`. System records are stored outside this stream.
 //
 // `elements` and `system` stay empty until all members support them, so they need no new version.
+import type { Bytes } from "../../../core/entry.ts";
+import { compareBytes, concatBytes } from "../../runtime/bytes.ts";
+import { STORED_FAMILIES } from "./pair.ts";
+import { StoreFailure } from "./store.ts";
 
 /** The maximum chunk size in bytes. */
 export const CHUNK = 1 << 20;
@@ -28,3 +32,167 @@ export const END = 255;
 
 /** The size in bytes of a pair's header, and of the end marker. */
 export const PAIR_HEADER = 9;
+
+/** Encodes pairs into fixed-size chunks. */
+export class SnapshotEncoder {
+  /** Completed chunks. The caller drains this array. */
+  readonly ready: Uint8Array<ArrayBuffer>[] = [];
+  #chunk: Uint8Array<ArrayBuffer> = new Uint8Array(CHUNK);
+  #used = 0;
+  #pairs = 0;
+  readonly #pairHeader = new Uint8Array(PAIR_HEADER);
+  readonly #words = new DataView(this.#pairHeader.buffer);
+
+  constructor() {
+    this.#write(Uint8Array.of(...MAGIC, ...VERSION));
+  }
+
+  /** Appends a pair. Pairs must be added in order. `family` is an index into `STORED_FAMILIES`. */
+  add(family: number, key: Bytes, value: Bytes): void {
+    this.#header(family, key.length, value.length);
+    this.#write(key);
+    this.#write(value);
+  }
+
+  /** Appends the pairs concatenated in `bytes`. `lengths` alternates key and value lengths. */
+  addMany(family: number, bytes: Bytes, lengths: readonly number[]): void {
+    for (let i = 0, at = 0; i < lengths.length; i += 2) {
+      const end = at + lengths[i] + lengths[i + 1];
+      this.#header(family, lengths[i], lengths[i + 1]);
+      this.#write(bytes, at, end);
+      at = end;
+    }
+  }
+
+  /** Writes the end marker and moves the last chunk to `ready`. */
+  end(): void {
+    this.#pairHeader[0] = END;
+    this.#words.setBigUint64(1, BigInt(this.#pairs), true);
+    this.#write(this.#pairHeader);
+    this.ready.push(this.#chunk.slice(0, this.#used));
+  }
+
+  #header(family: number, keyLength: number, valueLength: number): void {
+    this.#pairHeader[0] = family;
+    this.#words.setUint32(1, keyLength, true);
+    this.#words.setUint32(5, valueLength, true);
+    this.#write(this.#pairHeader);
+    this.#pairs++;
+  }
+
+  #write(bytes: Bytes, start = 0, end: number = bytes.length): void {
+    for (let from = start; from < end;) {
+      const to = Math.min(end, from + CHUNK - this.#used);
+      this.#chunk.set(to - from === bytes.length ? bytes : bytes.subarray(from, to), this.#used);
+      this.#used += to - from;
+      from = to;
+      if (this.#used < CHUNK) continue;
+      this.ready.push(this.#chunk);
+      this.#chunk = new Uint8Array(CHUNK);
+      this.#used = 0;
+    }
+  }
+}
+
+/** Receives a decoded pair. `family` is an index into `STORED_FAMILIES`. */
+export type PairCallback = (family: number, key: Bytes, value: Bytes) => void;
+
+/** Decodes pairs from chunks. Throws a {@linkcode StoreFailure} if the snapshot is malformed. */
+export class SnapshotDecoder {
+  readonly #onPair: PairCallback;
+  /** Buffered bytes of an incomplete pair. Decoding resumes once `#needed` bytes are available. */
+  #parts: Bytes[] = [];
+  #length = 0;
+  #needed = HEADER;
+  #hasHeader = false;
+  #ended = false;
+  #pairs = 0;
+  #family = 0;
+  #last: Bytes | null = null;
+
+  /** The callback receives views into a chunk and must copy any bytes it keeps. */
+  constructor(onPair: PairCallback) {
+    this.#onPair = onPair;
+  }
+
+  push(chunk: Bytes): void {
+    this.#parts.push(chunk);
+    this.#length += chunk.length;
+    if (this.#length < this.#needed) {
+      this.#parts[this.#parts.length - 1] = chunk.slice(); // The caller may reuse the chunk when this returns.
+      return;
+    }
+    const bytes = this.#parts.length === 1 ? chunk : concatBytes(this.#parts);
+    const rest = bytes.slice(this.#readAll(bytes));
+    this.#parts = rest.length === 0 ? [] : [rest];
+    this.#length = rest.length;
+  }
+
+  /** Call after the last chunk. Throws if the stream is truncated. */
+  end(): void {
+    if (!this.#ended || this.#length > 0) throw new StoreFailure("Cannot restore a snapshot: it is not complete.");
+  }
+
+  /** Decodes all complete pairs and returns the number of bytes consumed. */
+  #readAll(bytes: Bytes): number {
+    const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    let at = 0;
+    if (!this.#hasHeader) at = this.#begin(bytes);
+    for (;;) {
+      this.#needed = PAIR_HEADER;
+      if (this.#ended && at < bytes.length) {
+        throw new StoreFailure("Cannot restore a snapshot: unexpected data after the end marker.");
+      }
+      if (bytes.length - at < PAIR_HEADER) break;
+      if (bytes[at] === END) {
+        this.#finish(words.getBigUint64(at + 1, true));
+        at += PAIR_HEADER;
+        continue;
+      }
+      const keyLength = words.getUint32(at + 1, true);
+      this.#needed = PAIR_HEADER + keyLength + words.getUint32(at + 5, true);
+      if (bytes.length - at < this.#needed) break;
+      const key = bytes.subarray(at + PAIR_HEADER, at + PAIR_HEADER + keyLength);
+      this.#accept(bytes[at], key, bytes.subarray(at + PAIR_HEADER + keyLength, at + this.#needed));
+      at += this.#needed;
+    }
+    // Copy the last key: the order check needs it after the caller has reused the chunk.
+    if (this.#last !== null) this.#last = this.#last.slice();
+    return at;
+  }
+
+  #begin(bytes: Bytes): number {
+    if (MAGIC.some((byte, i) => bytes[i] !== byte)) {
+      throw new StoreFailure("Cannot restore a snapshot: it is not a RaftKV snapshot.");
+    }
+    if (bytes[4] > VERSION[0]) {
+      throw new StoreFailure(
+        `Cannot restore a snapshot of version ${bytes[4]}.${bytes[5]}: this release supports versions up to ${
+          VERSION.join(".")
+        }.`,
+      );
+    }
+    this.#hasHeader = true;
+    return HEADER;
+  }
+
+  #accept(family: number, key: Bytes, value: Bytes): void {
+    if (family >= STORED_FAMILIES.length) {
+      throw new StoreFailure(`Cannot restore a snapshot: unknown column family ${family}.`);
+    }
+    const inOrder = this.#last === null || family > this.#family ||
+      (family === this.#family && compareBytes(this.#last, key) < 0);
+    if (!inOrder) throw new StoreFailure("Cannot restore a snapshot: its keys are not in order.");
+    this.#family = family;
+    this.#last = key;
+    this.#pairs++;
+    this.#onPair(family, key, value);
+  }
+
+  #finish(pairs: bigint): void {
+    if (pairs !== BigInt(this.#pairs)) {
+      throw new StoreFailure(`Cannot restore a snapshot: expected ${pairs} pairs, got ${this.#pairs}.`);
+    }
+    this.#ended = true;
+  }
+}

@@ -9,7 +9,7 @@ import type { Clock } from "../clock/clock.ts";
 import type { Disk, DiskFile } from "../disk/disk.ts";
 import { BadInput } from "../input/bad_input.ts";
 import { attempt, attemptNow, type Problem } from "../problem.ts";
-import { readChunks, readEnds, type SnapshotEnds } from "../storage/snapshots/snapshot_reader.ts";
+import { readChunks, readEnds, type SnapshotEnds } from "../storage/snapshots/snapshot_format.ts";
 
 /** An open backup file. */
 export interface Backup {

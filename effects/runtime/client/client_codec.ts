@@ -1,7 +1,11 @@
 // The serialization that clients and nodes share.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { fromBase64, toBase64 } from "../bytes.ts";
+import { type EventId, parseEventId } from "../http/event_id.ts";
+import type { ServerEvent } from "../http/event_stream.ts";
+import type { WatchEvent } from "../node/raft_node.ts";
 import type { Codec } from "../node/state_machine.ts";
 import { reasonOf } from "../problem.ts";
 
@@ -27,4 +31,124 @@ export function decodeWith<A>(codec: Codec<A>, bytes: Bytes): Either<string, A> 
   } catch (error) {
     return E.left(reasonOf(error));
   }
+}
+
+// Encodes watch events as server-sent events, and decodes them.
+//
+// ```text
+// id: 17
+// data: {"type":"Applied","time":1767225600000,"command":5,"reply":12}
+//
+// id: 18
+// data: {"type":"TimePassed","time":1767225660000}
+//
+// data: {"type":"Chunk","bytes":"…"}                   a base64 chunk of the snapshot that follows
+//
+// id: 100000
+// data: {"type":"Snapshot","time":1767225600000}
+//
+// id: 100000
+// data: {"type":"Missed"}
+// ```
+//
+// Commands and replies are embedded as JSON if their codec produces JSON, and as base64 otherwise.
+
+type WatchedCodec<Command, Reply> = Pick<ClientCodec<Command, Reply>, "command" | "reply">;
+
+export async function* encodeWatchEvents<Command, Reply>(
+  events: AsyncIterable<WatchEvent<Command, Reply>>,
+  codec: WatchedCodec<Command, Reply>,
+  formatId: (id: EventId) => string,
+): AsyncGenerator<ServerEvent, void, void> {
+  for await (const event of events) {
+    const { type } = event;
+    if (type === "Snapshot") {
+      for await (const chunk of event.chunks) yield { data: JSON.stringify({ type: "Chunk", bytes: toBase64(chunk) }) };
+    }
+    const data = E.tryCatch(() => eventJson(event, codec), reasonOf);
+    // The codec would fail on every node, so the client must not keep reconnecting.
+    if (E.isLeft(data)) return yield { data: JSON.stringify({ type: "Failed", message: data.left }) };
+    yield { id: formatId(event), data: data.right };
+  }
+}
+
+function eventJson<Command, Reply>(event: WatchEvent<Command, Reply>, codec: WatchedCodec<Command, Reply>): string {
+  const optional = (name: string, value?: Reply): string => value === undefined ? "" : field(name, codec.reply, value);
+  let json = `{"type":"${event.type}"`;
+  if (event.type !== "Missed") json += `,"time":${event.time}`;
+  if (event.type === "Applied") json += field("command", codec.command, event.command) + optional("reply", event.reply);
+  if ("expired" in event) json += optional("expired", event.expired);
+  return `${json}}`;
+}
+
+/** Decodes the events of one connection. */
+export class WatchDecoder<Command, Reply> {
+  readonly #codec: WatchedCodec<Command, Reply>;
+  /** The chunks received so far of the next snapshot. */
+  #chunks: Bytes[] = [];
+
+  constructor(codec: WatchedCodec<Command, Reply>) {
+    this.#codec = codec;
+  }
+
+  /** Returns null for a keep-alive, a snapshot chunk or an unknown event type. */
+  decode({ data = "null", id }: ServerEvent): Either<string, WatchEvent<Command, Reply> | null> {
+    return E.tryCatch(() => this.#read(positionOf(id), Object(JSON.parse(data))), reasonOf);
+  }
+
+  #read(position: EventId, json: Readonly<Record<string, unknown>>): WatchEvent<Command, Reply> | null {
+    const time = Number(json.time);
+    const expired = json.expired === undefined ? {} : { expired: decodeField(this.#codec.reply, json.expired) };
+    switch (json.type) {
+      case "Applied": {
+        const command = decodeField(this.#codec.command, json.command);
+        const reply = json.reply === undefined ? {} : { reply: decodeField(this.#codec.reply, json.reply) };
+        return { type: "Applied", ...position, time, command, ...reply, ...expired };
+      }
+      case "Chunk":
+        this.#chunks.push(fromBase64(String(json.bytes)));
+        return null;
+      case "Snapshot": {
+        const chunks = this.#chunks;
+        this.#chunks = [];
+        return { type: "Snapshot", ...position, time, chunks: toAsyncIterable(chunks) };
+      }
+      case "TimePassed":
+        return { type: "TimePassed", ...position, time, ...expired };
+      case "Missed":
+        return { type: "Missed", ...position };
+      case "Failed":
+        throw new Error(`the node could not encode it (${json.message})`);
+      default:
+        return null;
+    }
+  }
+}
+
+/** The `index` and `epoch` fields of the event with this id. */
+export function positionOf(id = ""): Pick<EventId, "index" | "epoch"> {
+  const { index = NaN, epoch } = parseEventId(id) ?? {};
+  return epoch ? { index, epoch } : { index };
+}
+
+const JSON_TYPE = "application/json";
+
+/** Formats one JSON field with a leading comma. Omits `undefined`, which has no JSON form. */
+function field<A>(name: string, codec: Codec<A>, value: A): string {
+  const bytes = codec.encode(value);
+  const json = codec.mediaType === JSON_TYPE ? new TextDecoder().decode(bytes) : JSON.stringify(toBase64(bytes));
+  return json === "" ? "" : `,"${name}":${json}`;
+}
+
+function decodeField<A>(codec: Codec<A>, json: unknown): A {
+  const bytes = codec.mediaType === JSON_TYPE
+    ? new TextEncoder().encode(JSON.stringify(json))
+    : fromBase64(String(json));
+  const decoded = codec.decode(bytes);
+  if (E.isLeft(decoded)) throw new Error(decoded.left);
+  return decoded.right;
+}
+
+async function* toAsyncIterable(chunks: readonly Bytes[]): AsyncGenerator<Bytes, void, void> {
+  yield* chunks;
 }

@@ -32,9 +32,8 @@ import type { Codec } from "../node/state_machine.ts";
 import { IN_SESSION, type SessionRequestOptions } from "../node/write_queue.ts";
 import { reasonOf } from "../problem.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
-import { type ClientCodec, decodeWith } from "./client_codec.ts";
+import { type ClientCodec, decodeWith, encodeWatchEvents } from "./client_codec.ts";
 import { SESSION_HEADER } from "./routing_hints.ts";
-import { encodeWatchEvents } from "./watch_codec.ts";
 
 /** The methods of a node that `clientHandler` uses. */
 export type ServedNode<Command, Reply, Query, Answer> =

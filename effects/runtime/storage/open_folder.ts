@@ -1,24 +1,34 @@
 // Locks a data directory, loads its log and snapshots, and implements `OpenStorage` on them.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { identity, pipe } from "fp-ts/lib/function.js";
+import * as E from "fp-ts/lib/Either.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import { identity, pipe } from "fp-ts/lib/function.js";
 import { type EntryId, type NodeId, ORIGIN } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
-import { type ClosedSegment, createLog, type CurrentSegment, Segments } from "./log/segments.ts";
+import type { Persist } from "../../../core/outbox.ts";
+import type { Snapshot } from "../../../core/snapshot.ts";
+import type { DiskSpace } from "../disk/disk.ts";
 import type { Folder } from "./folder.ts";
 import { damaged, Health, storageError } from "./health.ts";
-import { hasSnapshots, type LoadedSnapshots, loadSnapshots } from "./snapshots/load_snapshots.ts";
 import { LogMetadata, type LogState } from "./log/log_metadata.ts";
-import { SyncMarkWriter } from "./log/sync_mark.ts";
-import { finishRebuild, loadFormerLog, rebuildFolder } from "./rebuild_folder.ts";
 import { LogWriter } from "./log/log_writer.ts";
 import { type RecoveredLog, recoverLog, repairFolder } from "./log/recover_log.ts";
 import { segmentName } from "./log/segment.ts";
-import { type Pause, verifySnapshot } from "./snapshots/snapshot_reader.ts";
-import { StoredSnapshots } from "./snapshots/stored_snapshots.ts";
+import { type ClosedSegment, createLog, type CurrentSegment, Segments } from "./log/segments.ts";
+import { SyncMarkWriter } from "./log/sync_mark.ts";
+import { finishRebuild, loadFormerLog, rebuildFolder } from "./rebuild_folder.ts";
+import {
+  completeName,
+  type Pause,
+  readEnds,
+  type SnapshotName,
+  snapshotName,
+  verifySnapshot,
+} from "./snapshots/snapshot_format.ts";
+import { type CompleteSnapshot, StoredSnapshots } from "./snapshots/stored_snapshots.ts";
 import {
   type FormerLog,
   type Found,
@@ -32,10 +42,6 @@ import {
   type StorageError,
   StorageFailure,
 } from "./storage.ts";
-import type { Option } from "fp-ts/lib/Option.js";
-import type { Persist } from "../../../core/outbox.ts";
-import type { Snapshot } from "../../../core/snapshot.ts";
-import type { DiskSpace } from "../disk/disk.ts";
 
 interface StorageSettings {
   /** The maximum size of a log segment. */
@@ -347,4 +353,98 @@ function incomplete({ index, term }: EntryId): string {
 
 function misuse(message: string): StorageFailure {
   return new StorageFailure({ type: "Failed", path: "", message });
+}
+
+interface LoadedSnapshots {
+  readonly complete: readonly CompleteSnapshot[];
+  /** The latest snapshot that the log continues from. */
+  readonly newest: Option<Snapshot>;
+  /** The names of leftover files, to be deleted. */
+  readonly obsolete: readonly string[];
+  /** Warnings for the operator. */
+  readonly notices: readonly string[];
+}
+
+/** Loads the snapshots in `folder`. Fails unless one is at least as recent as `covered`. */
+function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Either<StorageError, LoadedSnapshots> {
+  const complete: CompleteSnapshot[] = [];
+  const obsolete: string[] = [];
+  const notices: string[] = [];
+  let newest: Option<Snapshot> = O.none;
+  const names = snapshotNames(folder);
+  for (const [name, what] of names) {
+    if (what.type === "Incoming") continue;
+    if (what.type === "Received" && names.some(([name]) => name === completeName("Made", what.at))) {
+      obsolete.push(name);
+      continue;
+    }
+    if (what.type === "Making" || (what.type === "Received" && isLeftover(what.at, log, covered))) {
+      const why = what.type === "Making" ? "it was not finished" : "it was received, but never installed";
+      obsolete.push(name);
+      notices.push(`Removed the snapshot ${folder.show(name)}: ${why}.`);
+      continue;
+    }
+    const found = load(folder, name, what.at);
+    if (E.isLeft(found)) return found;
+    if (what.type === "Made" && isAhead(what.at, log)) return E.left(ahead(folder.show(name), log));
+    complete.push(found.right);
+    const { snapshot } = found.right;
+    if (!log.matches(snapshot.index, snapshot.term)) continue;
+    if (O.isNone(newest) || newest.value.index < snapshot.index) newest = O.some(snapshot);
+  }
+  const index = O.isSome(newest) ? newest.value.index : 0;
+  if (index < covered.index) return E.left(missing(folder, covered));
+  return E.right({ complete, newest, obsolete, notices });
+}
+
+/** Whether there is a complete snapshot. */
+function hasSnapshots(folder: Folder): boolean {
+  return snapshotNames(folder).some(([, { type }]) => type === "Made" || type === "Received");
+}
+
+function snapshotNames(folder: Folder): readonly (readonly [string, SnapshotName])[] {
+  return folder.list().flatMap((name) => {
+    const what = snapshotName(name);
+    return what === null ? [] : [[name, what] as const];
+  });
+}
+
+// A received snapshot beyond the log's compaction point was never installed.
+function isLeftover(at: EntryId, log: Log, covered: EntryId): boolean {
+  return at.index > log.snapshot.index && !(at.index === covered.index && at.term === covered.term);
+}
+
+/** Whether the snapshot's last entry lies beyond the log or conflicts with it. */
+function isAhead({ index, term }: EntryId, log: Log): boolean {
+  return index > log.last.index || (log.knows(index) && log.termAt(index) !== term);
+}
+
+function load(folder: Folder, name: string, at: EntryId): Either<StorageError, CompleteSnapshot> {
+  const file = folder.open(name);
+  try {
+    const path = folder.show(name);
+    const ends = readEnds(file, path);
+    if (E.isLeft(ends)) return ends;
+    const { index, term } = ends.right.snapshot;
+    if (index !== at.index || term !== at.term) {
+      return E.left(damaged(path, 0, "the snapshot's index and term do not match its file name"));
+    }
+    return E.right({ ...ends.right, name });
+  } finally {
+    file.close();
+  }
+}
+
+function ahead(path: string, log: Log): StorageError {
+  const { index, term } = log.last;
+  return damaged(
+    path,
+    0,
+    `the snapshot is ahead of the log, which has lost its entries after index ${index}, term ${term}`,
+  );
+}
+
+function missing(folder: Folder, covered: EntryId): StorageError {
+  const path = folder.show(completeName("Made", covered));
+  return damaged(path, 0, "the snapshot is missing, and the entries it covers are compacted");
 }

@@ -25,8 +25,7 @@ import {
   sequenceOf,
 } from "./log/segment.ts";
 import { readSyncMark } from "./log/sync_mark.ts";
-import { snapshotName } from "./snapshots/snapshot_format.ts";
-import { type Pause, verifySnapshot } from "./snapshots/snapshot_reader.ts";
+import { type Pause, snapshotName, verifySnapshot } from "./snapshots/snapshot_format.ts";
 import type { FormerLog, RepairOptions } from "./storage.ts";
 
 const PARTIAL = "rebuilding.part";

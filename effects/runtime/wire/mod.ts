@@ -3,24 +3,10 @@
 // Each type has a function that writes it to a {@linkcode Writer} and one that reads it from a {@linkcode Reader};
 // {@linkcode encode} and {@linkcode decode} handle single values. The encoding is canonical: each value has exactly one
 // valid form. Decoded byte fields are views of the input.
-export { ANNOUNCEMENT_BYTES, negotiateVersion, writeAnnouncement } from "./announcement.ts";
-export { checksum } from "./checksum.ts";
-export * from "./conf_change.ts";
 export * from "./configuration.ts";
-export {
-  readEntries,
-  readEntry,
-  readEntryId,
-  readProposal,
-  readProposals,
-  writeEntries,
-  writeEntry,
-  writeEntryId,
-  writeProposal,
-  writeProposals,
-} from "./entry.ts";
+export * from "./entry.ts";
 export * from "./enumeration.ts";
-export { beginFrame, endFrame, FRAME_HEADER, type FrameAt, frameAt, type FrameError } from "./frame.ts";
+export { beginFrame, endFrame, FRAME_HEADER, frameAt, type FrameError } from "./frame.ts";
 export * from "./hard_state.ts";
 export * from "./list.ts";
 export * from "./log.ts";
@@ -31,15 +17,6 @@ export * from "./options.ts";
 export * from "./outbox.ts";
 export * from "./reader.ts";
 export * from "./snapshot.ts";
-export {
-  type Format,
-  FORMAT_HEADER,
-  type FormatError,
-  type FormatName,
-  FORMATS,
-  readFormat,
-  type Version,
-  writeFormat,
-} from "./version.ts";
+export * from "./version.ts";
 export * from "./wire_error.ts";
 export * from "./writer.ts";

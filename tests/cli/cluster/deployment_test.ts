@@ -4,7 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { Command } from "commander";
 import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { extractError } from "../../../effects/cli/cluster/child_node.ts";
+import { extractError } from "../../../effects/cli/cluster/start.ts";
 import { serveCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { serveOptions } from "../../../effects/cli/cluster/serve_options.ts";
 import { settingsOf } from "../../../effects/cli/cluster/serve.ts";

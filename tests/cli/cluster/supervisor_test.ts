@@ -1,8 +1,7 @@
 /** `start` keeps the nodes of a cluster running. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import type { ChildNode, NodeExit } from "../../../effects/cli/cluster/child_node.ts";
-import { Supervisor } from "../../../effects/cli/cluster/start.ts";
+import { type ChildNode, type NodeExit, Supervisor } from "../../../effects/cli/cluster/start.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 
 /** A child node controlled by the test. */

@@ -7,8 +7,12 @@ import { Log } from "../../../core/log.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { SystemRecord } from "../../../effects/runtime/node/state_machine.ts";
 import { SystemState } from "../../../effects/runtime/node/system_state.ts";
-import { knownConfiguration } from "../../../effects/kv/operations/known_configuration.ts";
-import { type KnownConfiguration, planRecovery, type RecoveryPlan } from "../../../effects/kv/operations/recover.ts";
+import {
+  type KnownConfiguration,
+  knownConfiguration,
+  planRecovery,
+  type RecoveryPlan,
+} from "../../../effects/kv/operations/recover.ts";
 import type { Problem } from "../../../effects/runtime/problem.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Found, OpenStorage } from "../../../effects/runtime/storage/storage.ts";

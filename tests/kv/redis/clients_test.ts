@@ -1,7 +1,7 @@
 // Real clients: redis-cli, redis-benchmark, ioredis and node-redis.
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { splitAddress } from "../../../effects/kv/redis/address.ts";
+import { splitAddress } from "../../../effects/kv/redis/context.ts";
 import { type RespServer, respServer } from "../../../effects/kv/redis/mod.ts";
 import { right } from "../../either.ts";
 import { longTest, times } from "../../long.ts";

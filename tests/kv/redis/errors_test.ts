@@ -1,7 +1,7 @@
 // Error replies, and whether they say that a request was executed.
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { advertisedBy } from "../../../effects/kv/redis/address.ts";
+import { advertisedBy } from "../../../effects/kv/redis/context.ts";
 import type { MemberStatus, ProposeError, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
 import { FakeNode, rejection } from "./fake_node.ts";
 import { CLUE, TestClient } from "./test_client.ts";

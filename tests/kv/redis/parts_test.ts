@@ -2,8 +2,8 @@
 import { assert, assertEquals, assertFalse } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { literalPrefix, matchesGlob } from "../../../effects/kv/engine/glob.ts";
-import { parseSafe } from "../../../effects/kv/engine/integer.ts";
-import { splitAddress } from "../../../effects/kv/redis/address.ts";
+import { parseSafe } from "../../../effects/kv/engine/words.ts";
+import { splitAddress } from "../../../effects/kv/redis/context.ts";
 import { isPassword } from "../../../effects/kv/redis/password.ts";
 import { formatAddress } from "../../../effects/runtime/transport/address.ts";
 import { bytes, characters } from "./test_client.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { splitAddress } from "../../../effects/kv/redis/address.ts";
+import { splitAddress } from "../../../effects/kv/redis/context.ts";
 import { type RespServer, respServer, type RespServerOptions } from "../../../effects/kv/redis/mod.ts";
 import { BadInput } from "../../../effects/runtime/input/bad_input.ts";
 import { left, right } from "../../either.ts";

@@ -1,7 +1,7 @@
 /** How many files this process has open. */
 import { assert } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { openFiles } from "../../../effects/kv/serve/open_files.ts";
+import { openFiles } from "../../../effects/kv/serve/client_limit.ts";
 import { testsThatNeed } from "../../permissions.ts";
 
 const test = testsThatNeed("read", "run");

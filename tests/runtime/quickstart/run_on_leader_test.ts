@@ -1,8 +1,7 @@
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import { knownConfiguration } from "../../../effects/kv/operations/known_configuration.ts";
-import { planRecovery, runRecovery } from "../../../effects/kv/operations/recover.ts";
+import { knownConfiguration, planRecovery, runRecovery } from "../../../effects/kv/operations/recover.ts";
 import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { type LeaderJob, type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";

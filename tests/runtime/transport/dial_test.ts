@@ -8,9 +8,8 @@ import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import { reasonOf } from "../../../effects/runtime/problem.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { DEFAULT_LIMITS } from "../../../effects/runtime/transport/limits.ts";
-import { dialFirst, resolver } from "../../../effects/runtime/transport/tcp/dial.ts";
+import { dialFirst, resolver, type Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
 import { DialedConnection, probe } from "../../../effects/runtime/transport/tcp/dialed_connection.ts";
-import type { Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
 import { newContext } from "../../../effects/runtime/transport/tcp/transport_context.ts";
 import type { TransportHandler } from "../../../effects/runtime/transport/transport.ts";
 

@@ -1,11 +1,26 @@
-// This node's own state: `/status`, `GET /members`, and the probes `/health`, `/ready` and `/leader`.
-import { pipe } from "fp-ts/lib/function.js";
+// Monitoring: `/status`, `GET /members`, `/diagnosis`, `/cluster`, `/metrics`, and the probes `/health`, `/ready` and `/leader`.
+import * as E from "fp-ts/lib/Either.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
+import { statfsSync } from "node:fs";
+import { fetchReports } from "../../../runtime/diagnosis/fetch_reports.ts";
+import { type NodeReport, reportOf } from "../../../runtime/diagnosis/node_report.ts";
+import { diagnoseReports } from "../../../runtime/diagnosis/report_evidence.ts";
+import { describeFinding } from "../../../runtime/findings/describe_finding.ts";
+import { bearer } from "../../../runtime/http/bearer.ts";
 import { type HttpProblem, problem } from "../../../runtime/http/http_problem.ts";
 import { parseQuery } from "../../../runtime/http/query_string.ts";
-import { jsonReply } from "../../../runtime/http/reply.ts";
+import { jsonReply, textReply } from "../../../runtime/http/reply.ts";
 import type { MemberStatus, StopReason } from "../../../runtime/node/raft_node.ts";
+import type { ClusterStatus } from "../../../runtime/status/cluster_status.ts";
+import { statusPage } from "../../../runtime/status/page.ts";
+import { summarize } from "../../../runtime/status/summarize.ts";
+import { METRICS_CONTENT_TYPE, metricsText } from "../../../runtime/telemetry/metric.ts";
+import { formatAddress, isLoopback, parseAddress } from "../../../runtime/transport/address.ts";
+import { VERSION } from "../../../runtime/version.ts";
+import { fetchTrusting, type ServerCertificate } from "../../server_certificate.ts";
 import type { Call, HttpResult, Service } from "../call.ts";
 
 /** Responds with `RaftNode.status()`, with null for absent options. */
@@ -89,4 +104,98 @@ function memberJson({ address, id, match, part, ...more }: MemberStatus): unknow
 /** Omits the details, because probes are served without the token. */
 function stoppedProblem(reason: StopReason): HttpProblem {
   return problem(503, "Unhealthy", `Cannot serve requests: the node has stopped (${reason.type}).`);
+}
+
+// `/diagnosis`: this node's recent observations and the findings that follow from them alone. `raftfold doctor`
+// combines the observations of all nodes.
+
+export function getDiagnosis({ query, service }: Call): HttpResult {
+  return pipe(
+    TE.fromEither(parseQuery(query, [])),
+    TE.map(() => {
+      const report = reportJson(service);
+      const findings = diagnoseReports([report]).map((finding) => ({ text: describeFinding(finding), ...finding }));
+      return jsonReply({ findings, ...report });
+    }),
+  );
+}
+
+/** The node's report, with the `status` that the cluster overview needs. */
+export function reportJson(service: Service): NodeReport & { readonly status: object } {
+  const status = { ...statusJson(service), release: VERSION, freeDiskBytes: freeBytes(service.dataDir) };
+  return { ...reportOf(service.node), status };
+}
+
+function freeBytes(directory: string | undefined): number | undefined {
+  if (directory === undefined) return undefined;
+  try {
+    const { bavail, bsize } = statfsSync(directory);
+    return bavail * bsize;
+  } catch {
+    return undefined; // Deno needs --allow-sys=statfs
+  }
+}
+
+// The cluster overview: `/cluster` as JSON and `/` as a page. The node collects its peers' reports itself, so a client
+// needs to reach only one node.
+
+export function getCluster({ query, service }: Call): HttpResult {
+  return pipe(
+    TE.fromEither(parseQuery(query, [])),
+    TE.flatMapTask(() => service.overview),
+    TE.map((status) => jsonReply(status)),
+  );
+}
+
+export function getStatusPage({ service }: Call): HttpResult {
+  return async () => E.right(statusPage(await service.overview()));
+}
+
+/** A placeholder address for this node, which does not call itself over HTTP. */
+const SELF = "self";
+
+/** Collects the overview. Peers are assumed to use the same token and scheme as this node. */
+export async function collectOverview(
+  service: Service,
+  token: Option<string>,
+  tls: ServerCertificate | undefined,
+): Promise<ClusterStatus> {
+  const own = reportJson(service);
+  const { members } = service.node.status();
+  const headers: HeadersInit = O.isSome(token) ? { authorization: bearer(token.value) } : {};
+  const { reports, ...missing } = await fetchReports([SELF], {
+    ask(url, signal) {
+      if (url.startsWith(`http://${SELF}/`)) return Promise.resolve(jsonReply(own));
+      // Reports can name further addresses, but only those from the peer transport may receive the token.
+      const member = members.find(({ clients }) => url.startsWith(`http://${clients?.["http"]}/`));
+      if (member === undefined) return Promise.reject(new Error(`node ${own.id} does not know this address`));
+      const get = (address: string) =>
+        fetchTrusting(tls?.ca, `${tls ? "https" : "http"}://${address}/diagnosis`, {
+          headers,
+          signal,
+          redirect: "error",
+        });
+      const [advertised, inner] = [member.clients?.["http"] ?? "", containerAddressOf(member)];
+      return get(advertised).catch((error) => inner === null ? Promise.reject(error) : get(inner));
+    },
+    // Distinguishing a paused process from a lost host is left to `doctor`.
+    listens: () => Promise.resolve(false),
+    timeout: (ms) => AbortSignal.timeout(ms),
+  });
+  const others = reports.filter(({ id }) => id !== own.id);
+  return summarize(own.id, { ...missing, reports: [reportJson(service), ...others] });
+}
+
+/** A container advertises the loopback port that its host publishes. Other containers reach that port at its peer host. */
+function containerAddressOf({ address, clients }: MemberStatus): string | null {
+  const advertised = clients?.["http"] ?? "";
+  const [http, peer] = [advertised, O.toUndefined(address) ?? ""].map(parseAddress);
+  const isPublished = E.isRight(http) && E.isRight(peer) && isLoopback(http.right.hostname) &&
+    !isLoopback(peer.right.hostname);
+  return isPublished ? formatAddress({ ...http.right, hostname: peer.right.hostname }) : null;
+}
+
+/** Serves the metrics in docs/reference/metrics.md to Prometheus. Ignores query parameters, which some scrapers add. */
+export function getMetrics({ service }: Call): HttpResult {
+  return TE.right(textReply(metricsText(service.metrics()), METRICS_CONTENT_TYPE));
 }

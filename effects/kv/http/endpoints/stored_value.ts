@@ -1,30 +1,39 @@
-// Conditional reads, writes and deletes of one value, shared by `/raw` and `/kv`.
-import * as E from "fp-ts/lib/Either.js";
+// Conditional reads, writes and deletes of one value, and the endpoints `/raw` and `/kv` that share them.
 import type { Either } from "fp-ts/lib/Either.js";
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
+import * as t from "io-ts";
 import type { Bytes } from "../../../../core/entry.ts";
-import { type Awaitable, type HttpProblem, problem } from "../../../runtime/http/http_problem.ts";
+import { type Awaitable, badRequest, type HttpProblem, problem } from "../../../runtime/http/http_problem.ts";
+import { both, enumParameter, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
 import { emptyReply, jsonReply } from "../../../runtime/http/reply.ts";
+import { readOptions, writeOptions } from "../../../runtime/http/request_options.ts";
+import { exactly } from "../../../runtime/input/json.ts";
 import type { ReadOptions, RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { KvReply, Lifetime } from "../../machine/command.ts";
 import type { ColumnFamily, Pair } from "../../store/pair.ts";
-import { propose, proposeIfSupported, read, throwUnexpectedReply } from "../call_node.ts";
-import type { Call, HttpResult } from "../call.ts";
+import { type Call, type HttpResult, propose, proposeIfSupported, read, throwUnexpectedReply } from "../call.ts";
+import { familyOf } from "../column_family.ts";
 import { checkPrecondition, CONDITION_FAILED, conditionOf } from "../conditions.ts";
-import { EXPIRES_HEADER } from "../expiry.ts";
+import { bytesOf, stringOf } from "../encoding.ts";
+import { EXPIRES_HEADER, EXPIRY_PARAMETERS, parseExpiry } from "../expiry.ts";
+import { parseBody } from "../json_body.ts";
 
 export interface ValueKey {
   readonly cf: ColumnFamily;
   readonly key: Bytes;
 }
 
+type ValueReply = (value: Bytes, expires?: number) => Awaitable<Either<HttpProblem, Response>>;
+
 /** Reads a value and passes it to `reply` with its expiry time, or responds with 404. */
 export function readValue(
   call: Call,
   { cf, key }: ValueKey,
   options: ReadOptions,
-  reply: (value: Bytes, expires?: number) => Awaitable<Either<HttpProblem, Response>>,
+  reply: ValueReply,
 ): HttpResult {
   return read(call, { type: "Get", cf, keys: [key], withDeadline: true }, options, (answer) => {
     if (answer.type !== "Values") return throwUnexpectedReply(answer);
@@ -90,3 +99,119 @@ function deleteIfAbsent(call: Call, { cf, key }: ValueKey, { timeoutMs }: Reques
 
 const KEY_NOT_FOUND = problem(404, "KeyNotFound", "Key not found.");
 const WRONG_TYPE = problem(409, "OperationFailed", "The key holds a collection, not a string. Use a Redis client.");
+
+// `/raw/{cf}/{key}`: reads, writes and deletes a binary value.
+//
+// The key is the percent-decoded rest of the path and may be empty. The keys `.` and `..` need `encoding=base64`,
+// because clients normalize them away.
+
+export function getRaw(call: Call): HttpResult {
+  const { request, service: { replies } } = call;
+  return pipe(
+    parseQuery(call.query, ["encoding", "consistency", "timeoutMs"]),
+    E.match(E.left, (parameters) => both(rawKeyOf(call, parameters), readOptions(call, parameters))),
+    E.match(TE.left, ([key, options]) => readValue(call, key, options, (value) => replies.bytes(request, value))),
+  );
+}
+
+export function putRaw(call: Call): HttpResult {
+  const { request, service: { admission, limits } } = call;
+  return pipe(
+    parseQuery(call.query, ["encoding", "timeoutMs", ...EXPIRY_PARAMETERS]),
+    E.match(E.left, (parameters) => both(keyWithExpiry(call, parameters), writeOptions(call, parameters))),
+    E.match(
+      TE.left,
+      ([key, options]) =>
+        admission.withBody(request, limits.maxBodySize, (value) => storeValue(call, { ...key, value }, options)),
+    ),
+  );
+}
+
+export function deleteRaw(call: Call): HttpResult {
+  return pipe(
+    parseQuery(call.query, ["encoding", "timeoutMs"]),
+    E.match(E.left, (parameters) => both(rawKeyOf(call, parameters), writeOptions(call, parameters))),
+    E.match(TE.left, ([key, options]) => removeValue(call, key, options)),
+  );
+}
+
+function keyWithExpiry(
+  call: Call,
+  parameters: Parameters,
+): Either<HttpProblem, ValueKey & { readonly lifetime: Lifetime }> {
+  const key = rawKeyOf(call, parameters);
+  if (E.isLeft(key)) return key;
+  return pipe(parseExpiry(parameters, key.right.cf), E.map((lifetime) => ({ ...key.right, lifetime })));
+}
+
+function rawKeyOf({ parts: [family, key] }: Call, parameters: Parameters): Either<HttpProblem, ValueKey> {
+  const encoding = enumParameter(parameters, "encoding", ["utf8", "base64"]);
+  return pipe(
+    both(familyOf(family), pipe(encoding, E.match(E.left, (encoding) => bytesOf(key, encoding)))),
+    E.map(([cf, key]) => ({ cf, key })),
+  );
+}
+
+interface ValueBody {
+  readonly value: string;
+}
+
+const ValueBody: t.Type<ValueBody> = exactly("Value", { value: t.string });
+// `/kv/{key}`: a value in the default column family, as a JSON string.
+
+const ENCODER = new TextEncoder();
+const LONE_SURROGATE = badRequest("value must be well-formed Unicode, but it contains a lone surrogate.");
+
+export function getKv(call: Call): HttpResult {
+  return pipe(
+    parseQuery(call.query, ["consistency", "timeoutMs"]),
+    E.match(E.left, (parameters) => both(kvKeyOf(call), readOptions(call, parameters))),
+    E.match(TE.left, ([key, options]) => readValue(call, key, options, textReply(call))),
+  );
+}
+
+export function putKv(call: Call): HttpResult {
+  const { request, service: { admission, limits } } = call;
+  return pipe(
+    parseQuery(call.query, ["timeoutMs", ...EXPIRY_PARAMETERS]),
+    E.match(
+      E.left,
+      (parameters) => both(both(kvKeyOf(call), parseExpiry(parameters, "default")), writeOptions(call, parameters)),
+    ),
+    E.match(
+      TE.left,
+      ([[key, lifetime], options]) =>
+        admission.withBody(request, limits.maxBodySize, (body) =>
+          pipe(
+            parseBody(body, ValueBody),
+            E.match(
+              TE.left,
+              ({ value }) =>
+                value.isWellFormed()
+                  ? storeValue(call, { ...key, value: ENCODER.encode(value), lifetime }, options)
+                  : TE.left(LONE_SURROGATE),
+            ),
+          )),
+    ),
+  );
+}
+
+export function deleteKv(call: Call): HttpResult {
+  return pipe(
+    parseQuery(call.query, ["timeoutMs"]),
+    E.match(E.left, (parameters) => both(kvKeyOf(call), writeOptions(call, parameters))),
+    E.match(TE.left, ([key, options]) => removeValue(call, key, options)),
+  );
+}
+
+function textReply({ request, service: { replies } }: Call): ValueReply {
+  return (bytes, expires) =>
+    replies.encoded(
+      bytes.length,
+      () => pipe(stringOf(bytes, "utf8"), E.flatMap((value) => replies.json(request, { value, expires }))),
+    );
+}
+
+function kvKeyOf({ parts: [key] }: Call): Either<HttpProblem, ValueKey> {
+  return pipe(bytesOf(key, "utf8"), E.map((key) => ({ cf: "default", key })));
+}

@@ -21,11 +21,9 @@ import { both } from "../../../runtime/http/query_string.ts";
 import { exactly, integerBetween } from "../../../runtime/input/json.ts";
 import type { RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { Executed, Expectation, TransactionStep } from "../../machine/command.ts";
-import type { Call, HttpResult } from "../call.ts";
-import { proposeIfSupported, throwUnexpectedReply } from "../call_node.ts";
+import { type Call, type HttpResult, proposeIfSupported, throwUnexpectedReply } from "../call.ts";
 import { expiryOf, MAX_EXPIRY_TIME, MAX_TTL_SECONDS } from "../expiry.ts";
-import { withJson } from "../json_body.ts";
-import { JsonBytes, jsonOf } from "../json_bytes.ts";
+import { JsonBytes, jsonOf, withJson } from "../json_body.ts";
 
 /** A precondition: the key has this value, exists, or does not exist. */
 interface Condition {

@@ -16,7 +16,7 @@ import type { ColumnFamily } from "../../store/pair.ts";
 import type { Call, HttpResult, KvNode } from "../call.ts";
 import { familyOf } from "../column_family.ts";
 import { bytesOf, type Encoding } from "../encoding.ts";
-import { jsonOf } from "../json_bytes.ts";
+import { jsonOf } from "../json_body.ts";
 
 export function getWatch(call: Call): HttpResult {
   const { node, streams } = call.service;

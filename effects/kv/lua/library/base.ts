@@ -16,7 +16,7 @@ import {
 } from "../arguments.ts";
 import type { Interpreter } from "../interpreter.ts";
 import { COMPILED_BYTES, meter } from "../meter.ts";
-import { JSON_NULL } from "../slots.ts";
+import { JSON_NULL } from "../vm.ts";
 import { Table, type Value } from "../table.ts";
 
 export interface BaseState {

@@ -12,7 +12,7 @@ import {
   typeOf,
 } from "../arguments.ts";
 import { meter, STRING_BYTES } from "../meter.ts";
-import { JSON_NULL } from "../slots.ts";
+import { JSON_NULL } from "../vm.ts";
 import { Table, type Value } from "../table.ts";
 import { unsupported } from "./base.ts";
 

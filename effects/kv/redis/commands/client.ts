@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../engine/errors.ts";
-import { parseSafe } from "../../engine/integer.ts";
+import { asLatin1, fromLatin1, isWord, parseSafe } from "../../engine/words.ts";
 import {
   error,
   type ErrorReply,
@@ -16,7 +16,6 @@ import {
   text,
   verbatim,
 } from "../../engine/reply.ts";
-import { asLatin1, fromLatin1, isWord } from "../../engine/words.ts";
 import { type Action, answer } from "../action.ts";
 import { type Client, isSubscribed } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";

@@ -1,19 +1,32 @@
-// The CLUSTER command, which lets Redis Cluster clients discover all nodes and fail over between them.
+// CLUSTER, ROLE and WAIT. CLUSTER lets Redis Cluster clients discover all nodes and fail over between them.
 //
 // RaftKV appears as one shard whose master is the leader, or the queried node if no leader is known. Every node serves
 // every key, so there are no redirects.
 //
 // CLUSTER NODES is omitted on purpose. StackExchange.Redis always sends it, and refuses cross-slot commands if it
 // succeeds.
+import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
+import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Status } from "../../../runtime/node/raft_node.ts";
+import { wait } from "../../../runtime/clock/clock.ts";
+import type { MemberStatus, Status } from "../../../runtime/node/raft_node.ts";
 import type { HostAndPort } from "../../../runtime/transport/address.ts";
-import { integer, list, map, type RespReply, text, verbatim } from "../../engine/reply.ts";
+import { NOT_AN_INTEGER } from "../../engine/errors.ts";
+import { error, integer, list, map, type RespReply, text, verbatim } from "../../engine/reply.ts";
+import { parseSafe } from "../../engine/words.ts";
 import { type Action, answer } from "../action.ts";
-import type { CommandSpec, ServerContext } from "../context.ts";
+import { type CommandSpec, type ServerContext, splitAddress } from "../context.ts";
 import { container } from "./container.ts";
-import { clientAddressOf } from "./role.ts";
+
+const NO_TIMEOUT = error("ERR timeout is not an integer or out of range");
+const NEGATIVE_TIMEOUT = error("ERR timeout is negative");
+
+/** Caps the timeout, including the timeout 0. */
+const MAX_WAIT_MS = 60_000;
+
+/** The polling interval. */
+const POLL_MS = 10;
 
 const SLOTS = 16_384;
 
@@ -101,4 +114,87 @@ function subcommand(
       return answer(reply(nodesOf(server, status), status));
     },
   };
+}
+
+/** Presents the leader as the master. */
+export const ROLE: CommandSpec = {
+  name: "role",
+  arity: 1,
+  flags: ["noscript", "loading", "stale", "fast"],
+  summary: "Returns this node's role and its leader or replicas",
+  since: "2.8.12",
+  group: "server",
+  complexity: "O(N)",
+  interpret: (_, { server }) => answer(role(server)),
+};
+
+/** A node's client address. The peer address is no substitute: a Redis client would hang on it. */
+export function clientAddressOf(id: NodeId, { clientAddress }: ServerContext): Option<HostAndPort> {
+  return pipe(clientAddress(id), O.flatMap(splitAddress));
+}
+
+/** The leader's client address, or an empty address if it is unknown. */
+export function leaderAddress({ lead }: Status, server: ServerContext): HostAndPort {
+  return pipe(lead, O.flatMap((id) => clientAddressOf(id, server)), O.getOrElse(() => UNKNOWN_ADDRESS));
+}
+
+const UNKNOWN_ADDRESS: HostAndPort = { hostname: "", port: 0 };
+
+/** The members that a leader replicates to. */
+export function replicas({ members, id }: Status): readonly MemberStatus[] {
+  return members.filter((member) => member.id !== id);
+}
+
+function role(server: ServerContext): RespReply {
+  const status = server.node.status();
+  if (status.role === "leader") {
+    const others = replicas(status).flatMap(({ id, match }) => {
+      const at = clientAddressOf(id, server);
+      if (O.isNone(at)) return [];
+      const { hostname, port } = at.value;
+      return [list([text(hostname), text(String(port)), text(String(O.isSome(match) ? match.value : 0))])];
+    });
+    return list([text("master"), integer(status.commit), list(others)]);
+  }
+  const leader = leaderAddress(status, server);
+  const link = O.isSome(status.lead) ? "connected" : "connect";
+  return list([text("slave"), text(leader.hostname), integer(leader.port), text(link), integer(status.applied)]);
+}
+
+export const WAIT: CommandSpec = {
+  name: "wait",
+  arity: 3,
+  flags: ["noscript"],
+  summary: "Waits until earlier writes reach a number of replicas",
+  since: "3.0.0",
+  group: "generic",
+  complexity: "O(1)",
+  arguments: [{ name: "numreplicas", type: "integer" }, { name: "timeout", type: "integer" }],
+  interpret([, replicas, timeout], { isInTransaction, server }) {
+    const wanted = parseSafe(replicas, 0, replicas.length);
+    const ms = parseSafe(timeout, 0, timeout.length);
+    if (Number.isNaN(wanted)) return answer(NOT_AN_INTEGER);
+    if (!(ms >= 0)) return answer(Number.isNaN(ms) ? NO_TIMEOUT : NEGATIVE_TIMEOUT);
+    if (isInTransaction) {
+      const status = server.node.status();
+      return answer(integer(replicasWith(status.commit, status)));
+    }
+    return { type: "RunAlone", run: () => waitFor(wanted, ms === 0 ? MAX_WAIT_MS : Math.min(ms, MAX_WAIT_MS), server) };
+  },
+};
+
+async function waitFor(wanted: number, ms: number, { clock, node }: ServerContext): Promise<RespReply> {
+  const { commit } = node.status(); // Covers all earlier writes of this connection.
+  const end = clock.now() + ms;
+  for (;;) {
+    const count = replicasWith(commit, node.status());
+    if (count >= wanted || clock.now() >= end) return integer(count);
+    await wait(POLL_MS, clock);
+  }
+}
+
+/** The number of other nodes that have a committed entry. Only the leader can report more than a majority. */
+function replicasWith(index: number, status: Status): number {
+  const guaranteed = Math.floor(status.configuration.voters.length / 2);
+  return Math.max(guaranteed, replicas(status).filter(({ match }) => O.isSome(match) && match.value >= index).length);
 }

@@ -1,17 +1,18 @@
-// INFO and TIME.
+// INFO, TIME and the other monitoring commands.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
 import type { Status } from "../../../runtime/node/raft_node.ts";
 import { timeReply } from "../../commands/server.ts";
-import { type RespReply, verbatim } from "../../engine/reply.ts";
+import { list, map, OK, type RespReply, text, verbatim, ZERO } from "../../engine/reply.ts";
 import { REDIS_VERSION } from "../../engine/version.ts";
 import { asLatin1 } from "../../engine/words.ts";
 import type { KvAnswer, KvQuery } from "../../machine/query.ts";
 import { alone, answer } from "../action.ts";
 import type { CommandSpec, InfoSections, ServerContext } from "../context.ts";
 import { clusterTime } from "../node_access.ts";
-import { clientAddressOf, leaderAddress, replicas } from "./role.ts";
+import { clientAddressOf, leaderAddress, replicas } from "./cluster.ts";
+import { container } from "./container.ts";
 
 const ALL = ["all", "default", "everything"];
 const KEYSPACE = "keyspace";
@@ -208,4 +209,44 @@ async function ask({ node }: ServerContext, query: KvQuery): Promise<KvAnswer | 
 
 function oneLine(value: string): string {
   return value.replaceAll(/[\r\n]+/g, " ");
+}
+
+// The commands that exporters and GUIs send when they connect. They report the truth: there is one user and no module,
+// and the slow log and the latency monitor are disabled, as `CONFIG GET` also says.
+
+const NONE = list([]);
+
+export const MONITORING_COMMANDS: readonly CommandSpec[] = [
+  withReplies("acl", "6.0.0", "Shows the only user", {
+    whoami: [2, "Returns default", text("default")],
+    users: [2, "Returns only default", list([text("default")])],
+  }),
+  withReplies("module", "4.0.0", "Shows that no module is loaded", { list: [2, "Returns no module", NONE] }),
+  withReplies("slowlog", "2.2.12", "Shows the slow log, which is disabled", {
+    get: [-2, "Returns no entry", NONE],
+    len: [2, "Returns 0", ZERO],
+    reset: [2, "Has no effect", OK],
+  }),
+  withReplies("latency", "2.8.13", "Shows the latency monitor, which is disabled", {
+    latest: [2, "Returns no event", NONE],
+    history: [-3, "Returns no sample", NONE],
+    histogram: [-2, "Returns no histogram", map([])],
+    reset: [-2, "Has no effect", ZERO],
+  }),
+];
+
+function withReplies(
+  name: string,
+  since: string,
+  summary: string,
+  subcommands: Readonly<Record<string, readonly [arity: number, summary: string, reply: RespReply]>>,
+): CommandSpec {
+  const shared = { since, group: "server", complexity: "O(1)", flags: ["noscript", "loading", "stale"] } as const;
+  return container(
+    { name, summary, since, group: "server" },
+    Object.entries(subcommands).map(([name, [arity, summary, reply]]) => ({
+      ...{ ...shared, name, arity, summary },
+      interpret: () => answer(reply),
+    })),
+  );
 }

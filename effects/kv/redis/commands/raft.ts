@@ -6,12 +6,10 @@ import type { MemberChanges, MemberStatus, ProposeError, Status } from "../../..
 import type { Address } from "../../../runtime/storage/storage.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { unknownSubcommand, wrongArity } from "../../engine/errors.ts";
-import { parseSafe } from "../../engine/integer.ts";
+import { asText, isWord, parseSafe } from "../../engine/words.ts";
 import { error, integer, list, map, NIL, OK, type RespReply, text } from "../../engine/reply.ts";
-import { asText, isWord } from "../../engine/words.ts";
 import { type Action, answer } from "../action.ts";
-import { splitAddress } from "../address.ts";
-import type { CommandContext, CommandSpec } from "../context.ts";
+import { type CommandContext, type CommandSpec, splitAddress } from "../context.ts";
 import { proposeError } from "../error_replies.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { container } from "./container.ts";

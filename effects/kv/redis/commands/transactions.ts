@@ -8,11 +8,10 @@ import { error, list, OK, type RespReply } from "../../engine/reply.ts";
 import { isWord } from "../../engine/words.ts";
 import type { Expectation } from "../../machine/command.ts";
 import { type Action, alone, answer } from "../action.ts";
-import type { Client } from "../client_state.ts";
+import { type Client, QueuedTransaction } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
 import { INTERNAL_READ_ERROR } from "../error_replies.ts";
-import { observe } from "../fallback.ts";
-import { QueuedTransaction } from "../queued_transaction.ts";
+import { observe } from "../backend.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { receivers } from "./data.ts";
 

@@ -13,8 +13,7 @@ import { describeFileError } from "../../../runtime/input/file_error.ts";
 import { type Restored, StateCorruption } from "../../../runtime/node/state_machine.ts";
 import { fsyncDirectory } from "../../../runtime/platform/fsync.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
-import { SnapshotDecoder } from "../snapshot_decoder.ts";
-import { SnapshotEncoder } from "../snapshot_encoder.ts";
+import { SnapshotDecoder, SnapshotEncoder } from "../snapshot_format.ts";
 import { StoreFailure } from "../store.ts";
 import { free } from "./blob.ts";
 import {

@@ -15,12 +15,15 @@ import {
   MAX_CHUNK_BYTES,
   NO_CHUNKS,
   partialSnapshotName,
+  type Pause,
+  readChunks,
+  readEnds,
+  type SnapshotEnds,
   snapshotName,
   writeChunk,
   writeSnapshotEnd,
   writeSnapshotHeader,
 } from "./snapshot_format.ts";
-import { type Pause, readChunks, readEnds, type SnapshotEnds } from "./snapshot_reader.ts";
 import { type SnapshotFile, type SnapshotReceiver, type SnapshotWriter, StorageFailure } from "../storage.ts";
 import { Writer } from "../../wire/writer.ts";
 import * as E from "fp-ts/lib/Either.js";

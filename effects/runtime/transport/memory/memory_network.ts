@@ -10,7 +10,7 @@ import type { Clock } from "../../clock/clock.ts";
 import type { Random } from "../../random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { Transport } from "../transport.ts";
-import type { MemoryNetwork, NetworkInternals } from "./memory_parts.ts";
+import type { MemoryNetwork, NetworkInternals } from "./memory_link.ts";
 import { OpenMemoryTransport } from "./memory_transport.ts";
 import {
   Conditions,

@@ -13,8 +13,7 @@ import { Counters, PerPeerQueue, Reachability } from "../peer_state.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import type { ConnectionKind, Introduction } from "../tcp/handshake.ts";
 import type { LocalNode, OpenTransport, PeerCounters, TransportHandler, WhyUnsent } from "../transport.ts";
-import { MemoryLink } from "./memory_link.ts";
-import type { InboundLink, MemoryPeer, NetworkInternals } from "./memory_parts.ts";
+import { type InboundLink, MemoryLink, type MemoryPeer, type NetworkInternals } from "./memory_link.ts";
 
 export interface MemoryMember {
   readonly address: Address;

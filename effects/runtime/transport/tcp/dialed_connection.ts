@@ -6,7 +6,7 @@ import { reasonOf } from "../../problem.ts";
 import type { Random } from "../../random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { Connection, type ConnectionService, pump } from "./connection.ts";
-import { dialFirst } from "./dial.ts";
+import { dialFirst, HandshakeFailure, type Network, type Socket } from "./socket.ts";
 import {
   type ConnectionKind,
   identity,
@@ -16,7 +16,6 @@ import {
   type UnknownVersion,
 } from "./handshake.ts";
 import type { Packet, Refusal } from "./packet.ts";
-import { HandshakeFailure, type Network, type Socket } from "./socket.ts";
 import { introduce, type TransportContext } from "./transport_context.ts";
 
 /** The peer to dial. */

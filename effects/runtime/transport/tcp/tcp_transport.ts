@@ -16,11 +16,9 @@ import { DEFAULT_LIMITS, type TransportLimits } from "../limits.ts";
 import type { TlsFiles } from "../tls/credentials.ts";
 import { tlsTcp } from "../tls/tls_tcp.ts";
 import type { LocalNode, OpenTransport, Transport, TransportError, TransportHandler } from "../transport.ts";
-import { resolver } from "./dial.ts";
-import { isBindable } from "./former_address.ts";
+import { type Listener, type Network, resolver, type Socket } from "./socket.ts";
+import { isBindable, OpenTcpTransport } from "./open_tcp_transport.ts";
 import { nodeTcp } from "./node_tcp.ts";
-import { OpenTcpTransport } from "./open_tcp_transport.ts";
-import type { Listener, Network, Socket } from "./socket.ts";
 import { newContext, type TransportContext } from "./transport_context.ts";
 
 const READ_BYTES = 256 * 1024;

@@ -143,7 +143,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "transaction-without-conditions",
     area: "shell",
-    file: "effects/kv/machine/transaction.ts",
+    file: "effects/kv/machine/execute.ts",
     find: "if (!preconditionHolds(space, expectation)) return",
     replace: "if (unexpected < 0) return",
     description: "A transaction is executed although a watched key has changed.",
