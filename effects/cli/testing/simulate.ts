@@ -6,7 +6,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import { groupBy } from "../../runtime/group_by.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { SeedResult } from "../../testing/sim/batch/job.ts";
 import { runSeeds } from "../../testing/sim/batch/pool.ts";
@@ -178,18 +178,14 @@ function historyDestinationOf(
   const isOne = countSeeds(seeds) === 1 && minutes === undefined;
   if (form === undefined) {
     if (history === undefined) return E.right({ type: "Nowhere" });
-    return usageError("--history requires a format: add --export porcupine.");
+    return refused("--history requires a format: add --export porcupine.");
   }
   if (history !== undefined) return E.right({ type: isOne ? "File" : "Folder", path: history });
   if (!isOne) {
-    return usageError("Exporting several runs requires a directory: pass one with --history.");
+    return refused("Exporting several runs requires a directory: pass one with --history.");
   }
-  if (json) return usageError("Cannot write a history and --json to the same output: specify a file with --history.");
+  if (json) return refused("Cannot write a history and --json to the same output: specify a file with --history.");
   return E.right({ type: "Lines" });
-}
-
-function usageError(why: string): Either<Problem, never> {
-  return E.left(new BadInput(why));
 }
 
 async function writeHistory(

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
+import { fromBase64, hexDigit, toBase64 } from "../../runtime/bytes.ts";
 import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 
 /**
@@ -54,13 +54,6 @@ function decodePercent(part: string): Either<HttpProblem, Bytes> {
     i += 2;
   }
   return E.right(bytes.subarray(0, length));
-}
-
-function hexDigit(code: number | undefined): number {
-  if (code === undefined) return -1;
-  if (code >= 0x30 && code <= 0x39) return code - 0x30;
-  const lower = code | 0x20;
-  return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
 }
 
 function decodeBase64(bytes: Bytes): Either<HttpProblem, Bytes> {

@@ -2,6 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { hexDigit } from "../../runtime/bytes.ts";
 
 const SPACE = 0x20;
 const DOUBLE_QUOTE = 0x22;
@@ -68,13 +69,6 @@ function unescape(line: Bytes, at: number, width: number): number {
   if (width === 4) return hexDigit(line[at + 2]) * 16 + hexDigit(line[at + 3]);
   const byte = line[at + 1];
   return byte === SINGLE_QUOTE ? SINGLE_QUOTE : ESCAPES.get(byte) ?? byte;
-}
-
-function hexDigit(byte: number | undefined): number {
-  if (byte === undefined) return -1;
-  if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
-  const lower = byte | 0x20;
-  return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
 }
 
 /** Redis skips vertical tabs and form feeds between words, but they do not end a word. */

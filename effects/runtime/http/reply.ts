@@ -13,8 +13,8 @@ const COMMON_HEADERS: Readonly<Record<string, string>> = {
 const JSON_HEADERS = { ...COMMON_HEADERS, "content-type": "application/json" };
 const BYTES_HEADERS = { ...COMMON_HEADERS, "content-type": "application/octet-stream" };
 
-export function jsonReply(body: unknown, status = 200): Response {
-  return new Response(JSON.stringify(body), { status, headers: JSON_HEADERS });
+export function jsonReply(body: unknown): Response {
+  return new Response(JSON.stringify(body), { headers: JSON_HEADERS });
 }
 
 export function bytesReply(bytes: Bytes, mediaType?: string): Response {

@@ -148,11 +148,6 @@ export class AcceptedConnection {
     });
   }
 
-  /** Whether the handshake is complete. */
-  get admitted(): boolean {
-    return this.#service !== null;
-  }
-
   #packet(packet: Packet): void {
     if (packet.type === "Refusal") this.#refused(packet.reason);
     else if (this.#service !== null) this.#service.packet(packet);

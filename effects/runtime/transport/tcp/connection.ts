@@ -13,8 +13,8 @@ import { Outgoing } from "./outgoing.ts";
 import { ALIVE_PACKET, isConsumedImmediately, type Packet, readPacket } from "./packet.ts";
 import type { Sink, Socket } from "./socket.ts";
 
-/** Callbacks for a connection's packets and state changes. */
-export interface ConnectionEvents {
+/** Handles the packets that follow the handshake. */
+export interface ConnectionService {
   packet(packet: Packet): void;
   /** Called after all packets of one socket read have been delivered. */
   readDone(): void;
@@ -22,10 +22,14 @@ export interface ConnectionEvents {
   writing(): void;
   /** Reports how many messages were written and how many were lost. */
   sent(written: number, lost: number): void;
-  /** Called on a protocol violation. `closed` follows. */
-  violated(reason: string): void;
   /** Always the last callback. */
   closed(reason: string): void;
+}
+
+/** Callbacks for a connection's packets and state changes. */
+export interface ConnectionEvents extends ConnectionService {
+  /** Called on a protocol violation. `closed` follows. */
+  violated(reason: string): void;
 }
 
 const DATA_BEFORE_HANDSHAKE = "The peer sent more data before the handshake was answered.";
@@ -333,17 +337,3 @@ export class SilenceTimeout {
 }
 
 // ---- Connection service ----
-// The protocol that runs on a connection after the handshake.
-
-/** Handles the packets that follow the handshake. */
-export interface ConnectionService {
-  packet(packet: Packet): void;
-  /** Called after all packets of one socket read have been delivered. */
-  readDone(): void;
-  /** Called when a socket write starts. */
-  writing(): void;
-  /** Reports how many messages were written and how many were lost. */
-  sent(written: number, lost: number): void;
-  /** Always the last callback. */
-  closed(reason: string): void;
-}
