@@ -7,7 +7,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { fetchTrusting } from "../../kv/server_certificate.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { bearer } from "../../runtime/http/bearer.ts";
-import { tokenFile } from "../../runtime/http/token_file.ts";
+import { tokenFile } from "../../runtime/http/token.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { readPem } from "../../runtime/input/text_file.ts";
 import { silentLogger } from "../../runtime/logging/logger.ts";

@@ -7,12 +7,13 @@ import { type AnyCommand, type CliCommand, command } from "../command.ts";
 import {
   backupOptions,
   doctorOptions,
+  readVariable,
   recoverOptions,
   restoreOptions,
+  serveOptions,
   startOptions,
   statusOptions,
 } from "./options.ts";
-import { readVariable, serveOptions } from "./serve_options.ts";
 
 export const startCommand: CliCommand<typeof startOptions> = command({
   name: "start",
@@ -69,7 +70,7 @@ export const restoreCommand: CliCommand<typeof restoreOptions> = command({
     "    --cluster 1=a:7001,2=b:7001,3=c:7001 --data ./data/1",
   ],
   parameters: restoreOptions,
-  load: async () => (await import("./restore.ts")).restore,
+  load: async () => (await import("./backup.ts")).restore,
 });
 
 export const recoverCommand: CliCommand<typeof recoverOptions> = command({
@@ -100,7 +101,7 @@ export const statusCommand: CliCommand<typeof statusOptions> = command({
     "deno run -A effects/cli.ts status db1:8080 db2:8080 --token-file token --json",
   ],
   parameters: statusOptions,
-  load: async () => (await import("./status.ts")).status,
+  load: async () => (await import("./doctor.ts")).status,
 });
 
 export const doctorCommand: CliCommand<typeof doctorOptions> = command({

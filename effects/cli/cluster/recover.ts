@@ -24,8 +24,7 @@ import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import type { Identity, OpenStorage, Storage, StorageError } from "../../runtime/storage/storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { formatMembers } from "./members.ts";
-import type { RecoverOptions } from "./options.ts";
+import { formatMembers, type RecoverOptions } from "./options.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
 /** Dependencies that tests can replace. */

@@ -24,7 +24,7 @@ import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { TOKEN_VARIABLE } from "./client_token.ts";
-import { readVariable, type ServeOptions } from "./serve_options.ts";
+import { readVariable, type ServeOptions } from "./options.ts";
 
 /** Runs `serve`. Exits with 0 after a graceful shutdown, 1 if the node fails, and 2 if it cannot start. */
 export function serve(options: ServeOptions, output: Output): TaskEither<Problem, ExitCode> {

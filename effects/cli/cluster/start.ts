@@ -21,8 +21,7 @@ import { envVariableOf } from "../parameter.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { SUPERVISOR_PID_VARIABLE } from "../terminal/watch_supervisor.ts";
-import { PORT_OFFSETS, type StartOptions } from "./options.ts";
-import { serveOptions } from "./serve_options.ts";
+import { PORT_OFFSETS, serveOptions, type StartOptions } from "./options.ts";
 
 /** Starts the nodes, prints their addresses, and stops them on a signal. */
 export function startCluster(options: StartOptions, output: Output): TaskEither<Problem, ExitCode> {

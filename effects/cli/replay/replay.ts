@@ -45,7 +45,6 @@ import { remainingBytes } from "./input.ts";
 import { loadReducer } from "./load_module.ts";
 import type { ReplayOptions } from "./options.ts";
 import { shippedRecordings } from "./recordings.ts";
-import { formatNumber, formatTable, reasonRows } from "./summary_table.ts";
 
 const MAX_LISTED_NODES = 12;
 
@@ -483,4 +482,24 @@ function formatCounts(title: string, counts: ReadonlyMap<string, number>): reado
   if (counts.size === 0) return [];
   const sorted = [...counts].sort(([, a], [, b]) => b - a);
   return [`${title} ${sorted.map(([reason, count]) => `${inWords(reason)} (${count})`).join(", ")}`];
+}
+
+/** A label and its value. An empty label continues the previous row. */
+type Row = readonly [name: string, text: string];
+
+/** Formats the rows, preceded by a blank line. */
+function formatTable(rows: readonly Row[]): readonly string[] {
+  const width = Math.max(...rows.map(([name]) => name.length));
+  return ["", ...rows.map(([name, text]) => `${name.padEnd(width)}  ${text}`)];
+}
+
+/** One row per reason, most frequent first. */
+function reasonRows(title: string, counts: ReadonlyMap<string, number>): readonly Row[] {
+  const sorted = [...counts].sort(([, a], [, b]) => b - a);
+  return sorted.map(([reason, count], i) => [i === 0 ? title : "", `${inWords(reason)}: ${formatNumber(count)}`]);
+}
+
+/** Formats a number with thousands separators. */
+function formatNumber(n: number): string {
+  return n.toLocaleString("en");
 }

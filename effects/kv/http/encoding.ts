@@ -1,10 +1,11 @@
-// Converts binary keys and values to and from their form in URLs and JSON.
-import * as E from "fp-ts/lib/Either.js";
+// Converts binary keys, values and column families to and from their form in URLs and JSON.
 import type { Either } from "fp-ts/lib/Either.js";
+import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { fromBase64, hexDigit, toBase64 } from "../../runtime/bytes.ts";
 import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
+import { COLUMN_FAMILIES, type ColumnFamily } from "../store/pair.ts";
 
 /**
  * `base64` can represent any bytes; `utf8` is easier to read. In URLs, `utf8` means percent-encoded raw bytes, and
@@ -65,3 +66,18 @@ function decodeBase64(bytes: Bytes): Either<HttpProblem, Bytes> {
     return E.left(badRequest("The URL contains invalid base64."));
   }
 }
+
+/** Parses a column family name. */
+export function familyOf(name: string): Either<HttpProblem, ColumnFamily> {
+  const family = COLUMN_FAMILIES.find((family) => family === name);
+  return family === undefined ? E.left(UNKNOWN_FAMILY) : E.right(family);
+}
+
+const UNKNOWN_FAMILY = problem(
+  404,
+  "UnknownFamily",
+  `Unknown column family. It must be one of ${COLUMN_FAMILIES.join(", ")}.`,
+  {
+    families: COLUMN_FAMILIES,
+  },
+);

@@ -1,5 +1,5 @@
 // The interface between the interpreter and library functions, with Lua's conversions of arguments.
-import { formatDouble, parseDouble } from "../engine/doubles.ts";
+import { formatDouble, parseDouble } from "../engine/words.ts";
 import type { Step } from "../engine/steps.ts";
 import { meter, STRING_BYTES } from "./meter.ts";
 import { Table, type Value } from "./table.ts";

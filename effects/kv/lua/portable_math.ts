@@ -1,6 +1,6 @@
 // Transcendental functions in fixed-point arithmetic. ECMAScript leaves the last bits of `Math.pow`, `Math.log` and the
 // like to the runtime, so replicas on Deno, Node and Bun could diverge. `Math` is used only where its result is specified.
-import { decompose, ldexp } from "../engine/doubles.ts";
+import { decompose, ldexp } from "../engine/words.ts";
 import { meter } from "./meter.ts";
 
 const BITS = 160n;

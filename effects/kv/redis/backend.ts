@@ -3,9 +3,10 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes } from "../../runtime/bytes.ts";
-import { type Clock, turnTime } from "../../runtime/clock/clock.ts";
+import { type Clock, dateOf, turnTime } from "../../runtime/clock/clock.ts";
+import type { Logger } from "../../runtime/logging/logger.ts";
 import { ARRIVAL_VERSION, RECORD_VERSION } from "../../runtime/node/cluster_record.ts";
-import type { ReadOptions } from "../../runtime/node/raft_node.ts";
+import type { ProposeError, RaftNode, ReadOptions } from "../../runtime/node/raft_node.ts";
 import { UNKNOWN_CURSOR } from "../commands/scan.ts";
 import { loadRequest, NO_SCRIPT } from "../commands/scripts.ts";
 import { type Call, type CallLimits, DEFAULT_CALL_LIMITS, sizeOfCall } from "../engine/call.ts";
@@ -17,7 +18,7 @@ import { error, type ErrorReply, failure, NO_LIST, type RespReply } from "../eng
 import { awaited, Scheduler, type Steps } from "../engine/steps.ts";
 import { asLatin1 } from "../engine/words.ts";
 import { requestMemoryOf, WORD_BYTES } from "../machine/cluster_limits.ts";
-import type { AppendValue, Expectation, KvReply } from "../machine/command.ts";
+import type { AppendValue, Expectation, KvCommand, KvReply } from "../machine/command.ts";
 import type { ScriptLog } from "../machine/events.ts";
 import type { SingleCommand } from "../machine/execute.ts";
 import { isScript } from "../machine/growth.ts";
@@ -26,12 +27,47 @@ import type { ClusterLimits, KvAnswer, KvQuery, Read } from "../machine/query.ts
 import type { Registries } from "../machine/registries.ts";
 import { shareBudget } from "../share_budget.ts";
 import type { Pairs, StoredFamily } from "../store/pair.ts";
-import { PairsInMemory } from "../store/pairs_in_memory.ts";
+import { PairsInMemory } from "../store/memory_store.ts";
 import { type Action, alone, type RunAlone, type Write } from "./action.ts";
 import type { Client } from "./client_state.ts";
-import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR } from "./error_replies.ts";
+import { type ClientAddress, INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR, proposeError } from "./error_replies.ts";
 import type { RespLimits } from "./limits.ts";
-import { clusterTime, errorOf, type NodeAccess, writeLogs } from "./node_access.ts";
+
+/** The node behind a Redis server. */
+export type RespNode =
+  & Pick<
+    RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>,
+    "id" | "propose" | "read" | "status" | "transferLeadership" | "changeMembers" | "compact" | "repairFrom" | "watch"
+  >
+  & Partial<Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "openSession">>
+  & {
+    /** The cluster's time in Unix milliseconds. Default: the server's clock. */
+    now?(): number;
+  };
+
+export interface NodeAccess {
+  readonly node: RespNode;
+  readonly clock: Clock;
+  /** Where clients reach a node, for `NOTLEADER`. */
+  readonly clientAddress?: ClientAddress;
+  readonly logger?: Logger;
+}
+
+export function clusterTime({ clock, node }: NodeAccess): number {
+  return node.now?.() ?? dateOf(clock);
+}
+
+export function errorOf(
+  cause: ProposeError,
+  { clientAddress = () => O.none }: NodeAccess,
+  isWrite: boolean,
+): ErrorReply {
+  return proposeError(cause, isWrite, clientAddress);
+}
+
+function writeLogs({ logger }: NodeAccess, logs: readonly ScriptLog[] = []): void {
+  for (const { level, text } of logs) logger?.log(level, "Script output", { text });
+}
 
 const cf = "default";
 const STALE = { consistency: "stale" } as const;

@@ -20,11 +20,10 @@ import { RESTORING_CALLS } from "../machine/growth.ts";
 import { eventsOf } from "../machine/key_changes.ts";
 import type { LineAnswer, LineQuery } from "../machine/query.ts";
 import { LIMITS_VERSION } from "../share_budget.ts";
-import type { Backend } from "./backend.ts";
+import { type Backend, clusterTime, errorOf, type NodeAccess } from "./backend.ts";
 import { SMALL_REPLY_BYTES, type UnreadReplies } from "./client_memory.ts";
 import type { Client } from "./client_state.ts";
 import { INTERNAL_WRITE_ERROR, isLeftOver } from "./error_replies.ts";
-import { clusterTime, errorOf, type NodeAccess } from "./node_access.ts";
 import type { RespRequest } from "./request_parser.ts";
 
 /** The log is no longer followed after this many entries without a blocked client. */

@@ -10,7 +10,7 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import type { ServerCertificate } from "../server_certificate.ts";
 import type { InfoSections, RespCounters } from "./context.ts";
 import type { RespLimits } from "./limits.ts";
-import type { RespNode } from "./node_access.ts";
+import type { RespNode } from "./backend.ts";
 
 /** Options of `respServer`. */
 export interface RespServerOptions {

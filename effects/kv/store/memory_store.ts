@@ -1,12 +1,13 @@
 // An in-memory RaftKV store, for tests, simulations and nodes that rebuild their state from a snapshot and the log.
+import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import type { Durability, Restored, SystemRecord } from "../../runtime/node/state_machine.ts";
-import type { OrderedMap } from "./ordered_map.ts";
-import { STORED_FAMILIES, type StoredFamily } from "./pair.ts";
-import { emptyFamilies, type Families, PairsInMemory } from "./pairs_in_memory.ts";
+import { OrderedMap } from "./ordered_map.ts";
+import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import { SnapshotDecoder, SnapshotEncoder } from "./snapshot_format.ts";
-import { type KvStore, StoreFailure } from "./store.ts";
+import { firstPairs, type KvStore, type PairStore, StoreFailure } from "./store.ts";
 
 /** Options for {@linkcode memoryStore}. */
 export interface MemoryStoreOptions {
@@ -41,6 +42,62 @@ interface State {
 
 /** Bytes to copy before yielding to the event loop. */
 const YIELD_BYTES = 64 << 10;
+
+/** One ordered map per family. */
+export type Families = { readonly [CF in StoredFamily]: OrderedMap<Bytes> };
+
+/** Stores pairs by reference, without copying them. */
+export class PairsInMemory implements PairStore {
+  readonly keepsAttributes = true;
+  readonly keepsCollections = true;
+  protected families: Families;
+
+  constructor(families: Families = emptyFamilies()) {
+    this.families = families;
+  }
+
+  get(cf: StoredFamily, key: Bytes): Option<Bytes> {
+    return O.fromNullable(this.families[cf].get(key));
+  }
+
+  lengthOf(cf: StoredFamily, key: Bytes): Option<number> {
+    return O.fromNullable(this.families[cf].get(key)?.length);
+  }
+
+  scan(cf: StoredFamily, start: Bytes, limit: number): Pairs {
+    return firstPairs(this.families[cf].from(start), limit);
+  }
+
+  count(cf: StoredFamily): number {
+    return this.families[cf].size;
+  }
+
+  put(cf: StoredFamily, key: Bytes, value: Bytes): void {
+    this.families[cf].set(key, value);
+  }
+
+  remove(cf: StoredFamily, key: Bytes): void {
+    this.families[cf].delete(key);
+  }
+
+  clear(cf: StoredFamily): () => void {
+    const before = this.families;
+    this.families = { ...before, [cf]: new OrderedMap() };
+    return () => this.families = { ...this.families, [cf]: before[cf] };
+  }
+}
+
+function emptyFamilies(): Families {
+  return {
+    default: new OrderedMap(),
+    lock: new OrderedMap(),
+    write: new OrderedMap(),
+    attributes: new OrderedMap(),
+    due: new OrderedMap(),
+    elements: new OrderedMap(),
+    system: new OrderedMap(),
+  };
+}
 
 class Memory extends PairsInMemory implements MemoryStore {
   readonly durability?: Durability;

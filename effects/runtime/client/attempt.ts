@@ -1,15 +1,50 @@
 // Sends one request to one node and classifies the outcome: whether it may have taken effect, and whether to retry.
-import * as E from "fp-ts/lib/Either.js";
+// As with a node's `propose` and `read`, the type of a client error says whether the request may have taken effect.
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import type { Tagged } from "../../../core/message.ts";
 import type { Clock } from "../clock/clock.ts";
 import { clueInWords } from "../findings/clue.ts";
 import { readAtMost } from "../http/read_at_most.ts";
+import type { WhyRejected } from "../node/raft_node.ts";
 import { reasonOf } from "../problem.ts";
-import type { WhyNotServed } from "./client_error.ts";
 import { ACCEPTS_HEADER, readHints, type RoutingHints } from "./routing_hints.ts";
+
+/** The reason a request was rejected. */
+export type WhyNotServed =
+  | WhyRejected
+  /** The client could not connect to any node. */
+  | "Unreachable"
+  /** The token is missing or wrong, or the client's address, Host or Origin is not allowed. */
+  | "Unauthorized"
+  /** The URL does not belong to a node, or the node does not support the request. */
+  | "NotServed";
+
+/** The request had no effect and never will. It is safe to retry. */
+export interface ClientRejected extends Tagged<"Rejected"> {
+  /** The machine-readable reason. */
+  readonly reason: WhyNotServed;
+  /** A description for people, including the node's URL. */
+  readonly message: string;
+}
+
+/** The command may have been applied, but the client cannot find out. */
+export interface ClientUnknown extends Tagged<"Unknown"> {
+  /** Why the outcome is unknown. */
+  readonly message: string;
+}
+
+/** The request timed out or was aborted in flight. The command may have been applied, or may still be. */
+export interface ClientTimeout extends Tagged<"Timeout"> {
+  /** The most informative failure before the deadline. */
+  readonly message: string;
+}
+
+/** The error of a failed client request. */
+export type ClientError = ClientRejected | ClientUnknown | ClientTimeout;
 
 /** The subset of the global `fetch` that the client uses. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;

@@ -11,9 +11,8 @@ import type { Bytes } from "../../../core/entry.ts";
 import { type Cancel, type Clock, wait } from "../clock/clock.ts";
 import { groupBy } from "../group_by.ts";
 import { type Random, randomName } from "../random/random.ts";
-import { failureOf, type NodeRequest } from "./attempt.ts";
+import { type ClientError, failureOf, type NodeRequest } from "./attempt.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
-import type { ClientError } from "./client_error.ts";
 import { type AttemptHistory, errorOf, NO_ATTEMPTS, recordFailure, type RetryingSender } from "./retrying_sender.ts";
 
 /** The kind of request that one batcher sends. */

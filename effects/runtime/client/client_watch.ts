@@ -6,11 +6,9 @@ import type { ServerEvent } from "../http/event_stream.ts";
 import type { Logger } from "../logging/logger.ts";
 import type { WatchEvent, WatchOptions } from "../node/raft_node.ts";
 import { abortable } from "../abortable.ts";
-import { openEventStream } from "./attempt.ts";
+import { type ClientRejected, openEventStream } from "./attempt.ts";
 import { type ClientCodec, positionOf, WatchDecoder } from "./client_codec.ts";
-import type { ClientRejected } from "./client_error.ts";
-import { NodeSelector, type NodeUrls } from "./node_urls.ts";
-import { backOff, type SenderParts } from "./retrying_sender.ts";
+import { backOff, NodeSelector, type NodeUrls, type SenderParts } from "./retrying_sender.ts";
 import { MEMBERS_FIELD } from "./routing_hints.ts";
 
 /** An event from a client's `watch`. `Rejected` reports an error and ends the watch. */

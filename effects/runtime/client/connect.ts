@@ -14,13 +14,11 @@ import { wrongOptions } from "../node/requests.ts";
 import type { Codec } from "../node/state_machine.ts";
 import { reasonOf } from "../problem.ts";
 import { type Random, systemRandom } from "../random/random.ts";
-import type { Fetch } from "./attempt.ts";
+import type { ClientError, Fetch } from "./attempt.ts";
 import { Batcher, type RequestKind } from "./batcher.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
-import type { ClientError } from "./client_error.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
-import { NodeUrls } from "./node_urls.ts";
-import { RetryingSender, type SenderParts } from "./retrying_sender.ts";
+import { NodeUrls, RetryingSender, type SenderParts } from "./retrying_sender.ts";
 
 /** Options of {@linkcode connect}. */
 export interface ClientOptions<Command, Reply, Query = never, Answer = never> {

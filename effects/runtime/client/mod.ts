@@ -20,7 +20,7 @@
  */
 export type { Fetch } from "./attempt.ts";
 export type { ClientCodec } from "./client_codec.ts";
-export type { ClientError, ClientRejected, ClientTimeout, ClientUnknown, WhyNotServed } from "./client_error.ts";
+export type { ClientError, ClientRejected, ClientTimeout, ClientUnknown, WhyNotServed } from "./attempt.ts";
 export { type Client, type ClientOptions, connect } from "./connect.ts";
 export type { ClientWatchEvent } from "./client_watch.ts";
 export type { Cancel, Clock } from "../clock/clock.ts";

@@ -6,7 +6,7 @@ import type { Disk } from "../disk/disk.ts";
 import { Folder } from "./folder.ts";
 import { openFolder } from "./open_folder.ts";
 import type { Storage } from "./storage.ts";
-import { readSyncMark } from "./log/sync_mark.ts";
+import { readSyncMark } from "./log/recover_log.ts";
 
 const MIN_SEGMENT_BYTES = 1 << 10;
 

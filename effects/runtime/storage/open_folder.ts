@@ -15,10 +15,9 @@ import type { Folder } from "./folder.ts";
 import { damaged, Health, storageError } from "./health.ts";
 import { LogMetadata, type LogState } from "./log/log_metadata.ts";
 import { LogWriter } from "./log/log_writer.ts";
-import { type RecoveredLog, recoverLog, repairFolder } from "./log/recover_log.ts";
+import { type RecoveredLog, recoverLog, repairFolder, SyncMarkWriter } from "./log/recover_log.ts";
 import { segmentName } from "./log/segment.ts";
 import { type ClosedSegment, createLog, type CurrentSegment, Segments } from "./log/segments.ts";
-import { SyncMarkWriter } from "./log/sync_mark.ts";
 import { finishRebuild, loadFormerLog, rebuildFolder } from "./rebuild_folder.ts";
 import {
   completeName,

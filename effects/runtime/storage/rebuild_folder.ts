@@ -13,7 +13,7 @@ import type { Folder } from "./folder.ts";
 import { LogMetadata, type LogState, stillLost } from "./log/log_metadata.ts";
 import { beginRecord, isCompleteButCorrupt, recordAt, sealRecord } from "./log/record.ts";
 import { fingerprint, readParts, writeEntryPart } from "./log/record_parts.ts";
-import { listSegments, readSegments, recoverLog } from "./log/recover_log.ts";
+import { listSegments, readSegments, readSyncMark, recoverLog } from "./log/recover_log.ts";
 import type { Replay } from "./log/replay_records.ts";
 import {
   endOfData,
@@ -24,7 +24,6 @@ import {
   segmentName,
   sequenceOf,
 } from "./log/segment.ts";
-import { readSyncMark } from "./log/sync_mark.ts";
 import { type Pause, snapshotName, verifySnapshot } from "./snapshots/snapshot_format.ts";
 import type { FormerLog, RepairOptions } from "./storage.ts";
 

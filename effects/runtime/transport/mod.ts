@@ -12,5 +12,5 @@ export {
 export { type MemoryNetwork, memoryNetwork } from "./memory/memory_network.ts";
 export { tcpTransport, type TcpTransportOptions } from "./tcp/tcp_transport.ts";
 export { certificateName } from "./tls/certificate.ts";
-export type { TlsFiles } from "./tls/credentials.ts";
+export type { TlsFiles } from "./tls/tls_tcp.ts";
 export * from "./transport.ts";

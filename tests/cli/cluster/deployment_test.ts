@@ -6,7 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { extractError } from "../../../effects/cli/cluster/start.ts";
 import { serveCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
-import { serveOptions } from "../../../effects/cli/cluster/serve_options.ts";
+import { serveOptions } from "../../../effects/cli/cluster/options.ts";
 import { settingsOf } from "../../../effects/cli/cluster/serve.ts";
 import { command } from "../../../effects/cli/command.ts";
 import { envVariableOf, kebabCase, withEnvironment } from "../../../effects/cli/parameter.ts";

@@ -2,7 +2,7 @@
 import { assertEquals, assertObjectMatch, assertStrictEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { members } from "../../../effects/cli/cluster/members.ts";
+import { members } from "../../../effects/cli/cluster/options.ts";
 import { serveCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { settingsOf } from "../../../effects/cli/cluster/serve.ts";
 import { logLimitOf, nodeSettings, place, segmentBytesOf } from "../../../effects/kv/serve/raftkv_node.ts";

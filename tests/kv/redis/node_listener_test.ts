@@ -1,7 +1,6 @@
 /** The listener for Node and Bun, run on Deno's `node:net`. */
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { Acceptor } from "../../../effects/kv/redis/acceptor.ts";
-import { NodeListener } from "../../../effects/kv/redis/server.ts";
+import { Acceptor, NodeListener } from "../../../effects/kv/redis/server.ts";
 import { writeAll } from "../../../effects/kv/redis/socket.ts";
 import { left, right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";

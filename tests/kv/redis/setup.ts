@@ -1,5 +1,5 @@
 // A server on fake sockets.
-import { Acceptor } from "../../../effects/kv/redis/acceptor.ts";
+import { Acceptor } from "../../../effects/kv/redis/server.ts";
 import type { RespServerOptions } from "../../../effects/kv/redis/mod.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { FakeNode } from "./fake_node.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import type { Logger } from "../../../effects/runtime/logging/logger.ts";
-import { tokenFile } from "../../../effects/runtime/http/token_file.ts";
+import { tokenFile } from "../../../effects/runtime/http/token.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder } from "../../testing/processes/fake.ts";

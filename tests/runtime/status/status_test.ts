@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import manifest from "../../../deno.json" with { type: "json" };
-import { status } from "../../../effects/cli/cluster/status.ts";
+import { status } from "../../../effects/cli/cluster/doctor.ts";
 import type { ClusterStatus } from "../../../effects/runtime/status/cluster_status.ts";
 import { left, right } from "../../either.ts";
 import { isGranted } from "../../permissions.ts";

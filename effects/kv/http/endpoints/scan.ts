@@ -23,9 +23,8 @@ import type { ReadOptions } from "../../../runtime/node/raft_node.ts";
 import type { Scan, ScannedPairs } from "../../machine/query.ts";
 import type { ColumnFamily, Pairs } from "../../store/pair.ts";
 import { type Call, type HttpResult, read, throwUnexpectedReply } from "../call.ts";
-import { familyOf } from "../column_family.ts";
+import { bytesOf, type Encoding, familyOf, stringOf } from "../encoding.ts";
 import { withPreconditions } from "../conditions.ts";
-import { bytesOf, type Encoding, stringOf } from "../encoding.ts";
 import { readValue, removeValue } from "./stored_value.ts";
 
 export function getScan(call: Call): HttpResult {

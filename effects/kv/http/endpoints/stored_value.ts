@@ -15,9 +15,8 @@ import type { ReadOptions, RequestOptions } from "../../../runtime/node/raft_nod
 import type { KvReply, Lifetime } from "../../machine/command.ts";
 import type { ColumnFamily, Pair } from "../../store/pair.ts";
 import { type Call, type HttpResult, propose, proposeIfSupported, read, throwUnexpectedReply } from "../call.ts";
-import { familyOf } from "../column_family.ts";
+import { bytesOf, familyOf, stringOf } from "../encoding.ts";
 import { checkPrecondition, CONDITION_FAILED, conditionOf } from "../conditions.ts";
-import { bytesOf, stringOf } from "../encoding.ts";
 import { EXPIRES_HEADER, EXPIRY_PARAMETERS, parseExpiry } from "../expiry.ts";
 import { parseBody } from "../json_body.ts";
 

@@ -14,8 +14,7 @@ import { both, enumParameter, type Parameters, parseQuery } from "../../../runti
 import { type AllDeleted, type KeyChange, keyChanges } from "../../machine/key_changes.ts";
 import type { ColumnFamily } from "../../store/pair.ts";
 import type { Call, HttpResult, KvNode } from "../call.ts";
-import { familyOf } from "../column_family.ts";
-import { bytesOf, type Encoding } from "../encoding.ts";
+import { bytesOf, type Encoding, familyOf } from "../encoding.ts";
 import { jsonOf } from "../json_body.ts";
 
 export function getWatch(call: Call): HttpResult {

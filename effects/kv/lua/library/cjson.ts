@@ -1,6 +1,5 @@
 // Redis' `cjson` library. It works on bytes, so `JSON.parse` cannot stand in for it.
-import { formatDouble, parseDouble } from "../../engine/doubles.ts";
-import { asLatin1 } from "../../engine/words.ts";
+import { asLatin1, formatDouble, parseDouble } from "../../engine/words.ts";
 import {
   BadArgument,
   type Library,

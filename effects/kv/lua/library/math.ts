@@ -1,5 +1,5 @@
 // Lua's `math` library and Redis' `bit` library.
-import { decompose, ldexp } from "../../engine/doubles.ts";
+import { decompose, ldexp } from "../../engine/words.ts";
 import { type Arguments, BadArgument, type Library, LuaError, type Native } from "../arguments.ts";
 import { atan2, FUNCTIONS, pow } from "../portable_math.ts";
 

@@ -2,11 +2,10 @@
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { LogLevel } from "../../../runtime/logging/logger.ts";
-import { formatDouble } from "../../engine/doubles.ts";
+import { asLatin1, asText, formatDouble, fromLatin1 } from "../../engine/words.ts";
 import { error, type Protocol, type RespReply } from "../../engine/reply.ts";
 import { complete, isSteps, type Work } from "../../engine/steps.ts";
 import { REDIS_VERSION } from "../../engine/version.ts";
-import { asLatin1, asText, fromLatin1 } from "../../engine/words.ts";
 import { WORD_BYTES } from "../../machine/cluster_limits.ts";
 import { type Arguments, type Library, LuaError, type Task, toNumber, toText } from "../arguments.ts";
 import { meter } from "../meter.ts";

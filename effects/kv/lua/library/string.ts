@@ -1,6 +1,5 @@
 // Lua's `string` library.
-import { formatDouble } from "../../engine/doubles.ts";
-import { asLatin1, fromLatin1, toLower } from "../../engine/words.ts";
+import { asLatin1, formatDouble, fromLatin1, toLower } from "../../engine/words.ts";
 import {
   type Arguments,
   BadArgument,

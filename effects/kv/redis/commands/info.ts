@@ -10,7 +10,7 @@ import { asLatin1 } from "../../engine/words.ts";
 import type { KvAnswer, KvQuery } from "../../machine/query.ts";
 import { alone, answer } from "../action.ts";
 import type { CommandSpec, InfoSections, ServerContext } from "../context.ts";
-import { clusterTime } from "../node_access.ts";
+import { clusterTime } from "../backend.ts";
 import { clientAddressOf, leaderAddress, replicas } from "./cluster.ts";
 import { container } from "./container.ts";
 

@@ -2,10 +2,14 @@
 //
 // Each flush is one transaction. In WAL mode with `synchronous = NORMAL`, a transaction is atomic at once but durable
 // only after a checkpoint.
+import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
+import { withSpareFiles } from "../../../runtime/disk/spare_files.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/state_machine.ts";
+import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 import { volumeSpace } from "../../../runtime/platform/volume.ts";
+import { checksum } from "../../../runtime/wire/checksum.ts";
 import { PairReader } from "./pair_reader.ts";
 import { isDiskFull } from "./row_checksum.ts";
 import {
@@ -19,7 +23,6 @@ import {
   Tables,
 } from "./schema.ts";
 import { forEachSorted } from "./sorted_records.ts";
-import { WalGuard } from "./wal_guard.ts";
 import type { Commit, DatabaseStatus } from "./worker_messages.ts";
 
 /** The size to which the WAL file is truncated when SQLite resets it. */
@@ -185,4 +188,229 @@ function prepareToWrite(database: DatabaseSync, durable: number): void {
   }
   checkSchema(database);
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0;");
+}
+
+// Detects damage to SQLite's write-ahead log (WAL), which SQLite itself takes for a torn write.
+//
+// Recovery silently ends at the first bad frame. If a checkpoint has already copied later frames to the database, the
+// remaining ones hide some of the newer pages but not others. Every row still has a valid checksum, but the applied
+// index no longer matches the rows, and writes would be applied twice.
+//
+// So each checkpoint is announced in a small file beside the database, the mark, which recovery compares with the WAL:
+//
+// | the mark's checkpoint | the WAL has all its frames | the WAL lacks some                             |
+// | --------------------- | -------------------------- | ---------------------------------------------- |
+// | completed             | use the WAL                | set the WAL aside: the database is consistent  |
+// | was interrupted       | use the WAL                | the database is corrupt                        |
+//
+// The WAL's format is described at https://sqlite.org/fileformat2.html#walformat.
+
+/** "SQLi" in ASCII. */
+const DATABASE_MAGIC = 0x53514c69;
+const WAL_HEADER = 32;
+const FRAME_HEADER = 24;
+const MARK_BYTES = 32;
+
+/** The committed part of a WAL. */
+interface WalEnd {
+  /** Changes whenever SQLite starts to overwrite the WAL from its beginning. */
+  readonly salt: bigint;
+  /** The offset just past the last commit, or 0 if there is none. */
+  readonly bytes: number;
+}
+
+const EMPTY: WalEnd = { salt: 0n, bytes: 0 };
+
+/** The WAL at the start of the last checkpoint. */
+interface Mark extends WalEnd {
+  readonly isComplete: boolean;
+  /** The highest applied index that the store has reported as durable. */
+  readonly durable: number;
+}
+
+export class WalGuard {
+  /** Describes the damage that recovery has worked around, or null. */
+  readonly notice: string | null = null;
+  readonly #path: string;
+  #mark: Mark;
+  #end: WalEnd;
+
+  /** Checks the files of the database at `path` before SQLite opens them. Throws `StateCorruption`. */
+  constructor(path: string) {
+    this.#path = path;
+    const found = readMark(`${path}-mark`);
+    const mark = this.#mark = found ?? { ...EMPTY, isComplete: true, durable: 0 };
+    const end = this.#end = scanWal(`${path}-wal`, null);
+    const lacksFrames = end.salt !== mark.salt || end.bytes < mark.bytes;
+    const damage = `its WAL is intact only up to byte ${end.bytes} of ${mark.bytes}`;
+    if (lacksFrames && !mark.isComplete) {
+      throw new StateCorruption(`The database is corrupt: a checkpoint was interrupted, and ${damage}.`);
+    }
+    // Without a mark, an earlier release may have been killed during a checkpoint, which leaves the file short.
+    checkHeader(path, mark.isComplete && (found !== null || end.bytes === 0));
+    if (!lacksFrames || end.salt !== mark.salt) return;
+    const kept = `${dirname(path)}/corrupt-${mark.durable}.wal`;
+    renameFile(`${path}-wal`, kept);
+    this.#end = EMPTY;
+    this.notice = `The database continues from its last checkpoint, because ${damage}. The WAL was renamed to ${kept}.`;
+  }
+
+  get durable(): number {
+    return this.#mark.durable;
+  }
+
+  /** The size of the committed part of the WAL. */
+  get bytes(): number {
+    return this.#end.bytes;
+  }
+
+  /** Whether the database file has everything that the WAL has. */
+  get isCheckpointed(): boolean {
+    const [mark, end] = [this.#mark, this.#end];
+    return end.bytes === 0 || (mark.isComplete && mark.salt === end.salt && mark.bytes === end.bytes);
+  }
+
+  /** Call after each commit, and after truncating the WAL. */
+  changed(): void {
+    this.#end = scanWal(`${this.#path}-wal`, this.#end);
+  }
+
+  /** Frees the space after the last commit. A transaction that has filled the disk would otherwise keep it. */
+  trim(): void {
+    this.changed();
+    const [path, size] = [`${this.#path}-wal`, Math.max(this.#end.bytes, WAL_HEADER)];
+    if (fs.statSync(path).size > size) withSpareFiles(() => fs.truncateSync(path, size));
+  }
+
+  /** Call before a checkpoint. The WAL is synced first, so that a power failure cannot leave it behind the mark. */
+  beginCheckpoint(): void {
+    fsyncFile(`${this.#path}-wal`);
+    this.#write({ ...this.#end, isComplete: false, durable: this.durable });
+  }
+
+  /** Call when the database file durably holds the state at `applied`. */
+  endCheckpoint(applied: number): void {
+    this.#write({ ...this.#end, isComplete: true, durable: applied });
+  }
+
+  /** Makes the state at `applied` durable without a checkpoint. */
+  syncWal(applied: number): void {
+    fsyncFile(`${this.#path}-wal`);
+    this.#write({ ...this.#mark, durable: applied });
+  }
+
+  // The mark is overwritten in place, which needs no free space. It lies within one sector.
+  #write(mark: Mark): void {
+    const bytes = new Uint8Array(MARK_BYTES);
+    const view = new DataView(bytes.buffer);
+    view.setBigUint64(4, mark.salt);
+    view.setFloat64(12, mark.bytes);
+    view.setFloat64(20, mark.durable);
+    view.setUint32(28, Number(mark.isComplete));
+    view.setUint32(0, checksum(bytes.subarray(4)));
+    const path = `${this.#path}-mark`;
+    const isNew = !fs.existsSync(path);
+    const file = withSpareFiles(() => fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600));
+    try {
+      fs.writeSync(file, bytes, 0, MARK_BYTES, 0);
+      fs.fsyncSync(file);
+    } finally {
+      fs.closeSync(file);
+    }
+    if (isNew) fsyncDirectory(dirname(path));
+    this.#mark = mark;
+  }
+}
+
+/** Returns null if the mark is missing or corrupt. The next checkpoint writes it again. */
+function readMark(path: string): Mark | null {
+  const view = withFile(path, (read) => read(0, MARK_BYTES));
+  if (view === null || view.getUint32(0) !== checksum(new Uint8Array(view.buffer, 4))) return null;
+  const [salt, bytes, durable] = [view.getBigUint64(4), view.getFloat64(12), view.getFloat64(20)];
+  return { salt, bytes, durable, isComplete: view.getUint32(28) === 1 };
+}
+
+/**
+ * Checks for damage that SQLite notices late: it reads the missing end of a truncated file as zeros, and takes a wrong
+ * write version for a read-only file.
+ */
+function checkHeader(path: string, hasAllPages: boolean): void {
+  const problem = withFile(path, (read, size) => {
+    const header = read(0, 32);
+    if (header === null) return size === 0 ? null : `the file has only ${size} bytes`;
+    if (header.getUint32(0) !== DATABASE_MAGIC) return null; // SQLite reports that.
+    if (header.getUint8(18) > 2) return "its header has an unknown write version";
+    const expected = header.getUint16(16) * header.getUint32(28);
+    return hasAllPages && size < expected ? `the file has only ${size} of ${expected} bytes` : null;
+  });
+  if (problem !== null) throw new StateCorruption(`The database is corrupt: ${problem}.`);
+}
+
+/**
+ * Finds the last commit in a WAL. Without `known`, it verifies every frame as SQLite's recovery does. Otherwise this
+ * process has written the frames, and only the headers after `known` are read.
+ */
+function scanWal(path: string, known: WalEnd | null): WalEnd {
+  return withFile(path, (read, size) => {
+    const header = read(0, WAL_HEADER);
+    if (header === null) return EMPTY;
+    const sum = new WalChecksum(header);
+    sum.add(header, 0, 24);
+    if (!sum.matches(header, 24)) return EMPTY;
+    const [frameBytes, salt] = [FRAME_HEADER + header.getUint32(8), header.getBigUint64(16)];
+    let bytes = known?.salt === salt ? known.bytes : 0;
+    for (let at = Math.max(bytes, WAL_HEADER); at + frameBytes <= size; at += frameBytes) {
+      const frame = read(at, known === null ? frameBytes : FRAME_HEADER);
+      if (frame === null || frame.getBigUint64(8) !== salt) break;
+      if (known === null) {
+        sum.add(frame, 0, 8);
+        sum.add(frame, FRAME_HEADER, frameBytes);
+        if (!sum.matches(frame, 16)) break;
+      }
+      if (frame.getUint32(4) !== 0) bytes = at + frameBytes; // Only a commit frame holds the database's size.
+    }
+    return { salt, bytes };
+  }) ?? EMPTY;
+}
+
+/** The running checksum over a WAL's header and frames. */
+class WalChecksum {
+  readonly #isLittleEndian: boolean;
+  #first = 0;
+  #second = 0;
+
+  constructor(header: DataView) {
+    this.#isLittleEndian = header.getUint32(0) % 2 === 0;
+  }
+
+  add(view: DataView, from: number, to: number): void {
+    let [first, second] = [this.#first, this.#second];
+    for (let at = from; at < to; at += 8) {
+      first = (first + view.getInt32(at, this.#isLittleEndian) + second) | 0;
+      second = (second + view.getInt32(at + 4, this.#isLittleEndian) + first) | 0;
+    }
+    [this.#first, this.#second] = [first, second];
+  }
+
+  matches(view: DataView, at: number): boolean {
+    return view.getInt32(at) === this.#first && view.getInt32(at + 4) === this.#second;
+  }
+}
+
+/** Reads `length` bytes at offset `at`, or returns null if the file ends before. */
+type Read = (at: number, length: number) => DataView | null;
+
+/** Returns null if the file does not exist. */
+function withFile<A>(path: string, work: (read: Read, size: number) => A): A | null {
+  if (!fs.existsSync(path)) return null;
+  const file = withSpareFiles(() => fs.openSync(path, "r"));
+  try {
+    const read: Read = (at, length) => {
+      const bytes = new Uint8Array(length);
+      return fs.readSync(file, bytes, 0, length, at) === length ? new DataView(bytes.buffer) : null;
+    };
+    return work(read, fs.fstatSync(file).size);
+  } finally {
+    fs.closeSync(file);
+  }
 }

@@ -2,13 +2,23 @@
 //
 // The log ends at the first invalid record. Unsynced data after that point may survive a crash in any state and is
 // discarded. If the invalid record is known to have been synced, it is corrupt: recovery fails and changes nothing.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Bytes } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
+import { contentOf } from "../../disk/content_of.ts";
+import type { DiskFile } from "../../disk/disk.ts";
+import { readEntryId, writeEntryId } from "../../wire/entry.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
 import { damaged } from "../health.ts";
+import type { StorageError } from "../storage.ts";
+import { LogMetadata } from "./log_metadata.ts";
+import { beginRecord, isCompleteButCorrupt, recordAt, sealRecord } from "./record.ts";
+import { fingerprint, readParts } from "./record_parts.ts";
 import { Replay } from "./replay_records.ts";
 import {
   endOfData,
@@ -21,13 +31,6 @@ import {
   sequenceOf,
   writeSegmentFooter,
 } from "./segment.ts";
-import type { StorageError } from "../storage.ts";
-import { isCompleteButCorrupt } from "./record.ts";
-import { readSyncMark } from "./sync_mark.ts";
-import { contentOf } from "../../disk/content_of.ts";
-import type { Bytes } from "../../../../core/entry.ts";
-import { fingerprint } from "./record_parts.ts";
-import type { DiskFile } from "../../disk/disk.ts";
 
 const CORRUPT = "synced data is corrupt";
 
@@ -299,4 +302,79 @@ async function finishPrevious(folder: Folder, { segments, current }: RecoveredLo
 
 function clear(file: DiskFile, from: number, to: number): void {
   for (let at = from; at < to; at += SLICE_BYTES) file.write(new Uint8Array(Math.min(SLICE_BYTES, to - at)), at);
+}
+
+// The sync mark is a small file that is overwritten after each fsync of the log, before the write is acknowledged. It
+// holds the synced position and a copy of the metadata.
+//
+// Without it, a corrupt last record would look like a torn write. With it, recovery also knows which entries and which
+// vote were lost, as in protocol-aware recovery.
+//
+// The mark is fsynced only on close, so it adds no disk latency. A power failure can leave it stale or invalid, but
+// never ahead of the log.
+
+const NAME = "synced";
+const VERSION = 1;
+
+export interface SyncMark {
+  /** The log position up to which all records were durable. */
+  readonly position: number;
+  /** The checksum of the record that ends there. */
+  readonly chain: number;
+  readonly metadata: LogMetadata;
+}
+
+/** Returns null if the mark is missing, torn or corrupt. */
+export function readSyncMark(folder: Folder): SyncMark | null {
+  const record = folder.list().includes(NAME) ? recordAt(contentOf(folder.open(NAME)), 0) : null;
+  if (record === null || record.parts[0] !== VERSION) return null;
+  const reader = new Reader(record.parts, 1);
+  const metadata = new LogMetadata();
+  metadata.termStarts = Array.from({ length: reader.count() }, () => readEntryId(reader));
+  readParts(reader, metadata);
+  return { position: record.position, chain: record.previous, metadata };
+}
+
+export class SyncMarkWriter {
+  readonly #folder: Folder;
+  readonly #writer = new Writer();
+  #file: DiskFile | null = null;
+  #position = 0;
+  #prepared: Bytes | null = null;
+
+  constructor(folder: Folder) {
+    this.#folder = folder;
+  }
+
+  /** Captures the mark when an fsync starts, because writes continue while it runs. */
+  prepare({ position, chain, metadata }: SyncMark): void {
+    if (position === this.#position) return;
+    this.#position = position;
+    const writer = this.#writer;
+    beginRecord(writer);
+    writer.u8(VERSION);
+    writer.varint(metadata.termStarts.length);
+    for (const start of metadata.termStarts) writeEntryId(writer, start);
+    metadata.write(writer);
+    this.#prepared = sealRecord(writer, { previous: chain, position, synced: position });
+  }
+
+  /** Writes the prepared mark. Call only after the fsync has succeeded. */
+  write(): void {
+    if (this.#prepared === null) return;
+    if (this.#file === null) {
+      this.#file = this.#folder.create(NAME);
+      this.#folder.sync();
+    }
+    this.#file.write(this.#prepared, 0);
+    this.#prepared = null;
+  }
+
+  async sync(): Promise<void> {
+    await this.#file?.sync();
+  }
+
+  close(): void {
+    this.#file?.close();
+  }
 }

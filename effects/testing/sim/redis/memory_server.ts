@@ -1,5 +1,5 @@
 // RaftKV's production Redis server on in-memory sockets.
-import { type AcceptedSocket, Acceptor } from "../../../kv/redis/acceptor.ts";
+import { type AcceptedSocket, Acceptor } from "../../../kv/redis/server.ts";
 import type { RespServerOptions } from "../../../kv/redis/options.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import { silentLogger } from "../../../runtime/logging/logger.ts";
