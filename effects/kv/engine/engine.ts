@@ -26,7 +26,7 @@ import { WaitingLines } from "./waiting_lines.ts";
 const MAX_POPPED_BYTES = 1 << 20;
 const TOO_MANY_POPS = error(`TRYAGAIN ${SHARED_LIMIT} more than 1 MiB for their replies; nothing was changed`);
 
-export class Engine {
+export class CommandEngine {
   readonly #space: KeySpace;
   /** The cursors that queries have issued. A query must not write replicated state. */
   readonly #local = localRegistries();

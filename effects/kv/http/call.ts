@@ -54,7 +54,7 @@ export type Call = HttpCall<Service>;
 export type HttpResult = TaskEither<HttpProblem, Response>;
 
 /** Handles one method of one route. */
-export type Handler = (call: Call) => HttpResult;
+export type HttpHandler = (call: Call) => HttpResult;
 
 /** Calls the node inside the request's span, so that the node's spans become its children. */
 export function withinSpan<A>({ service, span }: Call, ask: (node: KvNode) => A): A {

@@ -6,7 +6,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { problem } from "../../runtime/http/http_problem.ts";
 import { notModifiedReply } from "../../runtime/http/reply.ts";
 import type { Set as SetCommand } from "../machine/command.ts";
-import type { Handler, HttpResult } from "./call.ts";
+import type { HttpHandler, HttpResult } from "./call.ts";
 
 /** A request's precondition on the existence of its key. `never` cannot be satisfied. */
 export type Condition = SetCommand["condition"] | "never";
@@ -36,7 +36,7 @@ export function checkPrecondition(request: Request): Awaited<ReturnType<HttpResu
 }
 
 /** Adds precondition checks to the handler of a resource that always exists. */
-export function withPreconditions(handler: Handler): Handler {
+export function withPreconditions(handler: HttpHandler): HttpHandler {
   return (call) => {
     const refusal = checkPrecondition(call.request);
     return refusal === undefined ? handler(call) : TE.fromEither(refusal);

@@ -1,7 +1,7 @@
 // The routing table of RaftKV's HTTP API.
 import { type Endpoint, isReading, type RouteMatch } from "../../runtime/http/front_end.ts";
 import { signInPage } from "../../runtime/status/page.ts";
-import type { Handler, Service } from "./call.ts";
+import type { HttpHandler, Service } from "./call.ts";
 import { withPreconditions } from "./conditions.ts";
 import { deleteMember, getBackup, postMembers, postTimeReset, postTransfer } from "./endpoints/members.ts";
 import {
@@ -77,7 +77,7 @@ const STATIC_ENDPOINTS: ReadonlyMap<string, Endpoint<Service>> = new Map(
 
 function endpoint(
   route: string,
-  handlers: Readonly<Record<string, Handler>>,
+  handlers: Readonly<Record<string, HttpHandler>>,
   options: Partial<Endpoint<Service>> = {},
 ): Endpoint<Service> {
   return { ...options, route, handlers: new Map(Object.entries(handlers)) };

@@ -3,7 +3,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
 import { digestOf } from "../../runtime/node/digest.ts";
 import type { Batch, QueriedAt, Restored, StateMachine, WatchHooks } from "../../runtime/node/state_machine.ts";
-import { Engine } from "../engine/engine.ts";
+import { CommandEngine } from "../engine/engine.ts";
 import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/steps.ts";
 import type { KvStore } from "../store/store.ts";
 import { answerQuery } from "./answer_query.ts";
@@ -35,7 +35,7 @@ export function kvStateMachine(
 ): StateMachine<KvCommand, KvReply, KvQuery, KvAnswer> & WatchHooks<KvReply> {
   const { clock = systemClock, durability } = store;
   const space = new KeySpace(store);
-  const engine = new Engine(space);
+  const engine = new CommandEngine(space);
   const scheduler = new Scheduler(clock);
   const reads = new ReadThrottle(clock);
   const expired = new ExpiredKeys();

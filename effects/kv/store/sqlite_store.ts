@@ -30,7 +30,7 @@ import { storeError } from "./sqlite/row_checksum.ts";
 import { connect, PAGE_BYTES } from "./sqlite/schema.ts";
 import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
-import { WriteQueue } from "./sqlite/write_queue.ts";
+import { SqliteWriteQueue } from "./sqlite/write_queue.ts";
 import { firstPairs, type KvStore, StoreFailure, type ValueLengths } from "./store.ts";
 
 /** The delay after a delete, during which new writes may reuse the space. */
@@ -94,7 +94,7 @@ class OpenSqliteStore implements SqliteStore {
   readonly keepsCollections = true;
   readonly #worker: WorkerClient;
   readonly #memtables: Memtables;
-  readonly #queue: WriteQueue;
+  readonly #queue: SqliteWriteQueue;
   readonly #vacuum: Vacuum;
   readonly #clock: Clock;
   /** Aborts when the store starts to close. */
@@ -113,7 +113,7 @@ class OpenSqliteStore implements SqliteStore {
     this.#memtables = new Memtables((options.random ?? systemRandom).next() * 0x1_0000_0000);
     this.#clock = options.clock ?? systemClock;
     this.#layerBytes = options.layerBytes ?? share;
-    this.#queue = new WriteQueue(this.#memtables, this.#layerBytes, (memtable) => this.#flush(memtable));
+    this.#queue = new SqliteWriteQueue(this.#memtables, this.#layerBytes, (memtable) => this.#flush(memtable));
     this.#logBytes = options.logBytes ?? 24 << 20;
     this.#cacheBytes = 2 * share;
     this.#reader = new ReadingConnection(path, this.#cacheBytes);

@@ -3,7 +3,7 @@ import { DiskError } from "../disk/disk.ts";
 import { type StorageError, StorageFailure } from "./storage.ts";
 
 /** The failure state shared by all parts of one storage. */
-export class Health {
+export class StorageHealth {
   #failure: StorageFailure | null = null;
 
   get isHealthy(): boolean {

@@ -12,7 +12,7 @@ import type { Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import type { DiskSpace } from "../disk/disk.ts";
 import type { Folder } from "./folder.ts";
-import { damaged, Health, storageError } from "./health.ts";
+import { damaged, storageError, StorageHealth } from "./health.ts";
 import { LogMetadata, type LogState } from "./log/log_metadata.ts";
 import { LogWriter } from "./log/log_writer.ts";
 import { type RecoveredLog, recoverLog, repairFolder, SyncMarkWriter } from "./log/recover_log.ts";
@@ -187,7 +187,7 @@ interface Opened {
 
 function assemble(folder: Folder, { segmentBytes, recordBytes, pause }: StorageSettings, opened: Opened): OpenStorage {
   const { state, closed, current, snapshots: { newest, complete }, unlock } = opened;
-  const health = new Health();
+  const health = new StorageHealth();
   const segments = new Segments(folder, health, segmentBytes, { closed, current });
   const log = new LogWriter(segments, recordBytes, LogMetadata.of(state, opened.log), new SyncMarkWriter(folder));
   const snapshots = new StoredSnapshots({ folder, health, pause }, complete, O.isSome(newest) ? newest.value : ORIGIN);
@@ -211,7 +211,7 @@ function foundIn({ state, log, snapshots, notices, corruption, former, wasClosed
 
 interface StorageParts {
   readonly folder: Folder;
-  readonly health: Health;
+  readonly health: StorageHealth;
   readonly log: LogWriter;
   readonly snapshots: StoredSnapshots;
   /** Releases the directory lock. */

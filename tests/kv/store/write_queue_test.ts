@@ -1,14 +1,14 @@
 // Backpressure in the SQLite store's flush queue.
 import { assertEquals } from "@std/assert";
 import { Memtables } from "../../../effects/kv/store/sqlite/memtables.ts";
-import { WriteQueue } from "../../../effects/kv/store/sqlite/write_queue.ts";
+import { SqliteWriteQueue } from "../../../effects/kv/store/sqlite/write_queue.ts";
 import { StoreFailure } from "../../../effects/kv/store/store.ts";
 import { bytes } from "../../bytes.ts";
 
 Deno.test("a commit that waits for a flush is rejected when the store fails", async () => {
   const disk = Promise.withResolvers<void>();
   const memtables = new Memtables(1);
-  const queue = new WriteQueue(memtables, 100, () => disk.promise);
+  const queue = new SqliteWriteQueue(memtables, 100, () => disk.promise);
   const fill = (index: number): void | Promise<void> => {
     memtables.set(0, bytes(`key ${index}`), new Uint8Array(300));
     memtables.current.index = index;

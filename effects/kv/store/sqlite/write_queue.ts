@@ -18,7 +18,7 @@ interface Step {
 }
 
 /** Flushes a memtable when it is full or when a job needs its contents in the database. */
-export class WriteQueue {
+export class SqliteWriteQueue {
   /** Set once the queue has failed. Nothing is flushed after that. */
   failure: Error | null = null;
   /** The size and the number of keys at which a memtable is flushed. */

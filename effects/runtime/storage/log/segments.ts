@@ -3,7 +3,7 @@ import type { DiskFile } from "../../disk/disk.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
 import { frameChecksum } from "../file_header.ts";
-import { type Health, isDiskFull } from "../health.ts";
+import { isDiskFull, type StorageHealth } from "../health.ts";
 import { beginRecord, sealRecord } from "./record.ts";
 import {
   SEGMENT_HEADER,
@@ -57,7 +57,7 @@ interface PreviousSegment extends SegmentEnd, ClosedSegment {
 
 export class Segments {
   readonly #folder: Folder;
-  readonly #health: Health;
+  readonly #health: StorageHealth;
   readonly #maxBytes: number;
   /** The position up to which everything is durable. */
   synced: number;
@@ -81,7 +81,7 @@ export class Segments {
   /** Resumes appending to `current`, which must be durable up to its end. */
   constructor(
     folder: Folder,
-    health: Health,
+    health: StorageHealth,
     maxBytes: number,
     { closed, current }: { readonly closed: readonly ClosedSegment[]; readonly current: CurrentSegment },
   ) {
@@ -320,13 +320,13 @@ const MIN_SLICE = 1 << 17;
 const ZEROS = new Uint8Array(ZERO_FILL_BYTES);
 
 class NextSegment {
-  readonly #health: Health;
+  readonly #health: StorageHealth;
   readonly file: DiskFile;
   #filled = 0;
   #synced = 0;
   #syncing: Promise<void> | null = null;
 
-  constructor(folder: Folder, health: Health, readonly sequence: number, readonly size: number) {
+  constructor(folder: Folder, health: StorageHealth, readonly sequence: number, readonly size: number) {
     this.#health = health;
     this.file = folder.create(segmentName(sequence));
     try {

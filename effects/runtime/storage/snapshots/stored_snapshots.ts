@@ -8,7 +8,7 @@ import { type Bytes, type EntryId, NO_BYTES, type NodeId, ORIGIN } from "../../.
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import type { DiskFile } from "../../disk/disk.ts";
 import type { Folder } from "../folder.ts";
-import { type Health, isCorruption } from "../health.ts";
+import { isCorruption, type StorageHealth } from "../health.ts";
 import {
   completeName,
   incomingName,
@@ -32,7 +32,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 export class StoredSnapshots {
   #newest: EntryId;
   readonly folder: Folder;
-  readonly health: Health;
+  readonly health: StorageHealth;
   readonly pause: Pause;
   readonly active = new Set<ActiveSnapshot>();
   readonly #tracked = new Set<Promise<unknown>>();
@@ -266,7 +266,7 @@ export interface CompleteSnapshot extends SnapshotEnds {
 /** The directory and services that all snapshots of a storage share. */
 interface SnapshotContext {
   readonly folder: Folder;
-  readonly health: Health;
+  readonly health: StorageHealth;
   readonly pause: Pause;
 }
 
@@ -477,7 +477,7 @@ const MAX_UNSYNCED_BYTES = 1 << 22;
 /** An append-only file that is synced in the background. */
 class BackgroundSync {
   readonly #file: DiskFile;
-  readonly #health: Health;
+  readonly #health: StorageHealth;
   #end: number;
   #unsynced = 0;
   #syncing: Promise<void> | null = null;
@@ -487,7 +487,7 @@ class BackgroundSync {
   #syncError: unknown = null;
 
   /** `failed` receives the error of a write or sync, and returns the failure to throw. */
-  constructor(file: DiskFile, health: Health, failed: (error: unknown) => StorageFailure) {
+  constructor(file: DiskFile, health: StorageHealth, failed: (error: unknown) => StorageFailure) {
     this.#failed = failed;
     this.#file = file;
     this.#health = health;

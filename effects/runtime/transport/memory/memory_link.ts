@@ -12,7 +12,7 @@ import { checkMessage } from "../check_message.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import type { Counters, LinkState, Reachability } from "../peer_state.ts";
 import { type ConnectionKind, identity, type Introduction, match, noteDialer } from "../tcp/handshake.ts";
-import { PendingRequests } from "../tcp/link.ts";
+import { PendingPeerRequests } from "../tcp/link.ts";
 import type { LocalNode, Transport, TransportHandler, WhyUnsent } from "../transport.ts";
 import type { Conditions, Filter, LinkConditions, NetworkFaults, Parcel, Where } from "./network_conditions.ts";
 
@@ -91,7 +91,7 @@ export class MemoryLink implements LinkState {
   readonly #peer: { readonly id: NodeId; readonly address: Address };
   #target: Option<MemoryPeer> = O.none;
   #connection = 0;
-  #requests = new PendingRequests();
+  #requests = new PendingPeerRequests();
   #attempt: Option<Promise<void>> = O.none;
   #endAttempt: () => void = () => {};
   #retry: Option<Cancel> = O.none;
@@ -231,7 +231,7 @@ export class MemoryLink implements LinkState {
       return this.#retryAfter(REFUSED_RETRY_MS);
     }
     this.#target = target;
-    this.#requests = new PendingRequests();
+    this.#requests = new PendingPeerRequests();
     from.reachability.restored(id);
     target.value.called(from.introduce(id, "messages"), this);
   }
@@ -285,7 +285,7 @@ export class MemoryLink implements LinkState {
     target.handler.receive(this.#from.id, messages, () => this.#violate(target));
   }
 
-  #deliverRequest(id: number, payload: Bytes, requests: PendingRequests): void {
+  #deliverRequest(id: number, payload: Bytes, requests: PendingPeerRequests): void {
     const target = this.#liveTarget();
     if (target === null) return;
     const respond = (answer: Option<Bytes>) => {

@@ -15,7 +15,7 @@ import {
   UNASSIGNED_ID,
   type UnknownVersion,
 } from "./handshake.ts";
-import type { Packet, Refusal } from "./packet.ts";
+import type { Packet, RefusalPacket } from "./packet.ts";
 import { introduce, type TransportContext } from "./transport_context.ts";
 
 /** The peer to dial. */
@@ -139,7 +139,7 @@ export class DialedConnection {
     connection.closeWith({ type: "Refusal", reason }, reason);
   }
 
-  #refused(connection: Connection, { introduction: theirs, reason }: Refusal, socket: Socket): void {
+  #refused(connection: Connection, { introduction: theirs, reason }: RefusalPacket, socket: Socket): void {
     if (theirs && "from" in theirs && socket.certifies(theirs.from)) this.#context.local.refusedBy?.(identity(theirs));
     this.#failure = { refused: true, reason };
     connection.close(reason);

@@ -243,7 +243,7 @@ class MessageSender implements ConnectionService {
   readonly #options: MessageSenderOptions;
   /** The session name of the peer's process. */
   readonly session: string;
-  readonly #requests = new PendingRequests();
+  readonly #requests = new PendingPeerRequests();
   readonly #silence: SilenceTimeout;
   #isFlushing = false;
 
@@ -340,7 +340,7 @@ interface Waiting {
 }
 
 /** The requests on one connection. Each settles once: by its response, its abort signal or a disconnect. */
-export class PendingRequests {
+export class PendingPeerRequests {
   readonly #waiting = new Map<number, Waiting>();
   #last = 0;
 

@@ -29,7 +29,7 @@ export interface Welcome extends Tagged<"Welcome"> {
 }
 
 /** Rejects a handshake. The connection closes afterwards. */
-export interface Refusal extends Tagged<"Refusal"> {
+export interface RefusalPacket extends Tagged<"Refusal"> {
   /** For the other node's log. */
   readonly reason: string;
   /** Identifies the refusing node, so that an empty dialer learns that a cluster exists. Since version 1.3. */
@@ -37,7 +37,7 @@ export interface Refusal extends Tagged<"Refusal"> {
 }
 
 /** A discovery probe or its answer. It replaces the handshake, and the connection closes afterwards. */
-export interface Probe extends Tagged<"Probe"> {
+export interface ProbePacket extends Tagged<"Probe"> {
   readonly payload: string;
 }
 
@@ -97,7 +97,7 @@ export type End = Tagged<"End">;
 export type Arrived = Tagged<"Arrived">;
 
 /** The snapshot arrived corrupt or could not be stored. */
-export interface Failed extends Tagged<"Failed"> {
+export interface FailedPacket extends Tagged<"Failed"> {
   readonly reason: string;
 }
 
@@ -105,8 +105,8 @@ export interface Failed extends Tagged<"Failed"> {
 export type Packet =
   | Hello
   | Welcome
-  | Refusal
-  | Probe
+  | RefusalPacket
+  | ProbePacket
   | Messages
   | RequestPacket
   | ResponsePacket
@@ -118,7 +118,7 @@ export type Packet =
   | Chunk
   | End
   | Arrived
-  | Failed;
+  | FailedPacket;
 
 /** A shared instance, since the packet has no fields. */
 export const ALIVE_PACKET: Alive = { type: "Alive" };
