@@ -29,7 +29,7 @@ export const failoverCommand = command({
     "succeeds. Exit code 1 if the median is above two election timeouts.",
   examples: ["deno task failover", "deno task failover --times 30 --election-ms 500"],
   parameters: failoverOptions,
-  load: async () => (await import("./failover.ts")).failover,
+  load: async () => (await import("./torture.ts")).failover,
 });
 
 export const incidentsCommand = command({

@@ -1,7 +1,10 @@
 // `torture`: injects faults into node processes and checks linearizability, durability and recovery.
-import { pipe } from "fp-ts/lib/function.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
+// `failover`: repeatedly kills the leader and measures the time until the next acknowledged write.
+import type { Either } from "fp-ts/lib/Either.js";
+import * as E from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
 import type { Problem } from "../../runtime/problem.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { encodeHistory } from "../../testing/history/history.ts";
@@ -9,15 +12,22 @@ import type { Verdict } from "../../testing/history/linearizable.ts";
 import { OPERATION_NAMES } from "../../testing/history/operation.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../../testing/processes/cluster.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
-import type { TrialCluster } from "../../testing/trials/cluster.ts";
+import { startAll, type TrialCluster } from "../../testing/trials/cluster.ts";
+import { type FailoverResult, measureFailover } from "../../testing/trials/failover.ts";
 import { CLUSTER_FAULTS } from "../../testing/trials/faults.ts";
 import { hasPassed, type OutcomeCounts, type TrialReport } from "../../testing/trials/report.ts";
 import { runTrial, type TrialOptions } from "../../testing/trials/trial.ts";
-import type { ExitCode } from "../exit_code.ts";
-import { type Output, withProgress } from "../terminal/output.ts";
+import { type ExitCode, Failure } from "../exit_code.ts";
+import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
+import { type FailoverCommandOptions, LEGACY_FAULT_NAMES, type TortureOptions } from "./options.ts";
 import { commandLine, faultRows, formatCount, table, unlessDefault } from "./report.ts";
-import { LEGACY_FAULT_NAMES, type TortureOptions } from "./options.ts";
+
+/** The highest acceptable median failover time, in election timeouts. */
+const MAX_MEDIAN_TIMEOUTS = 2;
+const HEARTBEATS_PER_TIMEOUT = 10;
+/** The timeout of each step, in election timeouts. */
+const STEP_TIMEOUTS = 30;
 
 /** A cluster that is closed when the trial is over. */
 export interface OwnedCluster extends TrialCluster {
@@ -176,4 +186,58 @@ const VERDICT_LABELS: Readonly<Record<Verdict["type"], string>> = {
 
 function describeOutcomes({ ok, failed, unknown }: OutcomeCounts): string {
   return `${formatCount(ok)} answered, ${formatCount(failed)} rejected, ${formatCount(unknown)} unknown`;
+}
+
+/** Runs the measurement. Exits with 1 if the median exceeds two election timeouts. */
+export function failover(
+  { json, ...settings }: FailoverCommandOptions,
+  output: Output,
+  makeCluster: MakeCluster = (options) => new ProcessCluster(options),
+): TaskEither<Problem, ExitCode> {
+  return pipe(
+    withProgress(output, settings.times, (bar) => () => measure(settings, makeCluster, bar)),
+    TE.mapLeft((why) => new Failure(why)),
+    TE.map((measured): ExitCode => {
+      const passed = measured.median <= MAX_MEDIAN_TIMEOUTS;
+      if (json) output.out(JSON.stringify({ good: passed, ...settings, ...measured }));
+      else describeFailovers(measured, settings).forEach(output.out);
+      return passed ? 0 : 1;
+    }),
+  );
+}
+
+type Settings = Omit<FailoverCommandOptions, "json">;
+
+async function measure(
+  { times, nodes, electionMs }: Settings,
+  makeCluster: MakeCluster,
+  bar: Progress,
+): Promise<Either<string, FailoverResult>> {
+  const folder = await Deno.makeTempDir({ prefix: "raftfold-failover-" });
+  const cluster = makeCluster({
+    nodes,
+    folder,
+    electionMs,
+    heartbeatMs: Math.floor(electionMs / HEARTBEATS_PER_TIMEOUT),
+  });
+  try {
+    const started = await startAll(cluster);
+    if (E.isLeft(started)) return started;
+    const boundMs = STEP_TIMEOUTS * electionMs;
+    return await measureFailover({ cluster, electionMs, times, boundMs, watch: (done) => bar.update(done, done) });
+  } finally {
+    await cluster.close();
+    await Deno.remove(folder, { recursive: true });
+  }
+}
+
+function describeFailovers(
+  { waits, medianMs, median }: FailoverResult,
+  { times, nodes, electionMs }: Settings,
+): readonly string[] {
+  return table([
+    ["run", `killed the leader of ${nodes} nodes ${times} times; election timeout ${electionMs} ms`],
+    ["waits", `${waits.map((wait) => wait.toFixed(0)).join(", ")} ms until a write was acknowledged`],
+    ["median", `${medianMs.toFixed(0)} ms: ${median.toFixed(2)} election timeouts (limit: ${MAX_MEDIAN_TIMEOUTS})`],
+  ], 10);
 }

@@ -10,7 +10,7 @@ import { literalPrefix, matchesGlob } from "../engine/glob.ts";
 import { bulk, error, type ErrorReply, integer, list, type RespReply, text } from "../engine/reply.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
 import { asLatin1, commonPrefix, fromLatin1, hash48, withUint48 } from "../engine/words.ts";
-import { MIN_ENTRY_BYTES } from "../machine/registries.ts";
+import { MIN_ENTRY_BYTES } from "../machine/key_space.ts";
 import { ITEM_BYTES } from "../machine/tree.ts";
 import { int, keyword, parseOptions } from "./parse.ts";
 

@@ -8,8 +8,7 @@ import { bulk, integer, line, list, OK, type RespReply, text, verbatim } from ".
 import { mapSteps } from "../engine/steps.ts";
 import { REDIS_VERSION } from "../engine/version.ts";
 import { readUint48, withUint48 } from "../engine/words.ts";
-import type { KeySpace } from "../machine/key_space.ts";
-import type { Registry } from "../machine/registries.ts";
+import type { KeySpace, Registry } from "../machine/key_space.ts";
 import { either, int, keyword } from "./parse.ts";
 import { asResult, asStatus } from "./replies.ts";
 

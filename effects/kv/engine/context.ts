@@ -2,12 +2,11 @@
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Random, seededRandom } from "../../runtime/random/random.ts";
-import type { Attributes, KeySpace, KeyType } from "../machine/key_space.ts";
+import type { Attributes, KeySpace, KeyType, Registries } from "../machine/key_space.ts";
 import type { KvReply } from "../machine/command.ts";
 import type { KvEvent, ScriptLog } from "../machine/events.ts";
 import { execute, type SingleCommand, type SingleReply } from "../machine/execute.ts";
 import { eventsOf, sizeOfEvent, toWatchers } from "../machine/key_changes.ts";
-import type { Registries } from "../machine/registries.ts";
 import { ITEM_BYTES, Tree } from "../machine/tree.ts";
 import { type Call, type CallLimits, DEFAULT_CALL_LIMITS } from "./call.ts";
 import { type CommandInfo, type CommandTable, keysIn } from "./command_table.ts";

@@ -8,7 +8,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
 import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 import { both, parseQuery } from "../../runtime/http/query_string.ts";
-import { writeOptions } from "../../runtime/http/request_options.ts";
+import { writeOptions } from "../../runtime/http/front_end.ts";
 import { isBase64 } from "../../runtime/input/json.ts";
 import type { RequestOptions } from "../../runtime/node/raft_node.ts";
 import type { Call, HttpResult } from "./call.ts";

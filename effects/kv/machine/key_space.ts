@@ -6,13 +6,13 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { fail, WRONG_TYPE } from "../engine/errors.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
-import { copyWord, newWord, UINT48 } from "../engine/words.ts";
+import { copyWord, newWord, readUint48, UINT48, withUint48 } from "../engine/words.ts";
 import type { ColumnFamily, Pairs, StoredFamily } from "../store/pair.ts";
 import { type PairStore, StoreFailure } from "../store/store.ts";
 import { StoredLimits } from "./cluster_limits.ts";
 import { Journal, WRITE_COPIES } from "./journal.ts";
 import { Pages } from "./pages.ts";
-import { Registries } from "./registries.ts";
+import { Tree } from "./tree.ts";
 
 /** The cleanup done at each timestamp in the log. Replicas must agree on these numbers to stay byte-identical. */
 const EXPIRED_PER_SWEEP = 1_000;
@@ -376,4 +376,85 @@ function readNumber(bytes: Bytes, from: number, to: number): number {
   let number = 0;
   while (from < to) number = number * 256 + bytes[from++];
   return number;
+}
+
+// Replicated state besides the keys: scripts, SCAN cursors and watched keys. Replicating it lets a client continue on
+// any node.
+
+/** An entry counts as at least this large, which also bounds the number of entries. */
+export const MIN_ENTRY_BYTES = 256;
+
+/** A map of bounded size that evicts the entries written least recently. */
+export class Registry {
+  readonly #pages: Pages;
+  /** name → sequence number · value. */
+  readonly #entries: Tree;
+  /** sequence number → name. The empty key holds the total size. */
+  readonly #order: Tree;
+
+  constructor(pages: Pages, root: number) {
+    this.#pages = pages;
+    this.#entries = new Tree(pages, root);
+    this.#order = new Tree(pages, root + 1);
+  }
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  get(name: Bytes): Bytes | undefined {
+    return this.#entries.get(name)?.subarray(UINT48);
+  }
+
+  /** Writes an entry, then evicts older ones until the total size is at most `maxBytes`. */
+  put(name: Bytes, value: Bytes, maxBytes: number): void {
+    this.delete(name);
+    const [sequence, key] = [this.#pages.nextNumber(), name.slice()];
+    const entry = withUint48(sequence, value);
+    this.#entries.put(key, entry);
+    this.#order.put(withUint48(sequence), key);
+    this.#account(1, name, entry);
+    while (this.#bytes > maxBytes && this.size > 1) this.delete(this.#order.at(1).value);
+  }
+
+  delete(name: Bytes): void {
+    const entry = this.#entries.delete(name);
+    if (entry === undefined) return;
+    this.#order.delete(entry.subarray(0, UINT48));
+    this.#account(-1, name, entry);
+  }
+
+  clear(): void {
+    this.#entries.clear();
+    this.#order.clear();
+  }
+
+  *values(): Generator<Bytes> {
+    for (const { value } of this.#entries.items()) yield value.subarray(UINT48);
+  }
+
+  get #bytes(): number {
+    return readUint48(this.#order.get(NO_BYTES) ?? withUint48(0));
+  }
+
+  #account(sign: number, name: Bytes, entry: Bytes): void {
+    this.#order.put(NO_BYTES, withUint48(this.#bytes + sign * Math.max(MIN_ENTRY_BYTES, name.length + entry.length)));
+  }
+}
+
+export class Registries {
+  /** Scripts from `SCRIPT LOAD` are kept apart, so that a stream of one-off `EVAL`s cannot evict them. */
+  readonly loadedScripts: Registry;
+  readonly evaluatedScripts: Registry;
+  readonly cursors: Registry;
+  /** A token per watched key. Writing the key deletes it. */
+  readonly watches: Registry;
+
+  /** The trees take eight reserved pages, from `root` on. */
+  constructor(readonly pages: Pages, root = 1) {
+    this.loadedScripts = new Registry(pages, root);
+    this.evaluatedScripts = new Registry(pages, root + 2);
+    this.cursors = new Registry(pages, root + 4);
+    this.watches = new Registry(pages, root + 6);
+  }
 }

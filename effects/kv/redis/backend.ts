@@ -22,9 +22,8 @@ import type { AppendValue, Expectation, KvCommand, KvReply } from "../machine/co
 import type { ScriptLog } from "../machine/events.ts";
 import type { SingleCommand } from "../machine/execute.ts";
 import { isScript } from "../machine/growth.ts";
-import { KeySpace, PLAIN_STRING } from "../machine/key_space.ts";
+import { KeySpace, PLAIN_STRING, type Registries } from "../machine/key_space.ts";
 import type { ClusterLimits, KvAnswer, KvQuery, Read } from "../machine/query.ts";
-import type { Registries } from "../machine/registries.ts";
 import { shareBudget } from "../share_budget.ts";
 import type { Pairs, StoredFamily } from "../store/pair.ts";
 import { PairsInMemory } from "../store/memory_store.ts";

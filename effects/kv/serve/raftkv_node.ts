@@ -8,11 +8,13 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { createServer, type Server } from "node:http";
 import { createServer as createSecureServer } from "node:https";
-import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { type Cancel, type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import { expiryAlarm } from "../../runtime/diagnosis/observation.ts";
-import { isAuthorized, rightsOf } from "../../runtime/http/token.ts";
+import { isAuthorized, rightsOf, tokenFile, type Tokens } from "../../runtime/http/token.ts";
+import { BadInput } from "../../runtime/input/bad_input.ts";
 import { createDataDir } from "../../runtime/input/data_dir.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
+import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import { discoverCluster } from "../../runtime/node/discovery.ts";
 import { memoryShares } from "../../runtime/node/memory_budget.ts";
 import type { ClientAddresses, RaftNode } from "../../runtime/node/raft_node.ts";
@@ -27,6 +29,8 @@ import type { NodeTracer } from "../../runtime/telemetry/trace.ts";
 import type { Tracer } from "../../runtime/telemetry/tracer.ts";
 import { formatAddress, isLoopback, isWildcard, parseAddress } from "../../runtime/transport/address.ts";
 import { tcpTransport } from "../../runtime/transport/tcp/tcp_transport.ts";
+import { CredentialSource, readCredentials } from "../../runtime/transport/tls/tls_tcp.ts";
+import type { CertificateValidity } from "../../runtime/transport/transport.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "../http/limits.ts";
 import { expiryGauge } from "../http/node_metrics.ts";
 import { limitedHttpServer } from "../http/server.ts";
@@ -36,14 +40,19 @@ import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import { splitAddress } from "../redis/context.ts";
 import { DEFAULT_RESP_LIMITS, type RespLimits } from "../redis/limits.ts";
 import { respServer } from "../redis/mod.ts";
+import type { ServerCertificate } from "../server_certificate.ts";
 import { keepSharingBudget } from "../share_budget.ts";
 import { memoryStore } from "../store/memory_store.ts";
 import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
 import { ClientLimit, openFiles } from "./client_limit.ts";
-import { type ClientSecurity, clientSecurity } from "./client_security.ts";
 import { limitGarbage } from "./garbage_limit.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
+
+/** As for peer certificates. */
+const RELOAD_MS = 10_000;
+
+const MUST_DIFFER = "The token, the read-only token and the admin token must differ.";
 
 /** The log may take one eighth of a small volume. */
 const VOLUME_TO_LOG_RATIO = 8;
@@ -483,5 +492,88 @@ function reachable(bound: Address, host: Option<string>): Option<Address> {
       if (isWildcard(hostname)) return pipe(host, O.map((hostname) => formatAddress({ hostname, port })));
       return isLoopback(hostname) && !pipe(host, O.exists(isLoopback)) ? O.none : O.some(bound);
     }),
+  );
+}
+
+export interface ClientSecurity extends Tokens {
+  /** Returns the current certificate. Undefined without TLS. */
+  readonly tls: (() => ServerCertificate) | undefined;
+  /** Returns the validity of that certificate. */
+  validity(): CertificateValidity | undefined;
+  /** Reloads the certificate until the result is closed, and calls `changed` with each new one. */
+  watch(changed: () => void): { close(): void };
+}
+
+/** Loads the tokens and the certificate of the client ports, and reloads them when their files change. */
+export function clientSecurity(
+  settings: RaftKvSettings,
+  clock: Clock,
+  logger: Logger,
+): Either<Problem, ClientSecurity> {
+  const tokenIn = (path: string | undefined, otherwise?: string): Either<Problem, () => Option<string>> =>
+    path === undefined ? E.right(() => O.fromNullable(otherwise)) : tokenFile(path, clock, logger);
+  return pipe(
+    E.Do,
+    E.apSW("token", tokenIn(settings.tokenFile, settings.token)),
+    E.apSW("readToken", tokenIn(settings.readTokenFile)),
+    E.apSW("adminToken", tokenIn(settings.adminTokenFile)),
+    E.apSW("source", certificateSource(settings, clock, logger)),
+    E.bindW(
+      "tokens",
+      ({ adminToken, readToken, token }) => distinctTokens([token, readToken, adminToken], clock, logger),
+    ),
+    E.map(({ source, tokens }): ClientSecurity => ({
+      ...tokens,
+      tls: source && (() => ({ certificate: source.current.cert, key: source.current.key, ca: source.current.ca })),
+      validity: () => source?.current.validity,
+      watch(changed) {
+        const reload = (): void => {
+          if (source?.refresh()) changed();
+          cancel = clock.after(RELOAD_MS, reload);
+        };
+        let cancel: Cancel = source === undefined ? () => {} : clock.after(RELOAD_MS, reload);
+        return { close: () => cancel() };
+      },
+    })),
+  );
+}
+
+/**
+ * Keeps the three tokens distinct: a token in two files would get the higher rights. They are adopted together, so that
+ * two files can also swap their tokens.
+ */
+function distinctTokens(
+  getters: readonly (() => Option<string>)[],
+  clock: Clock,
+  logger: Logger,
+): Either<Problem, Tokens> {
+  const log = limitRepeats(logger, { clock, everyMs: 60_000 });
+  const load = (): readonly Option<string>[] => getters.map((get) => get());
+  const areDistinct = (tokens: readonly Option<string>[]): boolean => {
+    const secrets = tokens.flatMap((token) => O.toUndefined(token) ?? []);
+    return new Set(secrets).size === secrets.length;
+  };
+  let current = load();
+  if (!areDistinct(current)) return E.left(new BadInput(MUST_DIFFER));
+  const getter = (i: number) => (): Option<string> => {
+    const loaded = load();
+    if (loaded.every((token, j) => O.toUndefined(token) === O.toUndefined(current[j]))) return current[i];
+    if (areDistinct(loaded)) current = loaded;
+    else log.log("warn", `${MUST_DIFFER} Keeping the previous tokens.`);
+    return current[i];
+  };
+  return E.right({ token: getter(0), readToken: getter(1), adminToken: getter(2) });
+}
+
+function certificateSource(
+  { clientTls: files }: RaftKvSettings,
+  clock: Clock,
+  logger: Logger,
+): Either<Problem, CredentialSource | undefined> {
+  if (files === undefined) return E.right(undefined);
+  const log = limitRepeats(logger, { clock, everyMs: 60_000 });
+  return pipe(
+    readCredentials(files, null),
+    E.bimap((why) => new BadInput(why), (first) => new CredentialSource(first, { files, id: null, log, logger })),
   );
 }

@@ -1,19 +1,21 @@
-// The HTTP front end of both `clientHandler` and RaftKV: access checks, dispatch, error responses, tracing and logging.
-import * as E from "fp-ts/lib/Either.js";
+// The HTTP front end of both `clientHandler` and RaftKV: access checks, request options, dispatch, error responses, tracing and logging.
 import type { Either } from "fp-ts/lib/Either.js";
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
+import type { ReadOptions, RequestOptions } from "../node/raft_node.ts";
 import type { Span, Tracer } from "../telemetry/tracer.ts";
 import { AccessPolicy, type AccessRules, isPreflight } from "./access_policy.ts";
 import type { Admission, LargeReplies } from "./admission.ts";
 import type { EventStreams } from "./event_stream.ts";
 import { badRequest, type HttpProblem, INTERNAL_ERROR, problem, quote, withFailureLocation } from "./http_problem.ts";
 import type { RequestLimits } from "./limits.ts";
-import { splitOnce } from "./query_string.ts";
+import { both, enumParameter, type Parameters, positiveIntParameter, splitOnce } from "./query_string.ts";
 import { emptyReply, problemReply } from "./reply.ts";
 import type { Rights } from "./token.ts";
 
@@ -183,3 +185,37 @@ function endSpan(span: Span, { method, problem, route, status }: CompletedReques
   if (problem !== undefined && status >= 500) span.fail(problem.error.message);
   span.end();
 }
+
+/** A request with the server's limit on `timeoutMs`. */
+export interface LimitedRequest {
+  readonly request: Request;
+  readonly service: { readonly limits: Pick<RequestLimits, "maxTimeoutMs"> };
+}
+
+/** The options of a read: `consistency` and `timeoutMs`. */
+export function readOptions(call: LimitedRequest, parameters: Parameters): Either<HttpProblem, ReadOptions> {
+  return pipe(
+    both(enumParameter(parameters, "consistency", ["linearizable", "stale"]), timeout(call, parameters)),
+    E.map(([consistency, timeoutMs]) => ({ consistency, timeoutMs })),
+  );
+}
+
+/** The options of a write: `timeoutMs`, and the header `Idempotency-Key`. */
+export function writeOptions(call: LimitedRequest, parameters: Parameters): Either<HttpProblem, RequestOptions> {
+  return pipe(
+    both(timeout(call, parameters), idempotencyKey(call.request)),
+    E.map(([timeoutMs, idempotencyKey]) => ({ timeoutMs, idempotencyKey })),
+  );
+}
+
+function timeout({ service }: LimitedRequest, parameters: Parameters): Either<HttpProblem, number | undefined> {
+  return positiveIntParameter(parameters, "timeoutMs", service.limits.maxTimeoutMs);
+}
+
+function idempotencyKey({ headers }: Request): Either<HttpProblem, string | undefined> {
+  const key = headers.get("idempotency-key") ?? undefined;
+  return key === undefined || IDEMPOTENCY_KEY.test(key) ? E.right(key) : E.left(BAD_IDEMPOTENCY_KEY);
+}
+
+const IDEMPOTENCY_KEY = /^[\x20-\x7e]{1,128}$/;
+const BAD_IDEMPOTENCY_KEY = badRequest("Idempotency-Key must consist of 1 to 128 printable ASCII characters.");

@@ -6,7 +6,7 @@ import type { Change, ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Address, Incarnation } from "../storage/storage.ts";
-import { readAddresses, writeAddresses } from "../wire/addresses.ts";
+import { readAddresses, writeAddresses } from "../wire/configuration.ts";
 import { decode, type Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 

@@ -16,7 +16,7 @@ import type { Tagged } from "../../../core/message.ts";
 import { randomName } from "../random/random.ts";
 import type { Address } from "../storage/storage.ts";
 import type { WhyUnsent } from "../transport/transport.ts";
-import { readAddresses, writeAddresses } from "../wire/addresses.ts";
+import { readAddresses, writeAddresses } from "../wire/configuration.ts";
 import { readProposal, writeProposal } from "../wire/entry.ts";
 import { Enumeration } from "../wire/enumeration.ts";
 import { REJECT_REASON_CODES } from "../wire/names.ts";

@@ -1,4 +1,4 @@
-// Encodes a cluster configuration (§6), preserving the order of its lists.
+// Encodes a cluster configuration (§6), preserving the order of its lists, and the members' addresses.
 import type { Change, ChangeType, ConfChange, Transition } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
@@ -70,4 +70,16 @@ function writeChange(writer: Writer, { type, id }: Change): void {
 
 function readChange(reader: Reader): Change {
   return { type: CHANGES.read(reader), id: reader.varint() };
+}
+
+export function writeAddresses(writer: Writer, addresses: ReadonlyMap<NodeId, string>): void {
+  writer.varint(addresses.size);
+  for (const [id, address] of addresses) {
+    writer.varint(id);
+    writer.string(address);
+  }
+}
+
+export function readAddresses(reader: Reader): ReadonlyMap<NodeId, string> {
+  return new Map(Array.from({ length: reader.count() }, () => [reader.varint(), reader.string()]));
 }

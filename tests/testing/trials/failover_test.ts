@@ -6,7 +6,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { type FailoverOptions, measureFailover, median } from "../../../effects/testing/trials/failover.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
-import { failover } from "../../../effects/cli/testing/failover.ts";
+import { failover } from "../../../effects/cli/testing/torture.ts";
 import { failoverCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { right } from "../../either.ts";

@@ -8,7 +8,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { badRequest, type HttpProblem, problem, quote } from "../../../runtime/http/http_problem.ts";
 import { both, enumParameter, parseQuery } from "../../../runtime/http/query_string.ts";
 import { jsonReply, streamReply } from "../../../runtime/http/reply.ts";
-import { readOptions } from "../../../runtime/http/request_options.ts";
+import { readOptions } from "../../../runtime/http/front_end.ts";
 import { exactly } from "../../../runtime/input/json.ts";
 import type { MemberChanges, RequestOptions } from "../../../runtime/node/raft_node.ts";
 import { MAY_STREAM } from "../../../runtime/node/snapshots.ts";
