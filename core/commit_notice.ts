@@ -20,6 +20,7 @@ import { send } from "./send.ts";
 export function noticeForRefused(node: Node, candidate: NodeId): Option<Effect> {
   const { applied, configuration, id, log, options } = node;
   if (options.exchangeCommit !== true || node.role === "leader") return O.none;
+  if (candidate === id || node.term === 0) return O.none; // no correct sender asks these
   const isChanging = log.slice(Math.max(applied + 1, log.first), log.lastIndex).some(isConfChange);
   return isChanging || !isVoter(configuration, id) ? O.some(commitNotice(node, candidate)) : O.none;
 }
