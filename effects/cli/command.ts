@@ -36,7 +36,6 @@ import type { Output } from "./terminal/output.ts";
 /** Executes a command with its parsed parameters. */
 export type Handler<A> = (given: A, output: Output) => TaskEither<Problem, ExitCode>;
 
-/** The definition of a command. */
 export interface CommandSettings<P extends Parameters> {
   readonly name: string;
   /** A few words for the command list in `--help`. */
@@ -66,9 +65,7 @@ export interface AnyCommand {
 
 /** A command that tests can also parse and run directly. */
 export interface CliCommand<P extends Parameters> extends AnyCommand {
-  /** Parses raw command-line values. */
   readonly parse: (given: RawValuesOf<P>) => Either<Problem, ValuesOf<P>>;
-  /** Runs the command with raw command-line values. */
   readonly run: (given: RawValuesOf<P>, output: Output) => Promise<ExitCode>;
 }
 

@@ -90,7 +90,6 @@ function resolveDestination(path: string, { clock, disk }: BackupParts): Either<
   );
 }
 
-/** A download in progress. */
 interface Download {
   readonly body: ReadableStream<Bytes>;
   readonly size: number;
@@ -292,7 +291,6 @@ function restoredAsText({ cluster, data, file, id }: RestoreOptions, { index, te
   ].join("\n");
 }
 
-/** The destination of a backup. */
 interface BackupDestination {
   readonly disk: Disk;
   readonly folder: string;

@@ -211,7 +211,6 @@ export const serveOptions = {
   json: flag("write JSON lines, even on a terminal"),
 };
 
-/** The parsed options of `serve`. */
 export type ServeOptions = ValuesOf<typeof serveOptions>;
 
 /** Reads an environment variable. Without permission it counts as unset, so that a narrow `--allow-env` works. */

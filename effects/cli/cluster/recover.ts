@@ -114,7 +114,6 @@ function forceNewClusterIn(
   );
 }
 
-/** Implements `--skip-entry`. */
 function skipEntryIn(
   storage: OpenStorage,
   options: RecoverOptions,

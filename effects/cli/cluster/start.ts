@@ -275,7 +275,6 @@ export class Supervisor {
   }
 }
 
-/** The listen addresses of one node. */
 export interface NodeAddresses {
   readonly id: number;
   readonly peer: string;
@@ -318,7 +317,6 @@ function addressesOf({ nodes, port }: Pick<StartOptions, "nodes" | "port">): rea
   }));
 }
 
-/** The directory of a node's recording. */
 function recordingDirOf(data: string, id: number): string {
   return `${data}/${id}/recording`;
 }

@@ -24,7 +24,6 @@ import { type Output, type Progress, withProgress } from "../terminal/output.ts"
 import type { ConformOptions } from "./options.ts";
 import { allRecordings, shippedRecordings } from "./recordings.ts";
 
-/** The results for all files. */
 export interface ConformanceResult {
   readonly files: readonly { readonly file: string; readonly report: Report }[];
   readonly total: Report;

@@ -30,7 +30,6 @@ import { CommandInput, countingReducer, type LoadedRecording, openInput, readFil
 import { loadReducer } from "./load_module.ts";
 import type { DiffOptions } from "./options.ts";
 
-/** The result of a comparison. */
 interface DiffResult {
   readonly same: boolean;
   readonly lines: readonly string[];
@@ -118,7 +117,6 @@ function firstDivergingStep(timeline: Timeline, other: Reducer): DivergingStep |
   return null;
 }
 
-/** The names of the two sides. */
 type SideNames = readonly [string, string];
 
 type AnyNodeDifference = NodeDifference<number | string>;

@@ -400,7 +400,6 @@ function chaptersOf(
   return [...chapters.slice(0, MAX_GROUPS), { title: "", sentences: [{ depth: 0, text, steps: [] }] }];
 }
 
-/** The evidence found in node logs. */
 interface LogEvidence {
   readonly elsewhere: KnownElsewhere;
   /** Errors that match no finding, and the line counts. */

@@ -59,7 +59,6 @@ function buildDiagram(timeline: Timeline, { from = 1, toStep }: ExportOptions): 
   return E.right(sequenceDiagram(timeline, { from, to }));
 }
 
-/** One exported file. */
 interface ExportedFile {
   readonly name: string;
   readonly file: string;
@@ -106,7 +105,6 @@ function print(input: CommandInput, output: Output): TaskEither<Problem, void> {
   return input.read((bar) => attempt(() => printLines(lines, output, progressCallback(bar, count))), watching);
 }
 
-/** Lines in batches. */
 type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
 
 async function printLines(lines: LineBatches, output: Output, progress?: OnLinesWritten): Promise<void> {

@@ -7,7 +7,6 @@ import type { Reducer } from "../../replay/recording/run.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 
-/** A module's exports, by name. */
 export type ModuleExports = Readonly<Record<string, unknown>>;
 
 /** Whether an argument is a URL or package name. A one-letter scheme is a Windows drive. */

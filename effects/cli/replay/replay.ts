@@ -208,7 +208,6 @@ function summary({ total, seconds }: ConformanceResult): readonly string[] {
   ]);
 }
 
-/** The result for one log. */
 interface FoldedLog {
   readonly name: string;
   readonly story: LogSummary;
@@ -354,7 +353,6 @@ function toJson({ name, nodes, report, story }: FoldedLog): object {
   };
 }
 
-/** The result for one recording. */
 interface ReplayResult {
   readonly name: string;
   readonly summary: RunSummary;

@@ -15,7 +15,6 @@ import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import type { BenchClusterOptions } from "./options.ts";
 
-/** One row of the result. */
 interface Row extends Load {
   readonly operation: string;
   readonly clients: number;

@@ -303,7 +303,6 @@ function reportToJson(report: SimulationReport): unknown {
   return { good: hasPassed(report), ...report, hoursAnHour: realTimeFactor(report) };
 }
 
-/** Formats a failed run. */
 function describeFailed(run: FailedRun): readonly string[] {
   const [title, ...lines] = tellFailure(run);
   return ["", title, ...lines.map((line) => `  ${line}`)];

@@ -57,7 +57,6 @@ export interface Environment {
 /** The roots of a missing collection. These reserved pages are never written. */
 const NO_ROOT = 1;
 
-/** The context of one call. */
 export class Context {
   readonly space: KeySpace;
   readonly limits: CallLimits;

@@ -67,7 +67,6 @@ function decodeBase64(bytes: Bytes): Either<HttpProblem, Bytes> {
   }
 }
 
-/** Parses a column family name. */
 export function familyOf(name: string): Either<HttpProblem, ColumnFamily> {
   const family = COLUMN_FAMILIES.find((family) => family === name);
   return family === undefined ? E.left(UNKNOWN_FAMILY) : E.right(family);

@@ -356,7 +356,6 @@ function decodeAttributes(bytes: Bytes): Attributes {
   return { type, deadline: readNumber(bytes, 1, 1 + DEADLINE_BYTES) || Infinity, root };
 }
 
-/** The row key in the `due` family. */
 function dueRow(deadline: number, key: Bytes): Bytes {
   const bytes = newWord(DEADLINE_BYTES + key.length);
   writeNumber(bytes, 0, DEADLINE_BYTES, deadline);

@@ -34,7 +34,6 @@ export interface RespLimits extends CallLimits {
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The default limits. */
 export const DEFAULT_RESP_LIMITS: Required<RespLimits> = {
   ...DEFAULT_CALL_LIMITS,
   maxConnections: 4_000, // Leaves file descriptors for the log.

@@ -30,7 +30,6 @@ export interface ClientLimitParts {
 
 /** Monitors the process's file descriptors until it is closed. */
 export class ClientLimit {
-  /** The maximum number of clients. */
   readonly max: number;
   readonly #files: OpenFiles;
   readonly #parts: ClientLimitParts;

@@ -447,7 +447,6 @@ async function whileServingReason<A>(
   }
 }
 
-/** The addresses of one client server. */
 export interface ClientServerAddress {
   /** The bound address, if the server is running. */
   readonly bound: Option<Address>;

@@ -18,7 +18,6 @@ export interface FixedPlacement {
 export interface RaftKvSettings {
   /** The node's id and cluster, or the peers from which to discover them. */
   readonly placement: FixedPlacement | { readonly peers: readonly Address[]; readonly expect?: number };
-  /** The data directory. */
   readonly data: string;
   /** The listen address for peers. */
   readonly listen: Address;
@@ -54,7 +53,6 @@ export interface RaftKvSettings {
   readonly electionMs: number;
   readonly heartbeatMs: number;
   readonly leaderPriority?: number;
-  /** The request timeout. */
   readonly timeoutMs: number;
   readonly leaseReads: boolean;
   readonly store: StoreKind;

@@ -166,7 +166,6 @@ class Memory implements MemoryDisk {
     return this.#capacity === Infinity ? null : { freeBytes: this.freeBytes(), totalBytes: this.#capacity };
   }
 
-  /** Free space in bytes. */
   freeBytes(): number {
     return this.#capacity === Infinity ? Infinity : Math.max(this.#capacity - this.used(), 0);
   }

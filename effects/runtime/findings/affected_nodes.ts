@@ -2,7 +2,6 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "./finding.ts";
 
-/** The nodes that a cause names. */
 export function nodesOf(cause: Cause): readonly NodeId[] {
   switch (cause.type) {
     case "Cut":

@@ -23,7 +23,6 @@ export interface RequestLimits {
   readonly maxWatchers: number;
 }
 
-/** The default limits. */
 export const REQUEST_LIMITS: RequestLimits = {
   maxUrlLength: 61_440,
   maxBodySize: 8_388_608,

@@ -290,7 +290,6 @@ export class ClusterGuard {
     return true;
   }
 
-  /** The encoded profile for node `to`. */
   profile(to: NodeId): string {
     return JSON.stringify(this.local.profile(to, this.#refusedTokens.get(to)));
   }

@@ -86,7 +86,6 @@ export class Applier<Command, Reply, Query, Answer> {
     this.#time = parts.system.time.now;
   }
 
-  /** The applied index. */
   get index(): number {
     return this.#index;
   }

@@ -46,7 +46,6 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     this.#skip = skip;
   }
 
-  /** The number of entries. */
   get size(): number {
     return this.#entries.length;
   }

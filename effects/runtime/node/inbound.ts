@@ -49,7 +49,6 @@ interface InboundParts extends NodeContext {
   readonly writes: Pick<Writes<never, never>, "receive">;
 }
 
-/** The transport handler of a running node. */
 export class Inbound implements TransportHandler {
   readonly #parts: InboundParts;
   readonly #seen = new SeenRequests();

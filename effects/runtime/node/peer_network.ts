@@ -83,7 +83,6 @@ export class PeerNetwork {
     this.#lastAppends.delete(id);
   }
 
-  /** Records the address that a node announced. */
   announced(id: NodeId, address: Address): void {
     if (this.#announced.get(id) === address) return;
     this.#announced.set(id, address);

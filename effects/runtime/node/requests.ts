@@ -109,7 +109,6 @@ export class Requests {
         : { type: "Unknown", message: "No session was opened." },
     );
 
-  /** Counts a failed write. */
   readonly writeFailed = (error: ProposeError): void => {
     if (error.type === "Rejected") return this.readFailed(error);
     this.#failures ??= { refused: {}, undecided: 0, index: null };
@@ -143,7 +142,6 @@ export interface Waiting<A> {
   readonly waits: boolean;
   /** Computes the result ahead of time, for `resolve` to deliver. */
   prepare(answer: A): void;
-  /** Discards the prepared result. */
   discardPrepared(): void;
   resolve(answer: A): void;
   reject(error: ProposeError): void;

@@ -29,7 +29,6 @@ export interface Open extends Tagged<"Open"> {
   readonly nonce: Bytes;
 }
 
-/** A command of a session. */
 export interface InSession extends Tagged<"InSession"> {
   readonly session: number;
   /** The command's sequence number in its session, starting at 1. */

@@ -341,7 +341,6 @@ class ReplyBudget {
   }
 }
 
-/** A cached reply. */
 interface CachedReply {
   readonly name: string;
   readonly sequence: number;

@@ -62,7 +62,6 @@ export function isHostName(address: Address): boolean {
   return !/^(\[.*\]|[\d.]+):\d+$/.test(address);
 }
 
-/** Whether `hostname` is a loopback address. */
 export function isLoopback(hostname: string): boolean {
   return hostname === "localhost" || hostname === "::1" || /^127(\.\d{1,3}){3}$/.test(hostname);
 }

@@ -19,7 +19,6 @@ export interface LinkState {
 
 const NO_LINK: LinkState = { connected: false, queuedBytes: 0 };
 
-/** The counters of one transport. */
 export class Counters {
   /** Connections refused or closed for a protocol violation. */
   violations = 0;

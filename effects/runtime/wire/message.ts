@@ -148,7 +148,6 @@ function writeHeader(writer: Writer, tag: number, { from, to, term }: Header): v
   writer.varint(term);
 }
 
-/** The codec of each field kind. */
 const CODECS: { readonly [K in Kind]: Codec<Values[K]> } = {
   whole: VARINT,
   real: FLOAT64,

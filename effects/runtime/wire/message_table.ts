@@ -120,7 +120,6 @@ export const PEER_FIELDS: {
   ForwardedTransferLeader: { transferee: "node" },
 };
 
-/** The fields of each host message. */
 export const HOST_FIELDS: {
   readonly [T in HostMessage["type"]]: FieldsOf<Extract<HostMessage, { readonly type: T }>>;
 } = {

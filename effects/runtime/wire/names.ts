@@ -3,7 +3,6 @@ import type { ConfChangeError } from "../../../core/conf_change.ts";
 import type { RejectReason, RoleName } from "../../../core/outbox.ts";
 import { Enumeration } from "./enumeration.ts";
 
-/** The roles of a node. */
 export const ROLE_NAMES: Enumeration<RoleName> = new Enumeration("role", {
   follower: 0,
   preCandidate: 1,

@@ -10,7 +10,6 @@ import type { Bytes } from "../../../core/entry.ts";
 import { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** The name of a versioned format. */
 export type FormatName = "segment" | "snapshot" | "recording" | "handshake";
 
 /** The version of a file format or of the handshake. */
@@ -103,7 +102,6 @@ export function startsWithMagic(bytes: Bytes, magic: string, size: number): bool
   return true;
 }
 
-/** Whether `a` is an older version than `b`. */
 export function isOlder(a: Version, b: Version): boolean {
   return a.major < b.major || (a.major === b.major && a.minor < b.minor);
 }
@@ -132,7 +130,6 @@ function tooOldError(name: FormatName, { major, minor }: Version, oldest: Versio
 // announcement   header in the newest version (8) · the oldest version (4)
 // ```
 
-/** The announcement size, in bytes. */
 export const ANNOUNCEMENT_BYTES = 12;
 
 /** Writes which versions of `name` this program supports. */

@@ -42,7 +42,6 @@ export function getScan(call: Call): HttpResult {
 /** The scan parameters other than `start`. */
 export const LIST_PARAMETERS = ["limit", "encoding", "consistency", "timeoutMs"] as const;
 
-/** The validated parameters of a scan. */
 export interface ScanParameters {
   readonly cf: ColumnFamily;
   readonly limit: number;

@@ -25,7 +25,6 @@ const NEGATIVE_TIMEOUT = error("ERR timeout is negative");
 /** Caps the timeout, including the timeout 0. */
 const MAX_WAIT_MS = 60_000;
 
-/** The polling interval. */
 const POLL_MS = 10;
 
 const SLOTS = 16_384;

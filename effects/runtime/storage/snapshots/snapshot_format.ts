@@ -57,7 +57,6 @@ export type SnapshotPart =
   | { readonly type: "CutShort" }
   | { readonly type: "Damaged"; readonly message: string };
 
-/** Writes the header to an empty `writer`. */
 export function writeSnapshotHeader(writer: Writer, snapshot: Snapshot): void {
   writeFileHeader(writer, "snapshot", (writer) => writeSnapshot(writer, { ...snapshot, data: NO_BYTES }));
 }

@@ -121,7 +121,6 @@ export interface AcceptedConnectionEvents {
   ended(accepted: AcceptedConnection): void;
 }
 
-/** One inbound connection. */
 export class AcceptedConnection {
   readonly #context: TransportContext;
   readonly #socket: Pick<Socket, "write" | "close" | "certifies" | "remote">;

@@ -18,7 +18,6 @@ import {
 import type { Packet, RefusalPacket } from "./packet.ts";
 import { introduce, type TransportContext } from "./transport_context.ts";
 
-/** The peer to dial. */
 export interface DialTarget {
   readonly id: NodeId;
   readonly address: Address;

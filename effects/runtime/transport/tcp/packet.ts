@@ -67,7 +67,6 @@ export interface NoResponse extends Tagged<"NoResponse"> {
 /** A keepalive that acknowledges received data. */
 export type Alive = Tagged<"Alive">;
 
-/** Offers a snapshot. */
 export interface Offer extends Tagged<"Offer"> {
   readonly message: InstallSnapshot;
   /** The file size, in bytes. */

@@ -182,7 +182,6 @@ class TlsNetwork implements Network {
 export interface TlsListenerOptions {
   readonly clock: Clock;
   readonly log: Logger;
-  /** The handshake timeout. */
   readonly handshakeMs: number;
   /** The maximum number of concurrent handshakes. */
   readonly handshakes: number;
