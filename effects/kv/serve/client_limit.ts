@@ -44,25 +44,17 @@ export class ClientLimit {
     this.#poll();
   }
 
-  /** Whether one more client can be served. */
-  hasRoom(): boolean {
-    return this.#isBelow(this.max, "Refusing new clients");
-  }
-
-  /** A watch is never idle, so watches must stay below the level at which closing idle connections disrupts the port. */
-  hasRoomForWatch(): boolean {
-    return this.#isBelow(this.max + ((this.#files.max - this.max) >> 2), "Refusing new watches");
+  /** Whether one more client can be served. Watches are refused halfway to the threshold for closing connections. */
+  hasRoom(kind: "clients" | "watches" = "clients"): boolean {
+    const extra = kind === "watches" ? (this.#files.max - this.max) >> 2 : 0;
+    if (this.#counted() < this.max + extra) return true;
+    this.#warn(`Refusing new ${kind}`);
+    return false;
   }
 
   close(): void {
     this.#cancel();
     holdSpareFiles(0);
-  }
-
-  #isBelow(max: number, warning: string): boolean {
-    if (this.#counted() < max) return true;
-    this.#warn(warning);
-    return false;
   }
 
   #poll(): void {

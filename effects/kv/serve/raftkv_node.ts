@@ -233,7 +233,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         ...{ token, readToken, adminToken, tls },
         tracer,
       };
-      const hasRoom = (): boolean => clientLimit?.hasRoomForWatch() ?? true;
+      const hasRoom = (): boolean => clientLimit?.hasRoom("watches") ?? true;
       return pipe(
         keep(serverAt(settings.http, (listen) => limitedHttpServer({ ...options, listen }, hasRoom))),
         TE.tapIO(({ address }) => () => bound.http = withConfiguredHost(settings.http, address)),
