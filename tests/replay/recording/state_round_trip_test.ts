@@ -111,7 +111,8 @@ const cases: fc.Arbitrary<Case> = fc.tuple(fc.constantFrom(...POOL), fc.boolean(
   const snapshot = fc.nat({ max: 2 }).map((by): Message => {
     const ids = idsOf(configuration);
     const learners = by > 0 ? [...ids.learners, LARGEST + 1] : ids.learners;
-    const snapshot = { index: log.last.index + 1 + by, term, configuration: { ...ids, learners } };
+    const joint = by === 2 && { votersOutgoing: [id, LARGEST + 2], learnersNext: [LARGEST + 2], autoLeave: true };
+    const snapshot = { index: log.last.index + 1 + by, term, configuration: { ...ids, learners, ...joint } };
     return { type: "InstallSnapshot", ...header, snapshot: { ...snapshot, data: new Uint8Array(by) } };
   });
   const append = fc.constantFrom<EntryType>("normal", "confChange", "confChangeV2", "empty").map((type): Message => {
@@ -123,7 +124,8 @@ const cases: fc.Arbitrary<Case> = fc.tuple(fc.constantFrom(...POOL), fc.boolean(
   const start: Node = {
     ...first,
     options: { ...first.options, disableConfChangeValidation: lenient },
-    // Random runs rarely defer a TimeoutNow.
+    // Random runs give every read a context, and rarely defer a TimeoutNow.
+    heldReads: first.heldReads.map((read) => lenient ? { ...read, context: NO_BYTES } : read),
     election: { ...first.election, timeoutNow: lenient ? O.some({ from: id + 1, term }) : first.election.timeoutNow },
   };
   return fc.record({
