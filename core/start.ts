@@ -67,12 +67,13 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
   if (E.isLeft(configuration)) return E.left({ type: "InvalidConfiguration", error: configuration.left });
   const [first, last] = [log.snapshot.index, log.lastIndex];
   const stored = O.isSome(hardState) ? hardState.value : { term: 0, vote: O.none, commit: first };
-  if (stored.commit < first || stored.commit > last) {
+  // Applied entries are committed, even if the commit index was not persisted before a crash. They may since have been
+  // compacted.
+  if (Math.max(stored.commit, durable.applied) < first || stored.commit > last) {
     return E.left({ type: "CommitOutOfRange", commit: stored.commit, first, last });
   }
   const applied = durable.applied === 0 ? first : durable.applied;
   if (applied < first || applied > last) return E.left({ type: "AppliedOutOfRange", applied, first, last });
-  // Applied entries are committed, even if the commit index was not persisted before the crash.
   const commit = Math.max(stored.commit, applied);
   const node: Follower = {
     role: "follower",

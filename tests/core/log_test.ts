@@ -2,7 +2,18 @@
 import { assertEquals, assertLess, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
-import { type Entry, entryAt, type EntryId, Log, NO_MEMBERS, ORIGIN, proposal } from "../../core/mod.ts";
+import * as O from "fp-ts/lib/Option.js";
+import {
+  DEFAULT_OPTIONS,
+  type Entry,
+  entryAt,
+  type EntryId,
+  Log,
+  NO_MEMBERS,
+  ORIGIN,
+  proposal,
+  start,
+} from "../../core/mod.ts";
 import { times } from "../long.ts";
 import { deepFreeze } from "./properties/freeze.ts";
 
@@ -231,3 +242,16 @@ function entriesIn(value: unknown): readonly Entry[] {
   if (typeof value !== "object" || value === null) return [];
   return "data" in value ? [value as Entry] : Object.values(value).flatMap(entriesIn);
 }
+
+describe("start", () => {
+  it("accepts a log that was compacted beyond the stored commit index, if those entries are applied", () => {
+    const log = Log.of({ index: 5, term: 1 }, entriesFrom(6, 2, 1));
+    const hardState = O.some({ term: 1, vote: O.none, commit: 0 });
+    const durable = { hardState, log, snapshot: O.none, configuration: { ...NO_MEMBERS, voters: [1] } };
+    const commitAfter = (applied: number) => {
+      const started = start({ id: 1, options: DEFAULT_OPTIONS }, { ...durable, applied });
+      return started._tag === "Right" ? started.right[0].commit : started.left.type;
+    };
+    assertEquals([0, 5, 6].map(commitAfter), ["CommitOutOfRange", 5, 6]);
+  });
+});
