@@ -68,7 +68,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "    const families = copyOf(this.families);",
     description: "A snapshot is merged into the state instead of replacing it: deleted keys come back.",
     detector: SNAPSHOTS,
-    expected: ["Equal Replicas", "Same as One Machine"],
+    expected: ["Equal Replicas", "Same as One Machine", "Integrity checks pass"],
   },
   {
     name: "deadlines-not-in-the-snapshot",
