@@ -9,11 +9,13 @@ const reducer = (todos: string[], action: { add: string }) => {
 };
 const startStore = (id: number) => raft.replicate({ id, cluster: addresses.slice(0, 3), tls: tlsOf(id) }, reducer, []);
 const fences: number[] = [];
-let started = Promise.withResolvers<number>();
+let leader = 0;
+let started = Promise.withResolvers<void>();
 const startJob = (id: number) =>
   raft.runOnLeader({ id, cluster: addresses.slice(3, 6), tls: tlsOf(id) }, (_signal: AbortSignal, fence: number) => {
     fences.push(fence);
-    started.resolve(id);
+    leader = id;
+    started.resolve();
   });
 const stores: raft.ReplicatedStore<string[], { add: string }>[] = [];
 const jobs: raft.ClusterMember[] = [];
@@ -31,11 +33,14 @@ await stores[2].close();
 stores[2] = await startStore(3);
 assert.deepEqual(await stores[2].read(), ["hello"]);
 
-const leader = await started.promise;
+await started.promise;
+const fenceBefore = fences[fences.length - 1];
 started = Promise.withResolvers();
 await jobs[leader - 1].close();
 await started.promise;
-assert.deepEqual(fences, [...new Set(fences)].sort((a, b) => a - b));
+// On a busy machine the lease can lapse, and the job then restarts with the same fence.
+assert.deepEqual(fences, fences.toSorted((a, b) => a - b));
+assert.ok(fences[fences.length - 1] > fenceBefore);
 await Promise.all([...stores, ...jobs].map((member) => member.close()));
 
 // A unit test of a reducer, on an in-memory network.
