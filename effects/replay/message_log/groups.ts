@@ -98,7 +98,9 @@ export function splitRuns(events: readonly LogEvent[]): readonly (readonly LogEv
       if (!isLarger && term >= Math.min(voter, candidate)) continue;
       // The earlier run may end with an election too, which has higher terms or longer logs.
       const recent = election.slice(-MAX_LOOKAHEAD);
-      const isOld = (one: PeerMessage): boolean => one.term > term || ("last" in one && one.last.index !== initial);
+      const isOld = (one: PeerMessage): boolean =>
+        one.term > term ||
+        ((one.type === "RequestVote" || one.type === "RequestPreVote") && one.last.index !== initial);
       const own = recent.slice(recent.findLastIndex(isOld) + 1);
       const first = own.findIndex((one) => "last" in one);
       if (!own.some((one) => "last" in one && one.from === to && one.to === from && one.term === term)) continue;
