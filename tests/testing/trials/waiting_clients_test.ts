@@ -34,7 +34,7 @@ async function waitOf(cluster: SimulatedCluster, node: NodeId, key: string): Pro
 }
 
 for (const [name, begin] of Object.entries(FAULTS)) {
-  Deno.test(`when a leader ${name}, clients of the other nodes wait at most 2.6 election timeouts`, async () => {
+  Deno.test(`when a leader ${name}, clients of the other nodes wait at most 2.7 election timeouts`, async () => {
     const plan = makePlan(1, { faults: CALM, nodes: 3, clients: 100, electionMs: ELECTION_MS });
     let longest = 0;
     const { failure } = await runScript(plan, async (cluster) => {
@@ -51,7 +51,7 @@ for (const [name, begin] of Object.entries(FAULTS)) {
       }
     });
     if (failure !== null) throw new Error(failure.sentence);
-    // The election timer ignores its first, partial tick, which adds up to 0.1.
-    assertLess(longest, 2.6 * ELECTION_MS);
+    // Up to 2.1 for the election timer and 0.4 to retry a split vote. The rest is for messages and the next tick.
+    assertLess(longest, 2.7 * ELECTION_MS);
   });
 }
