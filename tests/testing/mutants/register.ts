@@ -1,4 +1,4 @@
-// Registers one test per mutant, and a control test without mutants.
+// Registers one test per mutant, and control tests without mutants.
 import { assert, assertEquals } from "@std/assert";
 import { isGranted, testsThatNeed } from "../../permissions.ts";
 import { SourceCopy } from "./copy.ts";
@@ -18,8 +18,8 @@ export function registerTests(area: Mutant["area"]): void {
   const test = isThorough || NAMED !== undefined ? testsThatNeed("read", "write", "run", "env") : Deno.test.ignore;
   const mutants = MUTANTS.filter((mutant) => mutant.area === area && (NAMED?.includes(mutant.name) ?? true));
   if (mutants.length === 0) return;
-  // For each detector, the mutant that took it the longest to catch.
-  const needed = new Map<string, readonly [Mutant, number]>();
+  // For each detector, the most seeds or states that it needed to catch a mutant.
+  const needed = new Map<string, number>();
   let copy: SourceCopy | null = null;
   for (const mutant of mutants) {
     test(`the mutant ${mutant.name} is caught`, async () => {
@@ -30,18 +30,28 @@ export function registerTests(area: Mutant["area"]): void {
         isExpected(mutant, found),
         `${mutant.name} was caught by another check. ${found.check}: ${found.sentence}`,
       );
-      const key = JSON.stringify([mutant.detector, mutant.preconditions]);
-      needed.set(key, [mutant, Math.max(needed.get(key)?.[1] ?? 0, found.count)]);
+      needed.set(detectorOf(mutant), Math.max(needed.get(detectorOf(mutant)) ?? 0, found.count));
     });
   }
-  test(`the detectors pass on the unmodified source (${area})`, async () => {
-    copy ??= SourceCopy.make();
-    for (const [mutant, limit] of needed.values()) {
-      const { check, sentence } = await runControl(mutant, limit, copy);
-      assertEquals(check, null, `${check}: ${sentence}`);
-    }
-    copy.remove();
-  });
+  // One test for each detector, because together they can exceed the time limit of a test.
+  const controls = [...new Map(mutants.map((mutant) => [detectorOf(mutant), mutant])).values()];
+  for (const mutant of controls) {
+    test(`the detector of ${mutant.name} passes on the unmodified source`, async () => {
+      copy ??= SourceCopy.make();
+      try {
+        const limit = needed.get(detectorOf(mutant));
+        if (limit === undefined) return; // its mutants were filtered out, or have failed their own tests
+        const { check, sentence } = await runControl(mutant, limit, copy);
+        assertEquals(check, null, `${check}: ${sentence}`);
+      } finally {
+        if (mutant === controls.at(-1)) copy.remove();
+      }
+    });
+  }
+}
+
+function detectorOf({ detector, preconditions }: Mutant): string {
+  return JSON.stringify([detector, preconditions]);
 }
 
 /** Whether the violated check is one of the mutant's expected checks. */
