@@ -5,7 +5,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { on, once } from "node:events";
 import { createServer, type Server, type Socket as NetSocket } from "node:net";
-import { createServer as createTlsServer } from "node:tls";
+import { Duplex } from "node:stream";
+import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
 import { rightsOf } from "../../runtime/http/token.ts";
@@ -61,17 +62,20 @@ const MAX_HANDSHAKES = 1_000;
 
 export class NodeListener implements Listener {
   readonly #at: HostAndPort;
-  readonly #server: Server;
-  readonly #event: "connection" | "secureConnection";
+  readonly #server: Server = createServer(OPTIONS);
   readonly #closing = new AbortController();
-  #connections: AsyncIterator<NetSocket[]>;
+  /** The connections in their TLS handshake, oldest first. */
+  readonly #handshakes = new Set<NetSocket>();
+  #connections: AsyncIterator<AcceptedSocket[]> = this.#next();
   readonly listening: Promise<unknown>;
 
   constructor(at: HostAndPort, tls?: RespServerOptions["tls"]) {
     this.#at = at;
-    this.#server = tls === undefined ? createServer(OPTIONS) : tlsServer(tls, this.#closing.signal);
-    this.#event = tls === undefined ? "connection" : "secureConnection";
-    this.#connections = this.#next();
+    const context = tls && secureContexts(tls);
+    this.#server.on("connection", (tcp: NetSocket) => {
+      if (context === undefined) this.#server.emit("accepted", new NodeSocket(tcp, tcp, tcp));
+      else this.#startTls(tcp, context());
+    });
     this.listening = once(this.#server, "listening");
     this.#server.listen(at.port, at.hostname);
   }
@@ -84,8 +88,7 @@ export class NodeListener implements Listener {
   async accept(): Promise<AcceptedSocket> {
     await this.listening;
     try {
-      const { value: [socket] } = await this.#connections.next();
-      return new NodeSocket(socket);
+      return (await this.#connections.next()).value[0];
     } catch (error) {
       if (!this.#closing.signal.aborted) this.#connections = this.#next();
       throw error;
@@ -94,91 +97,124 @@ export class NodeListener implements Listener {
 
   close(): void {
     this.#closing.abort();
+    for (const tcp of this.#handshakes) tcp.destroy();
     this.listening.then(() => this.#server.close(), () => {}); // Closing before the port is bound has no effect.
   }
 
   /** Iterates over new connections until an accept fails. */
-  #next(): AsyncIterator<NetSocket[]> {
-    return on(this.#server, this.#event, { signal: this.#closing.signal });
+  #next(): AsyncIterator<AcceptedSocket[]> {
+    return on(this.#server, "accepted", { signal: this.#closing.signal });
+  }
+
+  #startTls(tcp: NetSocket, secureContext: SecureContext): void {
+    const drop = (socket: NetSocket): void => void this.#handshakes.delete(socket.destroy());
+    if (this.#handshakes.size >= MAX_HANDSHAKES) this.#handshakes.values().take(1).forEach(drop);
+    this.#handshakes.add(tcp.setNoDelay(true));
+    const timer = setTimeout(drop, HANDSHAKE_MS, tcp);
+    const endHandshake = (): void => {
+      clearTimeout(timer);
+      this.#handshakes.delete(tcp);
+    };
+    // Deno's TLS socket keeps reading a TCP socket into an unbounded buffer while it is paused. With a relay between the
+    // two, pausing the TCP socket stops the input.
+    const isRelayed = "Deno" in globalThis;
+    const secure = new TLSSocket(isRelayed ? relayOf(tcp) : tcp, { ...OPTIONS, isServer: true, secureContext });
+    const socket = new NodeSocket(tcp, secure, isRelayed ? tcp : secure);
+    tcp.once("close", endHandshake);
+    for (const event of ["error", "end"]) secure.once(event, () => this.#handshakes.has(tcp) && drop(tcp));
+    secure.once("secure", () => {
+      endHandshake();
+      this.#server.emit("accepted", socket);
+    });
   }
 }
 
-function tlsServer(tls: NonNullable<RespServerOptions["tls"]>, closing: AbortSignal): Server {
+/** Returns a function that gives the context of the current certificate. Throws if the first one is invalid. */
+function secureContexts(tls: NonNullable<RespServerOptions["tls"]>): () => SecureContext {
   let { certificate: cert, key } = currentOf(tls);
-  const server = createTlsServer({ ...OPTIONS, cert, key });
-  /** The connections in their handshake, by remote address, oldest first. */
-  const pending = new Map<string, { readonly socket: NetSocket; readonly timer: ReturnType<typeof setTimeout> }>();
-  const nameOf = ({ remoteAddress, remotePort }: NetSocket): string => `${remoteAddress} ${remotePort}`;
-  const forget = (name: string): void => {
-    clearTimeout(pending.get(name)?.timer);
-    pending.delete(name);
+  let context = createSecureContext({ cert, key, honorCipherOrder: true });
+  return () => {
+    const current = currentOf(tls);
+    if (current.certificate === cert && current.key === key) return context;
+    ({ certificate: cert, key } = current);
+    return context = createSecureContext({ cert, key, honorCipherOrder: true });
   };
-  const drop = (name: string): void => {
-    pending.get(name)?.socket.destroy();
-    forget(name);
-  };
-  server.prependListener("connection", (socket: NetSocket) => {
-    const [current, name] = [currentOf(tls), nameOf(socket)];
-    if (current.certificate !== cert || current.key !== key) {
-      ({ certificate: cert, key } = current);
-      server.setSecureContext({ cert, key });
-    }
-    if (pending.size >= MAX_HANDSHAKES) pending.keys().take(1).forEach(drop);
-    socket.setNoDelay(true).once("close", () => forget(name));
-    pending.set(name, { socket, timer: setTimeout(() => drop(name), HANDSHAKE_MS) });
+}
+
+function relayOf(tcp: NetSocket): Duplex {
+  const relay = new Duplex({
+    read() {},
+    write: (chunk, _, done) => void tcp.write(chunk, done),
+    final: (done) => void tcp.end(done),
   });
-  server.on("secureConnection", (socket: NetSocket) => forget(nameOf(socket.on("error", () => {}))));
-  server.on("tlsClientError", (_, socket: NetSocket) => socket.destroy());
-  closing.addEventListener("abort", () => [...pending.keys()].forEach(drop));
-  return server;
+  tcp.on("data", (chunk) => relay.push(chunk)).on("end", () => relay.push(null));
+  return relay;
 }
 
 class NodeSocket implements AcceptedSocket {
-  readonly #socket: NetSocket;
+  readonly #tcp: NetSocket;
+  readonly #stream: NetSocket;
+  readonly #input: NetSocket;
+  readonly #chunks: Bytes[] = [];
   readonly remoteAddr: HostAndPort;
+  #error: Error | undefined;
   #wake: () => void = () => {};
 
-  constructor(socket: NetSocket) {
-    this.#socket = socket;
-    this.remoteAddr = { hostname: socket.remoteAddress ?? "unknown", port: socket.remotePort ?? 0 };
-    for (const event of ["readable", "end", "error", "close"]) socket.on(event, () => this.#wake());
+  /** `stream` carries the plain text, and pausing `input` stops it. Without TLS, both are `tcp`. */
+  constructor(tcp: NetSocket, stream: NetSocket, input: NetSocket) {
+    [this.#tcp, this.#stream, this.#input] = [tcp, stream, input];
+    this.remoteAddr = { hostname: tcp.remoteAddress ?? "unknown", port: tcp.remotePort ?? 0 };
+    stream.on("data", (chunk: Bytes) => {
+      if (this.#chunks.push(chunk) > 1) input.pause();
+      this.#wake();
+    });
+    for (const socket of new Set([tcp, stream])) {
+      socket.on("error", (error) => this.#error ??= error);
+      for (const event of ["end", "error", "close"]) socket.on(event, () => this.#wake());
+    }
   }
 
   async read(into: Bytes): Promise<number | null> {
     for (;;) {
-      const chunk: Bytes | null = this.#socket.read();
-      if (chunk !== null) {
-        if (chunk.length > into.length) this.#socket.unshift(chunk.subarray(into.length));
+      const chunk = this.#chunks.shift();
+      if (chunk !== undefined) {
+        if (chunk.length > into.length) this.#chunks.unshift(chunk.subarray(into.length));
         const taken = chunk.subarray(0, into.length);
         into.set(taken);
         return taken.length;
       }
-      if (this.#socket.errored) throw this.#socket.errored;
-      if (this.#socket.readableEnded || this.#socket.destroyed) return null;
+      if (this.#error !== undefined) throw this.#error;
+      if (this.#stream.readableEnded || this.#stream.destroyed) return null;
+      this.#input.resume();
       await new Promise<void>((resolve) => this.#wake = resolve);
     }
   }
 
   write(bytes: Bytes): Promise<number> {
     return new Promise((resolve, reject) => {
-      this.#socket.write(bytes, (error) => error ? reject(error) : resolve(bytes.length));
+      this.#stream.write(bytes, (error) => {
+        // Deno does not report the errors of a relay to the writer.
+        if (error || this.#tcp.errored) reject(error ?? this.#tcp.errored);
+        else resolve(bytes.length);
+      });
     });
   }
 
   closeWrite(): Promise<void> {
-    return new Promise((resolve) => this.#socket.end(resolve));
+    return new Promise((resolve) => this.#stream.end(resolve));
   }
 
   close(): void {
-    this.#socket.destroy();
+    this.#stream.destroy();
+    this.#tcp.destroy();
   }
 
   setNoDelay(noDelay: boolean): void {
-    this.#socket.setNoDelay(noDelay);
+    this.#tcp.setNoDelay(noDelay);
   }
 
   setKeepAlive(keepAlive: boolean): void {
-    this.#socket.setKeepAlive(keepAlive);
+    this.#tcp.setKeepAlive(keepAlive);
   }
 }
 

@@ -1,9 +1,11 @@
-/** The listener for Node and Bun, run on Deno's `node:net`. */
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+// The listener for TLS, and for Node and Bun, run on Deno's `node:net`.
+import { assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
 import { Acceptor, NodeListener } from "../../../effects/kv/redis/server.ts";
 import { writeAll } from "../../../effects/kv/redis/socket.ts";
 import { left, right } from "../../either.ts";
+import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";
+import { makeAuthority, makeCertificate } from "../../runtime/transport/certificates.ts";
 import { FakeNode } from "./fake_node.ts";
 import { bytes, characters, MemoryLogger } from "./test_client.ts";
 
@@ -53,4 +55,53 @@ testsThatNeed("net")("a server on a NodeListener reports a bind failure and clos
   const third = start(0); // closed before it listens
   await third.close();
   right(await third.listening);
+});
+
+async function tlsPair() {
+  const authority = makeAuthority("CA");
+  const { cert, key } = makeCertificate(authority, ["localhost"]);
+  const listener = new NodeListener({ hostname: "127.0.0.1", port: 0 }, { certificate: cert, key });
+  await listener.listening;
+  const client = await Deno.startTls(await Deno.connect(listener.addr), {
+    hostname: "localhost",
+    caCerts: [authority.pem],
+  });
+  await client.handshake();
+  const socket = await listener.accept();
+  listener.close();
+  return { client, socket };
+}
+
+longTest("a TLS client cannot send much more than the server reads, and its end is noticed", async () => {
+  const { client, socket } = await tlsPair();
+  const [chunk, into, total] = [new Uint8Array(1 << 20), new Uint8Array(65_536), 96 << 20];
+  let [sent, received] = [0, 0];
+  const sending = (async () => {
+    for (; sent < total; sent += chunk.length) await writeAll(client, chunk);
+    await client.closeWrite();
+  })();
+  try {
+    for (const end of [1, 4 << 20, total]) {
+      while (received < end) received += await socket.read(into) ?? Infinity;
+      for (let before = -1; before !== sent;) {
+        before = sent;
+        await new Promise((resolve) => setTimeout(resolve, 300));
+      }
+      assertLess(sent - received, 64 << 20); // More than the kernel's buffers hold.
+    }
+    assertEquals([received, await socket.read(into)], [total, null]);
+  } finally {
+    socket.close();
+    await sending.catch(() => {});
+    client.close();
+  }
+});
+
+longTest("a write fails if the TLS client disconnects before it has been sent", async () => {
+  const { client, socket } = await tlsPair();
+  const writing = socket.write(new Uint8Array(64 << 20));
+  await client.read(new Uint8Array(1));
+  client.close();
+  await assertRejects(() => writing);
+  socket.close();
 });
