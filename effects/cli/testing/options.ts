@@ -219,6 +219,7 @@ export const benchOptions = {
   ),
   operations: argument("<operations>", "number of operations", integer({ min: 64, max: 100_000_000 })),
   bundled: flag("measure the best case: bundled, with tuned V8 flags and a pre-touched heap"),
+  json: flag("also print an error as a JSON object; the result is always one"),
 };
 
 export type BenchOptions = ValuesOf<typeof benchOptions>;

@@ -37,7 +37,7 @@ longTest("a bundle of the CLI runs bench --bundled and simulate without any othe
     const [root, lock] = [new URL("../../../", import.meta.url), ["--lock", "--frozen"]];
     await new Deno.Command(Deno.execPath(), { args: ["cache", ...lock, "effects/cli.ts"], cwd: root }).output();
     await Deno.writeTextFile(`${cwd}/raft.js`, await bundle(root, "effects/cli.ts", ...lock));
-    assertEquals((await run("bench", "--bundled", "W1", "128")).checksum, 1171923336);
+    assertEquals((await run("bench", "--json", "--bundled", "W1", "128")).checksum, 1171923336);
     assertEquals((await run("simulate", "--seeds", "1..2", "--seconds", "1", "--json")).tally.runs, 2);
   } finally {
     await Deno.remove(cwd, { recursive: true });
