@@ -60,7 +60,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
 
   /**
    * Resolves when the entries that are known to be committed have been applied. It is not part of `RaftNode`. It runs the
-   * turns itself, because a simulated clock may stand still until the start has been awaited.
+   * turns itself, because a simulated clock may not advance until the start has been awaited.
    */
   async replayed(): Promise<void> {
     const { applier, context: { clock, signal }, node: { commit } } = this.#node;

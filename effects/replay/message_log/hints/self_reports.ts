@@ -23,7 +23,7 @@ const COMPLAINTS: Partial<Record<Remark["type"], readonly [kind: string, text: s
   ],
   removed: [
     "peer-refused",
-    "is told by a peer that it was removed from the cluster",
+    "learns from a peer that it was removed from the cluster",
     "Stop it, or wipe its data directory and add it again as a new member.",
   ],
 };
