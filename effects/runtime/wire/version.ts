@@ -61,7 +61,8 @@ export function writeFormat(writer: Writer, name: FormatName, format: Format = F
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
- *  * import { FORMATS, readFormat, writeFormat } from "./version.ts";
+ * import * as E from "fp-ts/lib/Either.js";
+ * import { FORMATS, readFormat, writeFormat } from "./version.ts";
  * import { Writer } from "./writer.ts";
  *
  * const writer = new Writer();
