@@ -12,8 +12,11 @@ const LOOPBACK = "localhost,127.0.0.0/8,::1";
 
 const hasEnv = Deno.permissions.querySync({ name: "env" }).state === "granted";
 
+/** Whether this run includes the long tests, all iterations and the mutants. */
+export const isFullRun: boolean = hasEnv && Deno.env.get("RAFTFOLD_LONG") === "1";
+
 /** Whether this run includes the long tests. */
-export const isLongRun: boolean = hasEnv && Deno.env.get("RAFTFOLD_LONG") === "1";
+export const isLongRun: boolean = isFullRun || hasEnv && Deno.env.get("RAFTFOLD_LONG") === "few";
 
 // A program that a test starts keeps the variables that the test gave it.
 if (hasEnv && /(_test\.tsx?|\/suites\/\w+\.ts)$/.test(Deno.mainModule)) {

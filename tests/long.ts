@@ -1,4 +1,4 @@
-// Long tests run only with `RAFTFOLD_LONG=1`, which `deno task test:long` sets.
+// Long tests run only with `RAFTFOLD_LONG=1`, which `deno task test:long` sets, or `RAFTFOLD_LONG=few`.
 import { isLongRun } from "./guard.ts";
 import { isGranted } from "./permissions.ts";
 
@@ -12,8 +12,3 @@ export const runsLongTests: boolean = isThorough && isGranted("read", "write", "
 export const longTest: (name: string, fn: (t: Deno.TestContext) => void | Promise<void>) => void = runsLongTests
   ? Deno.test
   : Deno.test.ignore;
-
-/** The number of iterations: `all` in a long run, otherwise `few`. */
-export function times(all: number, few: number = Math.ceil(all / 10)): number {
-  return isThorough ? all : few;
-}

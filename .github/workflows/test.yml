@@ -28,7 +28,7 @@ jobs:
 
   full:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     # .ci/run installs Debian packages, and some tests create network namespaces and mounts.
     container:
       image: node:20-bookworm
@@ -43,4 +43,4 @@ jobs:
           git config --global --add safe.directory '*'
           apt-get update -qq
           apt-get install -y -qq python3-venv
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ github.ref_type == 'tag' && '--all' || '' }}

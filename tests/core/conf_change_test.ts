@@ -22,7 +22,7 @@ import {
   type Transition,
 } from "../../core/mod.ts";
 import { right } from "../either.ts";
-import { times } from "../long.ts";
+import { times } from "../times.ts";
 
 describe("A simple change", () => {
   it("adds a voter", () => {

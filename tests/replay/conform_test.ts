@@ -23,7 +23,8 @@ import {
 } from "../../effects/replay/etcd/report.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { testsThatNeed } from "../permissions.ts";
-import { longTest, times } from "../long.ts";
+import { longTest } from "../long.ts";
+import { times } from "../times.ts";
 
 const test = testsThatNeed("read", "write", "run");
 

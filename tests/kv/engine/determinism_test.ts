@@ -6,7 +6,8 @@ import { kvCommandCodec, kvReplyCodec } from "../../../effects/kv/machine/comman
 import { kvMerging } from "../../../effects/kv/machine/merging.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import type { KvStore } from "../../../effects/kv/store/store.ts";
-import { longTest, times } from "../../long.ts";
+import { longTest } from "../../long.ts";
+import { times } from "../../times.ts";
 import { isGranted } from "../../permissions.ts";
 import { isInstalled, run } from "../redis/real_clients.ts";
 import { withSqlite } from "../store/sqlite_support.ts";

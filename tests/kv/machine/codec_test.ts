@@ -10,7 +10,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { bytes } from "../../bytes.ts";
 import { right } from "../../either.ts";
 import { anyCommand, cas, del, record, set } from "../store/kv_support.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const anyPlainReply = fc.oneof(
   record({

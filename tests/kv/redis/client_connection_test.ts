@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 import { FakeSocket } from "./fake_socket.ts";
 import { settle, Setup } from "./setup.ts";
 import { request } from "./test_client.ts";

@@ -4,7 +4,8 @@ import * as O from "fp-ts/lib/Option.js";
 import { splitAddress } from "../../../effects/kv/redis/context.ts";
 import { type RespServer, respServer } from "../../../effects/kv/redis/mod.ts";
 import { right } from "../../either.ts";
-import { longTest, times } from "../../long.ts";
+import { longTest } from "../../long.ts";
+import { times } from "../../times.ts";
 import { FakeNode, rejection } from "./fake_node.ts";
 import { type ProgramResult, run, withProgram } from "./real_clients.ts";
 

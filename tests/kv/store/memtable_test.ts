@@ -8,7 +8,7 @@ import { forEachSorted } from "../../../effects/kv/store/sqlite/sorted_records.t
 import { compareBytes, concatBytes } from "../../../effects/runtime/bytes.ts";
 import { bytes } from "../../bytes.ts";
 import { record } from "./kv_support.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 /** A write. A null value deletes the key. */
 interface Change {

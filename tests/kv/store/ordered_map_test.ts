@@ -6,7 +6,7 @@ import { compareBytes } from "../../../effects/runtime/bytes.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { bytes } from "../../bytes.ts";
 import { text } from "./kv_support.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 Deno.test("compareBytes()", async (t) => {
   await t.step("orders like the bytes' hexadecimal digits", () => {

@@ -6,7 +6,7 @@ import { StoreFailure } from "../../../effects/kv/mod.ts";
 import { CHUNK, SnapshotDecoder, SnapshotEncoder } from "../../../effects/kv/store/snapshot_format.ts";
 import { bytes } from "../../bytes.ts";
 import { joined } from "./kv_support.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 type Triple = readonly [family: number, key: Bytes, value: Bytes];
 

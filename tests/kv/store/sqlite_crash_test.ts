@@ -7,7 +7,7 @@ import { bytes } from "../../bytes.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { apply, contentsOf, countOf, del, set, text, valuesOf } from "./kv_support.ts";
 import { copyDatabase, logIn, openSqlite, withFolder, withSqlite } from "./sqlite_support.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const test = testsThatNeed("read", "write");
 

@@ -11,7 +11,7 @@ import { WalGuard, WritingConnection } from "../../../effects/kv/store/sqlite/wr
 import { concatBytes } from "../../../effects/runtime/bytes.ts";
 import { StateCorruption } from "../../../effects/runtime/node/state_machine.ts";
 import { bytes } from "../../bytes.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { withFolder } from "./sqlite_support.ts";
 

@@ -21,7 +21,7 @@ import {
   valuesOf,
 } from "./kv_support.ts";
 import { withSqlite } from "./sqlite_support.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 type Register = (name: string, fn: () => Promise<void>) => void;
 

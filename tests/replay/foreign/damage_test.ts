@@ -6,7 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { COMPLETE_LOG_RULES } from "../../../effects/replay/checks/safety/rules.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../either.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 import { goTest } from "../message_log/tinykv_lines.ts";
 import { type Printer, PRINTERS, runOf } from "./printed_runs.ts";
 

@@ -9,7 +9,7 @@ import { translateLogs } from "../../../effects/replay/message_log/translate.ts"
 import { buildTimeline } from "../../../effects/replay/mod.ts";
 import { stepAtLine } from "../../../effects/replay/timeline/logged_timeline.ts";
 import { right } from "../../either.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 import { etcdElection, etcdStart, hashicorpElection, hashicorpStart, RAFT_RS, TRANSCRIPT } from "./samples.ts";
 
 /** One append in every format. Its second entry holds the bytes `>}"` and 0xff. */

@@ -16,7 +16,7 @@ import { Writer } from "../../../effects/runtime/wire/writer.ts";
 import { randomNodeRuns, record, recordsOn, singleNodeRun } from "./node_runs.ts";
 import { sealed } from "./sealed_lines.ts";
 import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const RUNS = times(2_000);
 

@@ -31,7 +31,8 @@ import { observable } from "../../runtime/wire/round_trip.ts";
 import { MESSAGES } from "../../runtime/wire/samples.ts";
 import type { NodeRunStep } from "./instant_cluster.ts";
 import { nodeRunsOf, randomNodeRuns, record, recordsOn } from "./node_runs.ts";
-import { longTest, times } from "../../long.ts";
+import { longTest } from "../../long.ts";
+import { times } from "../../times.ts";
 
 /** Tracks which variants each field has taken: present or absent, true or false, empty or not, or which tag. */
 class VariantCoverage {

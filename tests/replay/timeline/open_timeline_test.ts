@@ -14,7 +14,8 @@ import { left, right } from "../../either.ts";
 import { sealed } from "../recording/sealed_lines.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { randomStories, recordStory } from "../stories/timeline_story.ts";
-import { longTest, times } from "../../long.ts";
+import { longTest } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const test = testsThatNeed("read", "write");
 

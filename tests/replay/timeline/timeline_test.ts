@@ -11,7 +11,8 @@ import {
   type StoryStep,
   timelineOf,
 } from "../stories/timeline_story.ts";
-import { longTest, times } from "../../long.ts";
+import { longTest } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const STORIES = randomStories(times(20, 10), 80, 4).filter(({ steps }) => steps.length > 20);
 const FINE: StoryRecording = { hashEvery: 1, flushMs: 1 };

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { left, right } from "../../either.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 import { type Cluster, withCluster } from "./cluster.ts";
 
 /** Starts the replacement and returns its outcome once the writes are sent. The link fails after `failAtMs`. */

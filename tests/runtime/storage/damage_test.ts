@@ -10,7 +10,7 @@ import { some } from "../../either.ts";
 import { foundModel, textOf } from "./model.ts";
 import { contentOf, FOLDER, loseSyncMark, make, open, put, refusal, segmentsOn } from "./opening.ts";
 import { entriesOf, entryOf, persistOf, snapshotOf } from "./persists.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const SMALL = { segmentBytes: 1024 };
 

@@ -10,7 +10,7 @@ import { freshDisk } from "./crash.ts";
 import { contentOf, FOLDER, open, watchedDisk } from "./opening.ts";
 import { entriesOf, persistOf } from "./persists.ts";
 import { check, type Guarantees, storageOn, Workload } from "./workload.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const OPERATIONS: readonly DiskOperationType[] = [
   ...["makeFolder", "create", "write", "sync", "rename", "remove", "syncFolder"] as const,

@@ -9,7 +9,7 @@ import { freshDisk } from "./crash.ts";
 import { make, open, refusal, segmentsOn } from "./opening.ts";
 import { entriesOf, persistOf, snapshotOf } from "./persists.ts";
 import { check, type Guarantees, storageOn, Workload } from "./workload.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const SMALL = { segmentBytes: 2048 };
 

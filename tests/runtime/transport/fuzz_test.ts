@@ -15,7 +15,7 @@ import { testsThatNeed } from "../../permissions.ts";
 import { cut, malformed } from "./malformed.ts";
 import { frameOf, hello, Stranger } from "./stranger.ts";
 import { bytesOf, CLUSTER, commitOf, heartbeat, Inbox, start, startCluster, stop, tcpWorld } from "./world.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const FRAMES = times(100_000, 4_000);
 

@@ -12,7 +12,7 @@ import {
 } from "../../../effects/runtime/wire/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { some } from "../../either.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 import { FrameCollector } from "./frame_collector.ts";
 
 /** The largest payload that the length field can express. */

@@ -7,7 +7,7 @@ import { left, right } from "../../either.ts";
 import { messages } from "./arbitraries.ts";
 import { assertRefused, assertRoundTrip, type Codec, observable } from "./round_trip.ts";
 import { MESSAGES } from "./samples.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const codec: Codec<Message> = { write: writeMessage, read: readMessage };
 const TYPES = Object.keys(MESSAGES) as readonly MessageType[];

@@ -28,7 +28,7 @@ import { nodesOfEachRole, ROLES } from "../../core/properties/pool.ts";
 import { right } from "../../either.ts";
 import { assertRefused, assertRoundTrip, type Codec, observable } from "./round_trip.ts";
 import { ENTRIES, NODES } from "./samples.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const codec: Codec<Node> = { write: writeNode, read: readNode };
 const logs: Codec<Log> = { write: writeLog, read: readLog };

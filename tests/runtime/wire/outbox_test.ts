@@ -12,7 +12,7 @@ import { right } from "../../either.ts";
 import { assertRefused, assertRoundTrip, type Codec } from "./round_trip.ts";
 import { EFFECTS, FAULT_REASONS, MESSAGES, REFUSED_REASONS, ROLE_CHANGE_REASONS } from "./samples.ts";
 import { readOutbox, writeOutbox } from "./outbox_codec.ts";
-import { times } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const outboxes: Codec<Outbox> = { write: writeOutbox, read: readOutbox };
 const effects: Codec<Effect> = { write: writeEffect, read: EFFECT.read };

@@ -6,16 +6,16 @@ import type { Found } from "./detector.ts";
 import { detectMutant, runControl } from "./detector_processes.ts";
 import type { Mutant } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
-import { isThorough } from "../../long.ts";
+import { isFullRun } from "../../times.ts";
 
 /** The mutants named in `RAFTFOLD_MUTANTS`, or undefined if it names none. */
 const NAMED: readonly string[] | undefined = isGranted("env")
   ? Deno.env.get("RAFTFOLD_MUTANTS")?.split(",")
   : undefined;
 
-/** Tests the mutants named in `RAFTFOLD_MUTANTS`, or all of them in a long run. */
+/** Tests the mutants named in `RAFTFOLD_MUTANTS`, or all of them with `RAFTFOLD_LONG=1`. */
 export function registerTests(area: Mutant["area"]): void {
-  const test = isThorough || NAMED !== undefined ? testsThatNeed("read", "write", "run", "env") : Deno.test.ignore;
+  const test = isFullRun || NAMED !== undefined ? testsThatNeed("read", "write", "run", "env") : Deno.test.ignore;
   const mutants = MUTANTS.filter((mutant) => mutant.area === area && (NAMED?.includes(mutant.name) ?? true));
   if (mutants.length === 0) return;
   // For each detector, the most seeds or states that it needed to catch a mutant.

@@ -12,7 +12,8 @@ import type { KvNode, SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { some } from "../../either.ts";
 import { Client } from "./client.ts";
 import { assertGood, DELAYS, ELECTION_MS, seeds, withCluster } from "./setup.ts";
-import { longTest, times } from "../../long.ts";
+import { longTest } from "../../long.ts";
+import { times } from "../../times.ts";
 
 const FAULTS: Faults = {
   ...CALM,

@@ -12,7 +12,7 @@ import type { Storage } from "../../../../effects/runtime/storage/storage.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../../effects/runtime/transport/memory/memory_network.ts";
 import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../either.ts";
-import { isThorough } from "../../../long.ts";
+import { times } from "../../../times.ts";
 import { alarmsOf, type CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { among } from "../older_peers.ts";
@@ -121,7 +121,7 @@ describe("discoverCluster", () => {
 
   it("forms one cluster although nodes restart at random during the bootstrap", async () => {
     const peers = [...PEERS, "d", "e"];
-    for (let seed = 1; seed <= (isThorough ? 100 : 4); seed++) {
+    for (let seed = 1; seed <= times(100, 4); seed++) {
       await using deployment = new Deployment(seed);
       const restarts = Array.from({ length: 12 }, () => peers[Math.floor(deployment.random.next() * 5)]);
       for (const name of [...restarts, ...peers]) {

@@ -5,7 +5,7 @@ import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_cloc
 import { redisSubject } from "../../../../effects/testing/sim/batch/kv_subject.ts";
 import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
 import { QUEUE_KEY, RedisHistory } from "../../../../effects/testing/sim/redis/history.ts";
-import { times } from "../../../long.ts";
+import { times } from "../../../times.ts";
 import { shortPlan } from "../setup.ts";
 
 describe("Redis clients on all nodes", () => {
