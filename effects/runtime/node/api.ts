@@ -58,6 +58,11 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#node.context.journal;
   }
 
+  /** The priority that was last set; `status` shows 0 during and after a stall. It is not part of `RaftNode`. */
+  get leaderPriority(): number {
+    return this.#node.health.configuredPriority;
+  }
+
   /**
    * Resolves when the entries that are known to be committed have been applied. It is not part of `RaftNode`. It runs the
    * turns itself, because a simulated clock may not advance until the start has been awaited.
@@ -259,7 +264,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
         if (gaveUp) return E.left(requests.rejected("NoLeader"));
         await wait(tickMs, clock, signal);
       }
-      return E.right(engine.node.lead.value);
+      return signal.aborted ? E.left(requests.rejected("Aborted")) : E.right(engine.node.lead.value);
     };
   }
 

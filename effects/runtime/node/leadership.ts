@@ -24,6 +24,7 @@ import type { PauseDetector } from "./ticker.ts";
 // Executes leadership transfers (thesis §3.10) and reports their outcome.
 
 interface TransferParts extends NodeContext {
+  readonly leaderWork: LeaderWork;
   readonly requests: Requests;
 }
 
@@ -46,7 +47,8 @@ export class Transfers {
 
   /** Transfers leadership to `to`, or to the voter that the reducer chooses at once. */
   transfer(to: Option<NodeId>, options: RequestOptions): Promise<Either<ProposeError, NodeId>> {
-    const { clock, engine, settings } = this.#parts;
+    const { clock, engine, leaderWork, requests, settings, signal } = this.#parts;
+    if (signal.aborted) return Promise.resolve(E.left(requests.rejected("Aborted")));
     const waiter = new Waiter<NodeId>(deadlineOf(clock, options, settings.requestTimeoutMs), E.right).abortWith(
       options,
       () => ({ type: "Timeout" }),
@@ -54,7 +56,10 @@ export class Transfers {
     const ticket = engine.ticket();
     this.#transfers.set(ticket, { to, waiter });
     if (O.isSome(to)) engine.deliver({ type: "TransferLeader", ticket, transferee: to.value });
-    else engine.step({ type: "Resign", ticket });
+    else {
+      engine.step({ type: "Resign", ticket });
+      leaderWork.update(); // `TimeoutNow` may leave the node before the next turn
+    }
     return waiter.answered;
   }
 
@@ -133,6 +138,11 @@ export class Health {
   /** The priority that this node claims now. */
   get priority(): number {
     return claimedPriority(this.#parts.engine.node, this.#priority);
+  }
+
+  /** The priority that this node claims while it is healthy. */
+  get configuredPriority(): number {
+    return this.#priority;
   }
 
   setPriority(priority: number): void {

@@ -205,7 +205,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     // Leadership.
     const leaderWork = this.leaderWork = new LeaderWork({ ...context, lease, readRounds, requests });
     const health = this.health = new Health({ ...context, applier, cluster, leaderWork, pauses, persistence });
-    const transfers = this.transfers = new Transfers({ ...context, requests });
+    const transfers = this.transfers = new Transfers({ ...context, leaderWork, requests });
 
     // Membership, diagnosis and incoming traffic.
     const membership = this.membership = new Membership<Reply>({ ...context, cluster, queue, requests });

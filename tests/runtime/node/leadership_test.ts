@@ -49,6 +49,30 @@ describe("whileLeader", () => {
     await cluster.close();
   });
 
+  for (const end of ["transferLeadership", "close"] as const) {
+    it(`is aborted before other code runs once ${end} has sent TimeoutNow`, async () => {
+      const activeAfterSend: number[] = [];
+      let onSend = (): void => {};
+      const cluster = await ledByNode1(() => ({
+        recorder: {
+          begin() {},
+          close: () => Promise.resolve(),
+          folded(_message, _node, outbox) {
+            if (!outbox.some((effect) => effect.type === "Send" && effect.message.type === "TimeoutNow")) return;
+            onSend();
+          },
+        },
+      }));
+      const workers = new Workers(cluster);
+      await cluster.clock.advance(500);
+      assertEquals([...workers.active], [1]);
+      onSend = () => queueMicrotask(() => activeAfterSend.push(workers.active.size));
+      await cluster.waitFor<unknown>(cluster.node(1)[end]());
+      assertEquals(activeAfterSend, [0]);
+      await cluster.close();
+    });
+  }
+
   it("resumes with a higher fence after a failed transfer", async () => {
     const cluster = await ledByNode1();
     const workers = new Workers(cluster);
@@ -223,3 +247,19 @@ describe("electionMs", () => {
     });
   }
 });
+
+for (const id of [1, 2]) {
+  it(`a closed ${id === 1 ? "leader" : "follower"} rejects every request`, async () => {
+    const cluster = await ledByNode1();
+    const node = cluster.node(id);
+    await cluster.waitFor(node.close({ transferLeadership: false }));
+    const requests: Promise<E.Either<{ type: string }, unknown>>[] = [
+      ...[node.transferLeadership(), node.transferLeadership(3), node.changeMembers({ remove: [3] })],
+      ...[node.propose(1), node.read(null), node.barrier(), node.openSession(), node.resetTime(), node.backup()],
+      ...[node.repairFrom!(3), node.whileLeader(() => Promise.resolve())],
+    ];
+    const results = await cluster.waitFor(Promise.all(requests));
+    assertEquals(results.map((result) => left(result).type), results.map(() => "Rejected"));
+    await cluster.close();
+  });
+}
