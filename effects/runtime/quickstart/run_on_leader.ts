@@ -3,6 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { NO_BYTES } from "../../../core/entry.ts";
 import { systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
+import { NodeHandle } from "../node/api.ts";
 import { ARRIVAL_VERSION } from "../node/cluster_record.ts";
 import type { Codec, StateMachine } from "../node/state_machine.ts";
 import { reasonOf } from "../problem.ts";
@@ -124,7 +125,7 @@ export async function runOnLeader(
     await wait(ABORT_GRACE_MS, clock, returned);
     if (returned.aborted) return;
     logger.log("error", STUCK_RUN, { id: node.id });
-    const { leaderPriority = 0 } = node.status().members.find(({ id }) => id === node.id) ?? {};
+    const leaderPriority = node instanceof NodeHandle ? node.leaderPriority : 0;
     node.setLeaderPriority(0);
     while (!returned.aborted && !closing.signal.aborted) {
       if (node.status().role === "leader") await node.transferLeadership(undefined, { signal: closing.signal });

@@ -134,6 +134,37 @@ describe("runOnLeader", () => {
     assertEquals([runs.at(-1)?.id, runs.some(({ overlaps }) => overlaps)], [id, false]);
   });
 
+  it("restores the priority after a run that was stuck while the disk stalled", async () => {
+    const { clock, ids, options, run } = simulatedWorld(3);
+    const stuck = Promise.withResolvers<void>();
+    let isStalled = false;
+    const stalling = ({ storage }: ReturnType<typeof options>): typeof storage => ({
+      async open(request) {
+        const opened = await storage.open(request);
+        const sync = right(opened).sync.bind(right(opened));
+        right(opened).sync = () => isStalled ? stuck.promise.then(sync) : sync();
+        return opened;
+      },
+    });
+    const [{ node }] = await run(
+      Promise.all(
+        ids.map((id) =>
+          id === 1
+            ? runOnLeader({ ...options(id), leaderPriority: 5, storage: stalling(options(id)) }, () => stuck.promise)
+            : runOnLeader(options(id), () => {})
+        ),
+      ),
+    );
+    await clock.advance(20_000);
+    isStalled = true;
+    void node.resetTime(); // appends an entry
+    await clock.advance(15_000);
+    assertEquals([node.status().role, node.status().members[0].leaderPriority], ["follower", 0]);
+    stuck.resolve();
+    await clock.advance(90_000);
+    assertEquals([node.status().role, node.status().members[0].leaderPriority], ["leader", 5]);
+  });
+
   it("closes even if the job ignores its signal", async () => {
     const { members: [member], run, runs } = await started(() => new Promise(() => {}), simulatedWorld(1));
     await run(Promise.all([member.close(), member.stopped]));
