@@ -31,8 +31,7 @@ import { observable } from "../../runtime/wire/round_trip.ts";
 import { MESSAGES } from "../../runtime/wire/samples.ts";
 import type { NodeRunStep } from "./instant_cluster.ts";
 import { nodeRunsOf, randomNodeRuns, record, recordsOn } from "./node_runs.ts";
-import { longTest } from "../../long.ts";
-import { times } from "../../times.ts";
+import { isThorough, longTest } from "../../long.ts";
 
 /** Tracks which variants each field has taken: present or absent, true or false, empty or not, or which tag. */
 class VariantCoverage {
@@ -82,13 +81,13 @@ function isInflights(value: object): value is Inflights {
 
 /** Runs with the rules of a running node, which have leases, promises and successors. */
 const RULED_RUNS = NODE_PROFILES.flatMap((profile) =>
-  fc.sample(fc.tuple(nodeSetups, schedules(profile, 60)), { seed: 1, numRuns: times(20, 1) })
+  fc.sample(fc.tuple(nodeSetups, schedules(profile, 60)), { seed: 1, numRuns: isThorough ? 20 : 1 })
 ).flatMap(([setup, actions]) => nodeRunsOf(setup, actions));
 
-/** One state of each kind, so that rare kinds are sampled as often as common ones. */
+/** One state of each kind, so that rare kinds are sampled as often as common ones. Every long run needs all kinds. */
 const POOL: readonly Node[] = [
   ...new Map(
-    [...randomNodeRuns(times(150, 1), 60).flat(), ...RULED_RUNS].flatMap(({ steps }) => steps)
+    [...randomNodeRuns(isThorough ? 150 : 1, 60).flat(), ...RULED_RUNS].flatMap(({ steps }) => steps)
       .map(({ after }) => [kindOf(after), after]),
   ).values(),
 ];
