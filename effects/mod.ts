@@ -5,7 +5,7 @@
  */
 
 // Nodes and their configuration.
-export { StartFailure, type WhyNotStarted } from "./runtime/node/failures.ts";
+export { StartFailure, type WhyNotStarted } from "./runtime/node/contract/failures.ts";
 export { startNode } from "./runtime/node/start_node.ts";
 export {
   COMPACTION_LIMITS,
@@ -13,14 +13,14 @@ export {
   type Meters,
   type NodeSettings,
   type Recorder,
-} from "./runtime/node/settings.ts";
+} from "./runtime/node/contract/settings.ts";
 export type { MonitorOptions } from "./runtime/monitor/options.ts";
-export { digestOf } from "./runtime/node/digest.ts";
-export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/discovery.ts";
+export { digestOf } from "./runtime/node/replica/digest.ts";
+export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/forming/discovery.ts";
 export * from "./runtime/quickstart/mod.ts";
-export * from "./runtime/node/state_machine.ts";
-export { jsonCodec } from "./runtime/node/json_codec.ts";
-export * from "./runtime/node/raft_node.ts";
+export * from "./runtime/node/contract/state_machine.ts";
+export { jsonCodec } from "./runtime/node/contract/json_codec.ts";
+export * from "./runtime/node/contract/raft_node.ts";
 export { fileStorage, type FileStorageOptions } from "./runtime/storage/file_storage.ts";
 export * from "./runtime/transport/mod.ts";
 export * from "./runtime/logging/mod.ts";

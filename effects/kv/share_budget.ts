@@ -1,8 +1,8 @@
 // Records a node's memory budget in the replicated state, from which every replica derives the same request limits.
 import * as E from "fp-ts/lib/Either.js";
 import type { Cancel, Clock } from "../runtime/clock/clock.ts";
-import { FEATURE_VERSIONS, supports } from "../runtime/node/cluster_record.ts";
-import type { RaftNode } from "../runtime/node/raft_node.ts";
+import { FEATURE_VERSIONS, supports } from "../runtime/node/state/cluster_record.ts";
+import type { RaftNode } from "../runtime/node/contract/raft_node.ts";
 import type { Call } from "./engine/call.ts";
 import { fromLatin1 } from "./engine/words.ts";
 import type { KvCommand, KvReply } from "./machine/command.ts";

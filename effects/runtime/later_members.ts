@@ -7,7 +7,7 @@ import type { Clock } from "./clock/clock.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { Logger } from "./logging/logger.ts";
 import { errorLogger } from "./logging/writers.ts";
-import type { Durability, StateMachine } from "./node/state_machine.ts";
+import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
 import type { OpenStorage, Storage } from "./storage/storage.ts";
 import type { OpenTransport } from "./transport/transport.ts";
 

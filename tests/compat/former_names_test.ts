@@ -1,7 +1,7 @@
 /** Options that have a new name still work under their released one. */
 import { assertEquals } from "@std/assert";
 import { recorderSettings } from "../../effects/replay/recording/recorder_options.ts";
-import { completeSettings } from "../../effects/runtime/node/settings.ts";
+import { completeSettings } from "../../effects/runtime/node/contract/settings.ts";
 import { Conditions } from "../../effects/runtime/transport/memory/network_conditions.ts";
 import { Journal } from "../../effects/runtime/diagnosis/journal.ts";
 import { memoryDisk, type NodeSettings, SimulatedClock } from "../../mod.ts";

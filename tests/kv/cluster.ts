@@ -4,7 +4,7 @@ import type { KvAnswer, KvQuery } from "../../effects/kv/machine/query.ts";
 import { kvStateMachine, memoryStore } from "../../effects/kv/mod.ts";
 import { systemClock } from "../../effects/runtime/clock/clock.ts";
 import { silentLogger } from "../../effects/runtime/logging/logger.ts";
-import type { RaftNode } from "../../effects/runtime/node/raft_node.ts";
+import type { RaftNode } from "../../effects/runtime/node/contract/raft_node.ts";
 import { startNode } from "../../effects/runtime/node/start_node.ts";
 import { systemRandom } from "../../effects/runtime/random/random.ts";
 import { memoryStorage } from "../../effects/runtime/storage/memory_storage.ts";

@@ -15,7 +15,7 @@ import { type Clock, systemClock, wait } from "../../runtime/clock/clock.ts";
 import type { Disk, DiskFile } from "../../runtime/disk/disk.ts";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import { readRecords } from "../../runtime/node/system_state.ts";
+import { readRecords } from "../../runtime/node/state/system_state.ts";
 import { attempt, attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import { systemRandom } from "../../runtime/random/random.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";

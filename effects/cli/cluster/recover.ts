@@ -19,7 +19,7 @@ import {
 import { sqliteStore } from "../../kv/store/sqlite_store.ts";
 import { logDirectory } from "../../runtime/backup/restored_directory.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import type { Durability } from "../../runtime/node/state_machine.ts";
+import type { Durability } from "../../runtime/node/contract/state_machine.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import type { Identity, OpenStorage, Storage, StorageError } from "../../runtime/storage/storage.ts";

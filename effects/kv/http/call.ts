@@ -7,7 +7,7 @@ import type { HttpCall } from "../../runtime/http/front_end.ts";
 import { type Awaitable, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 import { nodeProblem } from "../../runtime/http/node_problem.ts";
 import { callNode, type NodeService } from "../../runtime/monitor/service.ts";
-import type { RaftNode, ReadOptions, RequestOptions } from "../../runtime/node/raft_node.ts";
+import type { RaftNode, ReadOptions, RequestOptions } from "../../runtime/node/contract/raft_node.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { HttpLimits } from "./limits.ts";

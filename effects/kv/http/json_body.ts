@@ -10,7 +10,7 @@ import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_p
 import { both, parseQuery } from "../../runtime/http/query_string.ts";
 import { writeOptions } from "../../runtime/http/front_end.ts";
 import { isBase64 } from "../../runtime/input/json.ts";
-import type { RequestOptions } from "../../runtime/node/raft_node.ts";
+import type { RequestOptions } from "../../runtime/node/contract/raft_node.ts";
 import type { Call, HttpResult } from "./call.ts";
 import { type Encoding, stringOf } from "./encoding.ts";
 

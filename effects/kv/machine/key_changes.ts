@@ -3,7 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
-import type { AppliedCommand } from "../../runtime/node/raft_node.ts";
+import type { AppliedCommand } from "../../runtime/node/contract/raft_node.ts";
 import type { Count, Executed, Failed, KvCommand, KvReply, Lifetime, Transaction, Written } from "./command.ts";
 import type { AllDeleted, KeyChange, KeyDeleted, KeySet, KvEvent } from "./events.ts";
 import { formatInt64 } from "./int64.ts";

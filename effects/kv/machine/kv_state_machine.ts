@@ -2,9 +2,15 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
 import { adaptDurability, method, objectWith, withoutCollisions } from "../../runtime/later_members.ts";
-import { digestOf } from "../../runtime/node/digest.ts";
-import { DISK_USE } from "../../runtime/node/disk_reserve.ts";
-import type { Batch, QueriedAt, Restored, StateMachine, WatchHooks } from "../../runtime/node/state_machine.ts";
+import { digestOf } from "../../runtime/node/replica/digest.ts";
+import { DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
+import type {
+  Batch,
+  QueriedAt,
+  Restored,
+  StateMachine,
+  WatchHooks,
+} from "../../runtime/node/contract/state_machine.ts";
 import { CommandEngine } from "../engine/engine.ts";
 import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/steps.ts";
 import type { KvStore } from "../store/store.ts";

@@ -13,10 +13,10 @@ import { EMPTY_PROPOSAL, type Entry, entryAt, isConfChange, NO_BYTES, type NodeI
 import type { Log } from "../../../core/log.ts";
 import { type Clock, dateOf, systemClock } from "../../runtime/clock/clock.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import { FEATURE_VERSIONS, firstTermOfEpoch, memberChange } from "../../runtime/node/cluster_record.ts";
-import { loadMetadata, saveMetadata } from "../../runtime/node/metadata.ts";
-import type { Durability } from "../../runtime/node/state_machine.ts";
-import { SystemState } from "../../runtime/node/system_state.ts";
+import { FEATURE_VERSIONS, firstTermOfEpoch, memberChange } from "../../runtime/node/state/cluster_record.ts";
+import { loadMetadata, saveMetadata } from "../../runtime/node/state/metadata.ts";
+import type { Durability } from "../../runtime/node/contract/state_machine.ts";
+import { SystemState } from "../../runtime/node/state/system_state.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import { type Random, randomName, systemRandom } from "../../runtime/random/random.ts";
 import type { Found, OpenStorage } from "../../runtime/storage/storage.ts";

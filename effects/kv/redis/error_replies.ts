@@ -5,7 +5,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { type Clock, dateOf } from "../../runtime/clock/clock.ts";
 import { clueInWords } from "../../runtime/findings/clue.ts";
-import type { ProposalRejected, ProposeError, WhyRejected } from "../../runtime/node/raft_node.ts";
+import type { ProposalRejected, ProposeError, WhyRejected } from "../../runtime/node/contract/raft_node.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { error, type ErrorReply, failure, type RespReply } from "../engine/reply.ts";
 import { SHARED_LIMIT } from "../machine/journal.ts";

@@ -13,7 +13,7 @@ import { rightsOf } from "../../runtime/http/token.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import { errorLogger } from "../../runtime/logging/writers.ts";
-import { containerMemory } from "../../runtime/node/memory_budget.ts";
+import { containerMemory } from "../../runtime/node/contract/memory_budget.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";

@@ -3,7 +3,7 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../runtime/bytes.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
-import type { AppliedCommand, RaftNode } from "../../runtime/node/raft_node.ts";
+import type { AppliedCommand, RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import { literalPrefix, matchesGlob } from "../engine/glob.ts";
 import { bulk, type RespReply, text } from "../engine/reply.ts";
 import { asLatin1 } from "../engine/words.ts";

@@ -3,7 +3,7 @@
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { isGranted } from "../../runtime/node/memory_budget.ts";
+import { isGranted } from "../../runtime/node/contract/memory_budget.ts";
 
 const CHECK_MS = 20;
 const GLIBC_SYMBOLS = { malloc_trim: { parameters: ["usize"], result: "i32" } } as const;

@@ -19,7 +19,7 @@ import {
   type Restored,
   StateCorruption,
   type SystemRecord,
-} from "../../runtime/node/state_machine.ts";
+} from "../../runtime/node/contract/state_machine.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import { detachEarly } from "./sqlite/blob.ts";

@@ -111,7 +111,7 @@ function isCarrying({ steps, timeline, timeoutMs }: RecordedCluster, link: Link,
   return first !== undefined && lengthOf(enclosingSpan(first)) >= MIN_SHARE * lengthOf(silence);
 }
 
-/** The periods in which the receiver dropped the messages of its slow leader on purpose (`node/slow_leader.ts`). */
+/** The periods in which the receiver dropped the messages of its slow leader on purpose (`node/leadership/slow_leader.ts`). */
 function ignoringSpans({ leaderAt, timeline, timeoutMs }: RecordedCluster, link: Link): readonly Span[] {
   return Array.from(stepsWhere(timeline, { node: link.to, types: ["ForgetLeader"] }), (step) => timeAt(timeline, step))
     .filter((at) => leaderAt(at) === link.from)

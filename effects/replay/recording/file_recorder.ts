@@ -8,7 +8,7 @@ import { payloadSize } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import type { Recorder } from "../../runtime/node/settings.ts";
+import type { Recorder } from "../../runtime/node/contract/settings.ts";
 import { writeFormat } from "../../runtime/wire/version.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 import { isLongerThan, KeyframeWriter } from "./keyframe_writer.ts";

@@ -6,7 +6,7 @@ import type { Effect, Outbox } from "../../../core/outbox.ts";
 import type { Payloads } from "../recording/payload.ts";
 import type { Place } from "../recording/record.ts";
 import type { ReplayedStep } from "../recording/replayed.ts";
-import { recordUpdateIn } from "../../runtime/node/cluster_record.ts";
+import { recordUpdateIn } from "../../runtime/node/state/cluster_record.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { forEachSent } from "../common/message_origin.ts";

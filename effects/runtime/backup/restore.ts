@@ -10,15 +10,15 @@ import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { BadInput } from "../input/bad_input.ts";
-import { identify, loadMetadata, saveMetadata } from "../node/metadata.ts";
-import { readRecords, snapshotContents, SystemState } from "../node/system_state.ts";
+import { identify, loadMetadata, saveMetadata } from "../node/state/metadata.ts";
+import { readRecords, snapshotContents, SystemState } from "../node/state/system_state.ts";
 import { attempt, type Problem } from "../problem.ts";
 import type { Random } from "../random/random.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
 import { WireError } from "../wire/wire_error.ts";
 import type { Backup } from "./backup_file.ts";
 import { dateOf, systemClock } from "../clock/clock.ts";
-import { EMPTY_RECORD, FEATURE_VERSIONS, firstTermOfEpoch } from "../node/cluster_record.ts";
+import { EMPTY_RECORD, FEATURE_VERSIONS, firstTermOfEpoch } from "../node/state/cluster_record.ts";
 
 /** Options for {@linkcode restoreBackup}. */
 export interface RestoreOptions {

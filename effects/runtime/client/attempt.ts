@@ -9,7 +9,7 @@ import type { Tagged } from "../../../core/message.ts";
 import type { Clock } from "../clock/clock.ts";
 import { clueInWords } from "../findings/clue.ts";
 import { readAtMost } from "../http/read_at_most.ts";
-import type { WhyRejected } from "../node/raft_node.ts";
+import type { WhyRejected } from "../node/contract/raft_node.ts";
 import { reasonOf } from "../problem.ts";
 import { ACCEPTS_HEADER, readHints, type RoutingHints } from "./routing_hints.ts";
 

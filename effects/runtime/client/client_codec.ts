@@ -5,8 +5,8 @@ import type { Bytes } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../bytes.ts";
 import { type EventId, parseEventId } from "../http/event_id.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
-import type { WatchEvent } from "../node/raft_node.ts";
-import type { Codec } from "../node/state_machine.ts";
+import type { WatchEvent } from "../node/contract/raft_node.ts";
+import type { Codec } from "../node/contract/state_machine.ts";
 import { reasonOf } from "../problem.ts";
 
 /**

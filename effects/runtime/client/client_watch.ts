@@ -4,7 +4,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { formatEventId } from "../http/event_id.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { Logger } from "../logging/logger.ts";
-import type { WatchEvent, WatchOptions } from "../node/raft_node.ts";
+import type { WatchEvent, WatchOptions } from "../node/contract/raft_node.ts";
 import { abortable } from "../abortable.ts";
 import { type ClientRejected, openEventStream } from "./attempt.ts";
 import { type ClientCodec, positionOf, WatchDecoder } from "./client_codec.ts";

@@ -26,9 +26,9 @@ import { type Endpoint, type HttpCall, type HttpService, readOptions, writeOptio
 import { badRequest, type HttpProblem, problem, quote } from "../http/http_problem.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import { both, enumParameter, type Parameters, parseQuery, positiveIntParameter } from "../http/query_string.ts";
-import type { ProposeError, RaftNode, RequestOptions } from "../node/raft_node.ts";
-import type { Codec } from "../node/state_machine.ts";
-import { IN_SESSION, type SessionRequestOptions } from "../node/write_queue.ts";
+import type { ProposeError, RaftNode, RequestOptions } from "../node/contract/raft_node.ts";
+import type { Codec } from "../node/contract/state_machine.ts";
+import { IN_SESSION, type SessionRequestOptions } from "../node/requests/write_queue.ts";
 import { reasonOf } from "../problem.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { type ClientCodec, decodeWith, encodeWatchEvents } from "./client_codec.ts";

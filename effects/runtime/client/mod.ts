@@ -25,7 +25,7 @@ export { type Client, type ClientOptions, connect } from "./connect.ts";
 export type { ClientWatchEvent } from "./client_watch.ts";
 export type { Cancel, Clock } from "../clock/clock.ts";
 export type { LogFields, Logger, LogLevel } from "../logging/logger.ts";
-export { jsonCodec } from "../node/json_codec.ts";
+export { jsonCodec } from "../node/contract/json_codec.ts";
 export type {
   AppliedCommand,
   MissedCommands,
@@ -36,6 +36,6 @@ export type {
   WatchEvent,
   WatchOptions,
   WhyRejected,
-} from "../node/raft_node.ts";
-export type { Codec } from "../node/state_machine.ts";
+} from "../node/contract/raft_node.ts";
+export type { Codec } from "../node/contract/state_machine.ts";
 export type { Random } from "../random/random.ts";

@@ -2,7 +2,7 @@
 // kinds of request that the node accepts.
 import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../clock/clock.ts";
-import type { MemberStatus, Status } from "../node/raft_node.ts";
+import type { MemberStatus, Status } from "../node/contract/raft_node.ts";
 
 export const LEADER_HEADER = "raftfold-leader";
 export const MEMBERS_HEADER = "raftfold-members";

@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Journal } from "./journal.ts";
-import type { ClientAddresses } from "../node/raft_node.ts";
+import type { ClientAddresses } from "../node/contract/raft_node.ts";
 import type { Address } from "../storage/storage.ts";
 import type { Observation } from "./observation.ts";
 

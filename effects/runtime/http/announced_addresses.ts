@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";
-import type { ClientAddresses } from "../node/raft_node.ts";
+import type { ClientAddresses } from "../node/contract/raft_node.ts";
 import type { Address } from "../storage/storage.ts";
 import { formatAddress, isLoopback, isWildcard, parseAddress, splitAddress } from "../transport/address.ts";
 

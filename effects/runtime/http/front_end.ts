@@ -8,7 +8,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
-import type { ReadOptions, RequestOptions } from "../node/raft_node.ts";
+import type { ReadOptions, RequestOptions } from "../node/contract/raft_node.ts";
 import type { Span, Tracer } from "../telemetry/tracer.ts";
 import { AccessPolicy, type AccessRules, isPreflight } from "./access_policy.ts";
 import type { Admission, LargeReplies } from "./admission.ts";

@@ -4,7 +4,7 @@
 // Server-side failures also carry `node`, `at` and sometimes `index`, to locate them in logs and recordings.
 import type { NodeId } from "../../../core/entry.ts";
 import { type Clock, dateOf } from "../clock/clock.ts";
-import type { WhyRejected } from "../node/raft_node.ts";
+import type { WhyRejected } from "../node/contract/raft_node.ts";
 import type { Address } from "../storage/storage.ts";
 
 /** The `type` field of an HTTP error. */

@@ -9,7 +9,7 @@ import type {
   ProposalUnknown,
   ProposeError,
   WhyRejected,
-} from "../node/raft_node.ts";
+} from "../node/contract/raft_node.ts";
 import { type HttpProblem, type LeaderHint, RETRY_AFTER } from "./http_problem.ts";
 
 export type RequestKind = "read" | "write";

@@ -1,7 +1,7 @@
 // Checks whether a node is caught up and in contact with a quorum.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { RaftNode } from "../node/raft_node.ts";
+import type { RaftNode } from "../node/contract/raft_node.ts";
 
 type AnyNode = RaftNode<never, unknown, never, unknown>;
 

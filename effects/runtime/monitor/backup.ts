@@ -9,7 +9,7 @@ import { readOptions } from "../http/front_end.ts";
 import type { HttpProblem } from "../http/http_problem.ts";
 import { parseQuery } from "../http/query_string.ts";
 import { streamReply } from "../http/reply.ts";
-import { MAY_STREAM } from "../node/snapshots.ts";
+import { MAY_STREAM } from "../node/replica/snapshots.ts";
 import type { SnapshotFile } from "../storage/storage.ts";
 import { callNode, type NodeCall } from "./service.ts";
 

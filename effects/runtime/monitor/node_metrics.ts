@@ -2,8 +2,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { RoleName } from "../../../core/outbox.ts";
 import type { AlertCode, Observation } from "../diagnosis/observation.ts";
-import type { IntegrityStatus, MemberStatus, Status } from "../node/raft_node.ts";
-import type { Meters } from "../node/settings.ts";
+import type { IntegrityStatus, MemberStatus, Status } from "../node/contract/raft_node.ts";
+import type { Meters } from "../node/contract/settings.ts";
 import { Histogram, type Metric, type Sample } from "../telemetry/metric.ts";
 
 export function nodeMetrics(status: Status, running: boolean, observed: readonly Observation[]): readonly Metric[] {

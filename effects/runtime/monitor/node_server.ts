@@ -14,7 +14,7 @@ import { type HttpServer, serveHttp } from "../http/server.ts";
 import { currentOf, type ServerCertificate } from "../http/server_certificate.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
-import type { StopReason } from "../node/raft_node.ts";
+import type { StopReason } from "../node/contract/raft_node.ts";
 import type { Problem } from "../problem.ts";
 import type { Address } from "../storage/storage.ts";
 import { Histogram, type Metric } from "../telemetry/metric.ts";

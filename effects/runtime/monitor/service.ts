@@ -7,7 +7,7 @@ import type { Awaitable, HttpProblem } from "../http/http_problem.ts";
 import type { RequestLimits } from "../http/limits.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import type { ProbedNode } from "../http/readiness.ts";
-import type { ProposeError, RaftNode, StopReason } from "../node/raft_node.ts";
+import type { ProposeError, RaftNode, StopReason } from "../node/contract/raft_node.ts";
 import type { ClusterStatus } from "../status/cluster_status.ts";
 import type { Metric } from "../telemetry/metric.ts";
 

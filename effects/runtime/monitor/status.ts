@@ -12,7 +12,7 @@ import { bearer } from "../http/bearer.ts";
 import { type HttpProblem, problem } from "../http/http_problem.ts";
 import { parseQuery } from "../http/query_string.ts";
 import { jsonReply, textReply } from "../http/reply.ts";
-import type { MemberStatus, StopReason } from "../node/raft_node.ts";
+import type { MemberStatus, StopReason } from "../node/contract/raft_node.ts";
 import { volumeSpace } from "../platform/volume.ts";
 import type { ClusterStatus } from "../status/cluster_status.ts";
 import { statusPage } from "../status/page.ts";

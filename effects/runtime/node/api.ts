@@ -12,16 +12,16 @@ import { wait } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../problem.ts";
 import { encodeEnvelope } from "../session/envelope.ts";
-import { MAY_STREAM } from "./snapshots.ts";
+import { MAY_STREAM } from "./replica/snapshots.ts";
 import type { SnapshotFile } from "../storage/storage.ts";
-import { QueryTimeout } from "./apply.ts";
-import { ClientSession } from "./client_session.ts";
-import { supports } from "./cluster_record.ts";
-import { deadlineOf, leaderOf } from "./engine.ts";
-import type { PriorityAdjustment } from "./leadership.ts";
-import { configurationAfter, explainRejection, validateChanges } from "./membership.ts";
+import { QueryTimeout } from "./replica/apply.ts";
+import { ClientSession } from "./requests/client_session.ts";
+import { supports } from "./state/cluster_record.ts";
+import { deadlineOf, leaderOf } from "./state/engine.ts";
+import type { PriorityAdjustment } from "./leadership/leadership.ts";
+import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";
 import type { RunningNode } from "./node.ts";
-import type { PeerRequest, PeerResponses } from "./peer_rpc.ts";
+import type { PeerRequest, PeerResponses } from "./peers/peer_rpc.ts";
 import type {
   MemberChanges,
   NodeEvent,
@@ -36,10 +36,10 @@ import type {
   StopReason,
   WatchEvent,
   WatchOptions,
-} from "./raft_node.ts";
-import type { GaveWay } from "./metadata.ts";
+} from "./contract/raft_node.ts";
+import type { GaveWay } from "./state/metadata.ts";
 import { statusOf } from "./status.ts";
-import { watch } from "./watch.ts";
+import { watch } from "./requests/watch.ts";
 
 /** How long a closing leader keeps serving after it has transferred leadership. */
 const MAX_DRAIN_MS = 100;

@@ -26,9 +26,9 @@ import {
 } from "../storage/storage.ts";
 import type { LocalNode } from "../transport/transport.ts";
 import { NodeHandle } from "./api.ts";
-import { SUPPORTED_VERSION } from "./cluster_record.ts";
-import type { IsChange } from "./discovery_server.ts";
-import { REPLACE_NODE_ADVICE, StartFailure } from "./failures.ts";
+import { SUPPORTED_VERSION } from "./state/cluster_record.ts";
+import type { IsChange } from "./forming/discovery_server.ts";
+import { REPLACE_NODE_ADVICE, StartFailure } from "./contract/failures.ts";
 import {
   gaveWayIn,
   identify,
@@ -37,10 +37,10 @@ import {
   saveMetadata,
   withRecord,
   withStart,
-} from "./metadata.ts";
+} from "./state/metadata.ts";
 import { type RecoveredNode, RunningNode } from "./node.ts";
-import type { RaftNode } from "./raft_node.ts";
-import { GivenWayFailure, mayHaveRival, raiseTerm } from "./rejoin.ts";
+import type { RaftNode } from "./contract/raft_node.ts";
+import { GivenWayFailure, mayHaveRival, raiseTerm } from "./forming/rejoin.ts";
 import {
   checkSettings,
   type CompleteSettings,
@@ -48,10 +48,10 @@ import {
   missingSetting,
   type NodeSettings,
   reducerOptions,
-} from "./settings.ts";
-import type { Durability, StateMachine } from "./state_machine.ts";
-import { restoreMachine, SystemState } from "./system_state.ts";
-import { openToRestore } from "./disk_reserve.ts";
+} from "./contract/settings.ts";
+import type { Durability, StateMachine } from "./contract/state_machine.ts";
+import { restoreMachine, SystemState } from "./state/system_state.ts";
+import { openToRestore } from "./contract/disk_reserve.ts";
 
 /**
  * Starts a node that replicates your state machine. Rejects with a {@linkcode StartFailure} if it cannot start.

@@ -3,12 +3,12 @@ import * as O from "fp-ts/lib/Option.js";
 import { isLearner, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { TIE_BREAKER_APP_VERSION } from "./cluster_record.ts";
-import { TIGHTEST_DISK } from "./disk_reserve.ts";
-import { leaderOf } from "./engine.ts";
+import { TIE_BREAKER_APP_VERSION } from "./state/cluster_record.ts";
+import { TIGHTEST_DISK } from "./contract/disk_reserve.ts";
+import { leaderOf } from "./state/engine.ts";
 import type { RunningNode } from "./node.ts";
-import type { MemberStatus, Status } from "./raft_node.ts";
-import type { SystemState } from "./system_state.ts";
+import type { MemberStatus, Status } from "./contract/raft_node.ts";
+import type { SystemState } from "./state/system_state.ts";
 
 export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Command, Reply, Query, Answer>): Status {
   const { applier, context: { identity, system }, health, network: { transport }, node, reads, writeQueue } = running;

@@ -3,9 +3,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, wait } from "../clock/clock.ts";
-import { supports } from "../node/cluster_record.ts";
-import type { RaftNode } from "../node/raft_node.ts";
-import type { Codec, StateMachine } from "../node/state_machine.ts";
+import { supports } from "../node/state/cluster_record.ts";
+import type { RaftNode } from "../node/contract/raft_node.ts";
+import type { Codec, StateMachine } from "../node/contract/state_machine.ts";
 import { formatOf } from "./member.ts";
 
 /** Where a cluster keeps the base of its fences. */

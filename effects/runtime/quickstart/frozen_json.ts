@@ -3,7 +3,7 @@
 // Patches and snapshots preserve key order and shared objects, so a reducer that iterates or compares with `===` behaves
 // the same in every process.
 import type { TimeSlice } from "../clock/clock.ts";
-import { supports } from "../node/cluster_record.ts";
+import { supports } from "../node/state/cluster_record.ts";
 import { Problem } from "../problem.ts";
 
 /** A value that JSON would drop or change. */

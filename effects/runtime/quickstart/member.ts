@@ -18,14 +18,14 @@ import {
   type DiscoveredSettings,
   type DiscoveryOptions,
   isStoredClusterSmaller,
-} from "../node/discovery.ts";
-import { FEATURE_VERSIONS, supports } from "../node/cluster_record.ts";
-import { describeStop, StartFailure } from "../node/failures.ts";
-import type { RaftNode, Status } from "../node/raft_node.ts";
-import { GivenWayFailure, hasGrown, startOver } from "../node/rejoin.ts";
-import type { NodeSettings } from "../node/settings.ts";
+} from "../node/forming/discovery.ts";
+import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
+import { describeStop, StartFailure } from "../node/contract/failures.ts";
+import type { RaftNode, Status } from "../node/contract/raft_node.ts";
+import { GivenWayFailure, hasGrown, startOver } from "../node/forming/rejoin.ts";
+import type { NodeSettings } from "../node/contract/settings.ts";
 import { loadMonitor, startNodeHandle } from "../node/start_node.ts";
-import type { StateMachine } from "../node/state_machine.ts";
+import type { StateMachine } from "../node/contract/state_machine.ts";
 import { Problem } from "../problem.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import { isResettable } from "../storage/set_aside.ts";

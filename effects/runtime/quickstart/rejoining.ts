@@ -1,5 +1,5 @@
 // Keeps a program's handle valid when its process leaves a premature cluster. The member is closed, which ends its job,
-// and a new one is started, which moves the data aside and joins the original cluster (`node/rejoin.ts`).
+// and a new one is started, which moves the data aside and joins the original cluster (`node/forming/rejoin.ts`).
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { NodeHandle } from "../node/api.ts";

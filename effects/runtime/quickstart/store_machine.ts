@@ -10,10 +10,10 @@ import * as t from "io-ts";
 import { createHash } from "node:crypto";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { type Clock, TimeSlice } from "../clock/clock.ts";
-import { FEATURE_VERSIONS } from "../node/cluster_record.ts";
-import { jsonCodec } from "../node/json_codec.ts";
-import type { RaftNode } from "../node/raft_node.ts";
-import type { Batch, Codec, StateMachine } from "../node/state_machine.ts";
+import { FEATURE_VERSIONS } from "../node/state/cluster_record.ts";
+import { jsonCodec } from "../node/contract/json_codec.ts";
+import type { RaftNode } from "../node/contract/raft_node.ts";
+import type { Batch, Codec, StateMachine } from "../node/contract/state_machine.ts";
 import { FrozenJson, type Patch, serialize } from "./frozen_json.ts";
 import { reducerError, type StoreError } from "./store_request.ts";
 

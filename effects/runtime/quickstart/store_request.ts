@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";
 import { type Clock, wait } from "../clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
-import type { ProposeError, RequestOptions, Status, WhyRejected } from "../node/raft_node.ts";
+import type { ProposeError, RequestOptions, Status, WhyRejected } from "../node/contract/raft_node.ts";
 import { Problem, reasonOf } from "../problem.ts";
 import { nodesInWords } from "../words.ts";
 import { NotJson } from "./frozen_json.ts";

@@ -6,9 +6,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
-import { TIE_BREAKER_APP_VERSION } from "../node/cluster_record.ts";
-import type { RaftNode } from "../node/raft_node.ts";
-import type { Batch, StateMachine } from "../node/state_machine.ts";
+import { TIE_BREAKER_APP_VERSION } from "../node/state/cluster_record.ts";
+import type { RaftNode } from "../node/contract/raft_node.ts";
+import type { Batch, StateMachine } from "../node/contract/state_machine.ts";
 import { FenceMachine } from "./fence.ts";
 import {
   type ClusterMember,

@@ -8,7 +8,7 @@
 // Every process derives the queue from the log. It affects only fairness: a writer may skip it, and a process that has
 // caught up from a snapshot starts with an empty one.
 import type { NodeId } from "../../../core/entry.ts";
-import type { MemberStatus } from "../node/raft_node.ts";
+import type { MemberStatus } from "../node/contract/raft_node.ts";
 import type { Part } from "./store_machine.ts";
 
 /**

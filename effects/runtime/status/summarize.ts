@@ -8,7 +8,7 @@ import {
 } from "../diagnosis/fetch_reports.ts";
 import { removedIn } from "../diagnosis/node_report.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
-import { supports } from "../node/cluster_record.ts";
+import { supports } from "../node/state/cluster_record.ts";
 import { nodesInWords } from "../words.ts";
 import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } from "./cluster_status.ts";
 

@@ -6,7 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
-import type { StateMachine } from "../../runtime/node/state_machine.ts";
+import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
 import { seededRandom } from "../../runtime/random/random.ts";
 import { position } from "../../replay/checks/invariants/entries.ts";
 import type { App, MachineContext } from "../sim/app.ts";

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { wait } from "../../runtime/clock/clock.ts";
-import type { MemberStatus } from "../../runtime/node/raft_node.ts";
+import type { MemberStatus } from "../../runtime/node/contract/raft_node.ts";
 import { Problem } from "../../runtime/problem.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import { HistoryRecorder } from "../history/history.ts";

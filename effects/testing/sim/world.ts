@@ -6,7 +6,7 @@ import { wait } from "../../runtime/clock/clock.ts";
 import type { MemoryDisk } from "../../runtime/disk/memory_disk.ts";
 import { allChecks } from "../invariants/mod.ts";
 import { Violation } from "../../replay/checks/check.ts";
-import type { RaftNode } from "../../runtime/node/raft_node.ts";
+import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
 import { describeEventAsSentence } from "../trials/describe_event.ts";

@@ -6,7 +6,7 @@ import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
 import { Acceptor } from "../../../effects/kv/redis/server.ts";
 import type { RespServerOptions } from "../../../effects/kv/redis/mod.ts";
 import type { ReplicatedStore } from "../../../effects/mod.ts";
-import { decodeRequest, type PeerRequest } from "../../../effects/runtime/node/peer_rpc.ts";
+import { decodeRequest, type PeerRequest } from "../../../effects/runtime/node/peers/peer_rpc.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import { decodeEnvelope, type Envelope } from "../../../effects/runtime/session/envelope.ts";
 import { isStamped, readStamp } from "../../../effects/runtime/session/stamp.ts";

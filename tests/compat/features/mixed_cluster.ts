@@ -6,7 +6,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import type { DiskSpace } from "../../../effects/runtime/disk/disk.ts";
 import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import type { RaftNode } from "../../../effects/runtime/node/raft_node.ts";
+import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
 import type { MemberOptions } from "../../../effects/runtime/quickstart/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";

@@ -1,6 +1,10 @@
 // Each gated feature is withheld from a member that lacks it, and only from such a member.
 import { assert, assertEquals, assertFalse } from "@std/assert";
-import { type Feature, FEATURE_VERSIONS, SUPPORTED_VERSION } from "../../../effects/runtime/node/cluster_record.ts";
+import {
+  type Feature,
+  FEATURE_VERSIONS,
+  SUPPORTED_VERSION,
+} from "../../../effects/runtime/node/state/cluster_record.ts";
 import { versionAfterLostDisk } from "./lost_disk.ts";
 import { OLD } from "./mixed_cluster.ts";
 import { CURRENT, disguisedAs } from "./release.ts";

@@ -1,4 +1,4 @@
-import { MAY_STREAM } from "../../../effects/runtime/node/snapshots.ts";
+import { MAY_STREAM } from "../../../effects/runtime/node/replica/snapshots.ts";
 import { assertEquals, assertGreater, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { assertProblem, connect, serverTest } from "./client.ts";

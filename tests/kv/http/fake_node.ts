@@ -25,7 +25,7 @@ import type {
   WatchEvent,
   WatchOptions,
   WhyRejected,
-} from "../../../effects/runtime/node/raft_node.ts";
+} from "../../../effects/runtime/node/contract/raft_node.ts";
 import type { SnapshotFile } from "../../../effects/runtime/storage/storage.ts";
 
 /** The status of node 1, which leads a cluster of two voters and a learner. */

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { advertisedBy } from "../../../effects/kv/redis/context.ts";
-import type { MemberStatus, ProposeError, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
+import type { MemberStatus, ProposeError, WhyRejected } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { FakeNode, rejection } from "./fake_node.ts";
 import { CLUE, TestClient } from "./test_client.ts";
 

@@ -20,7 +20,7 @@ import type {
   WatchEvent,
   WatchOptions,
   WhyRejected,
-} from "../../../effects/runtime/node/raft_node.ts";
+} from "../../../effects/runtime/node/contract/raft_node.ts";
 
 export function rejection(reason: WhyRejected, leader: ProposalRejected["leader"] = O.none): ProposalRejected {
   return { type: "Rejected", reason, leader };

@@ -11,7 +11,7 @@ import {
   type KvReply,
 } from "../../../effects/kv/mod.ts";
 import type { Expectation, Expire, Lifetime, TransactionStep } from "../../../effects/kv/machine/command.ts";
-import type { StateMachine, SystemRecord } from "../../../effects/runtime/node/state_machine.ts";
+import type { StateMachine, SystemRecord } from "../../../effects/runtime/node/contract/state_machine.ts";
 import { bytes } from "../../bytes.ts";
 
 const DECODER = new TextDecoder();

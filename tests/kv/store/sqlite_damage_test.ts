@@ -9,7 +9,7 @@ import { storeError } from "../../../effects/kv/store/sqlite/row_checksum.ts";
 import { PAGE_BYTES } from "../../../effects/kv/store/sqlite/schema.ts";
 import { WalGuard, WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { concatBytes } from "../../../effects/runtime/bytes.ts";
-import { StateCorruption } from "../../../effects/runtime/node/state_machine.ts";
+import { StateCorruption } from "../../../effects/runtime/node/contract/state_machine.ts";
 import { bytes } from "../../bytes.ts";
 import { times } from "../../times.ts";
 import { testsThatNeed } from "../../permissions.ts";

@@ -19,7 +19,7 @@ import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_conn
 import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
 import type { KvStore } from "../../../effects/kv/store/store.ts";
 import { type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { StateCorruption } from "../../../effects/runtime/node/state_machine.ts";
+import { StateCorruption } from "../../../effects/runtime/node/contract/state_machine.ts";
 import { left } from "../../either.ts";
 import { collect } from "./kv_support.ts";
 import { openSqlite, withFolder, withSqlite } from "./sqlite_support.ts";

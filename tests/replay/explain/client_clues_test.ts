@@ -5,7 +5,7 @@ import { proposeError, withDiagnostics } from "../../../effects/kv/redis/error_r
 import { extractClues } from "../../../effects/replay/explain/client_error.ts";
 import { withFailureLocation } from "../../../effects/runtime/http/http_problem.ts";
 import { nodeProblem } from "../../../effects/runtime/http/node_problem.ts";
-import type { ProposeError } from "../../../effects/runtime/node/raft_node.ts";
+import type { ProposeError } from "../../../effects/runtime/node/contract/raft_node.ts";
 
 const AT = Date.parse("2026-12-18T00:46:17.586Z");
 const SOURCE = { clock: { now: () => 0, date: () => AT }, node: { id: 2 } };

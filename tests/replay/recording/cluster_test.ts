@@ -5,7 +5,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Message, Node, NodeId, Outbox } from "../../../core/mod.ts";
 import { type Disk, DiskError, type DiskFile } from "../../../effects/runtime/disk/disk.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import type { Recorder } from "../../../effects/runtime/node/settings.ts";
+import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import { type Payloads, type PlacedRecord, replayRecords } from "../../../effects/replay/recording/mod.ts";

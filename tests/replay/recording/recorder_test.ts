@@ -15,8 +15,8 @@ import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.t
 import { type Disk, DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { LogFields, Logger, LogLevel } from "../../../effects/runtime/logging/logger.ts";
-import { describeStop } from "../../../effects/runtime/node/failures.ts";
-import type { Recorder } from "../../../effects/runtime/node/settings.ts";
+import { describeStop } from "../../../effects/runtime/node/contract/failures.ts";
+import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
 import { type PlacedRecord, type ReplayedStep, replayRecords } from "../../../effects/replay/recording/mod.ts";

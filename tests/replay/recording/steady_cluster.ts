@@ -3,7 +3,7 @@ import { bootstrap, type Bytes, type Message, type NodeId, options, proposal } f
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { Disk, DiskFile } from "../../../effects/runtime/disk/disk.ts";
-import type { Recorder } from "../../../effects/runtime/node/settings.ts";
+import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";

@@ -6,7 +6,7 @@ import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { Timeline, TimelineOptions } from "../../../effects/replay/timeline/timeline.ts";
 import { buildTimeline, type TimelineSource } from "../../../effects/replay/timeline/build_timeline.ts";
-import type { Recorder } from "../../../effects/runtime/node/settings.ts";
+import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import {
   diskFiles,
   fileRecorder,

@@ -1,7 +1,7 @@
 /** Client watches under node and connection failures, on simulated time. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ClientWatchEvent } from "../../../effects/runtime/client/client_watch.ts";
-import type { WatchOptions } from "../../../effects/runtime/node/raft_node.ts";
+import type { WatchOptions } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { right } from "../../either.ts";
 import { Counter } from "../node/counter.ts";

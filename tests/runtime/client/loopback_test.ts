@@ -6,7 +6,7 @@ import { connect } from "../../../effects/runtime/client/connect.ts";
 import { clientHandler } from "../../../effects/runtime/client/client_handler.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
-import type { RaftNode } from "../../../effects/runtime/node/raft_node.ts";
+import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { systemRandom } from "../../../effects/runtime/random/random.ts";
 import { left, right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";

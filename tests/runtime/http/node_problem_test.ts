@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { nodeProblem } from "../../../effects/runtime/http/node_problem.ts";
-import type { ProposeError, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
+import type { ProposeError, WhyRejected } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { assertProblem, serverTest } from "../../kv/http/client.ts";
 import { rejected } from "../../kv/http/fake_node.ts";
 

@@ -3,7 +3,7 @@ import { ROOT } from "../../examples/manual.ts";
 import { testsThatNeed } from "../../permissions.ts";
 
 testsThatNeed("read")("the reference lists exactly the fields of `status()`, and marks the optional ones", () => {
-  const [source, page] = ["effects/runtime/node/raft_node.ts", "docs/reference/status.md"]
+  const [source, page] = ["effects/runtime/node/contract/raft_node.ts", "docs/reference/status.md"]
     .map((path) => Deno.readTextFileSync(new URL(path, ROOT)).replaceAll("\r", ""));
   for (const [type, heading] of [["Status", "Fields"], ["MemberStatus", "Members"]]) {
     const body = source.split(`export interface ${type} {`)[1].split("\n}")[0];

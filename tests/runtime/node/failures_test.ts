@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { describeStop, StartFailure } from "../../../effects/runtime/node/failures.ts";
+import { describeStop, StartFailure } from "../../../effects/runtime/node/contract/failures.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";
 import type { Transport, TransportHandler } from "../../../effects/runtime/transport/transport.ts";

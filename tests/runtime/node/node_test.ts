@@ -11,7 +11,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { Cluster, withCluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
-import type { NodeEvent, ProposeError } from "../../../effects/runtime/node/raft_node.ts";
+import type { NodeEvent, ProposeError } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { left, right } from "../../either.ts";
 
 /** A counter whose `apply` blocks until `release` is called. */

@@ -3,8 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, proposal } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import type { AppendResult } from "../../../effects/runtime/node/engine.ts";
-import { Events } from "../../../effects/runtime/node/events.ts";
+import type { AppendResult } from "../../../effects/runtime/node/state/engine.ts";
+import { Events } from "../../../effects/runtime/node/state/events.ts";
 import {
   decodeRequest,
   decodeResponse,
@@ -13,11 +13,11 @@ import {
   type PeerRequest,
   type PeerResult,
   SeenRequests,
-} from "../../../effects/runtime/node/peer_rpc.ts";
-import type { NodeEvent, ProposalRejected, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
-import { Waiter } from "../../../effects/runtime/node/requests.ts";
-import { WriteQueue } from "../../../effects/runtime/node/write_queue.ts";
-import { Writes } from "../../../effects/runtime/node/writes.ts";
+} from "../../../effects/runtime/node/peers/peer_rpc.ts";
+import type { NodeEvent, ProposalRejected, WhyRejected } from "../../../effects/runtime/node/contract/raft_node.ts";
+import { Waiter } from "../../../effects/runtime/node/requests/requests.ts";
+import { WriteQueue } from "../../../effects/runtime/node/requests/write_queue.ts";
+import { Writes } from "../../../effects/runtime/node/requests/writes.ts";
 import { left } from "../../either.ts";
 import { leader } from "../../testing/invariants/history.ts";
 

@@ -4,7 +4,7 @@ import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import type { NodeSettings } from "../../../effects/runtime/node/settings.ts";
+import type { NodeSettings } from "../../../effects/runtime/node/contract/settings.ts";
 import { startNode } from "../../../effects/runtime/node/start_node.ts";
 import { replicate, type ReplicatedStore } from "../../../effects/runtime/quickstart/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";

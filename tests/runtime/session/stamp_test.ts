@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { SystemState } from "../../../effects/runtime/node/system_state.ts";
+import { SystemState } from "../../../effects/runtime/node/state/system_state.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
 import { LogTime } from "../../../effects/runtime/session/log_time.ts";
 import { isStamped, readStamp, writeStamp } from "../../../effects/runtime/session/stamp.ts";

@@ -14,7 +14,7 @@ import {
   type ReadRequest,
 } from "../../../core/mod.ts";
 import { judgeStatus, queuesEnd } from "../../../effects/testing/invariants/mod.ts";
-import type { Status } from "../../../effects/runtime/node/raft_node.ts";
+import type { Status } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { assertViolation, follower, History, leader, logOf } from "./history.ts";
 
 const READ: ReadRequest = { type: "ReadIndex", ticket: 1, context: NO_BYTES };

@@ -10,7 +10,7 @@ import {
 } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { violated } from "../../../effects/replay/checks/check.ts";
-import type { Recorder } from "../../../effects/runtime/node/settings.ts";
+import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import type { App } from "../../../effects/testing/sim/app.ts";
 import type { RunOutcome } from "../../../effects/testing/sim/observe/outcome.ts";
 import type { PlannedEvent } from "../../../effects/testing/trials/events.ts";

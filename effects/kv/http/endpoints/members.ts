@@ -10,7 +10,7 @@ import { both, enumParameter, parseQuery } from "../../../runtime/http/query_str
 import { jsonReply } from "../../../runtime/http/reply.ts";
 import { exactly } from "../../../runtime/input/json.ts";
 import { callNode } from "../../../runtime/monitor/service.ts";
-import type { MemberChanges, RequestOptions } from "../../../runtime/node/raft_node.ts";
+import type { MemberChanges, RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";
 import { parseAddress } from "../../../runtime/transport/address.ts";
 import type { Call, HttpResult } from "../call.ts";

@@ -19,7 +19,7 @@ import {
   positiveIntParameter,
 } from "../../../runtime/http/query_string.ts";
 import { readOptions, writeOptions } from "../../../runtime/http/front_end.ts";
-import type { ReadOptions } from "../../../runtime/node/raft_node.ts";
+import type { ReadOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { Scan, ScannedPairs } from "../../machine/query.ts";
 import type { ColumnFamily, Pairs } from "../../store/pair.ts";
 import { type Call, type HttpResult, read, throwUnexpectedReply } from "../call.ts";

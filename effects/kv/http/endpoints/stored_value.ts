@@ -11,7 +11,7 @@ import { both, enumParameter, type Parameters, parseQuery } from "../../../runti
 import { emptyReply, jsonReply } from "../../../runtime/http/reply.ts";
 import { readOptions, writeOptions } from "../../../runtime/http/front_end.ts";
 import { exactly } from "../../../runtime/input/json.ts";
-import type { ReadOptions, RequestOptions } from "../../../runtime/node/raft_node.ts";
+import type { ReadOptions, RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { KvReply, Lifetime } from "../../machine/command.ts";
 import type { ColumnFamily, Pair } from "../../store/pair.ts";
 import { type Call, type HttpResult, propose, proposeIfSupported, read, throwUnexpectedReply } from "../call.ts";

@@ -10,7 +10,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { wait } from "../../../runtime/clock/clock.ts";
-import type { MemberStatus, Status } from "../../../runtime/node/raft_node.ts";
+import type { MemberStatus, Status } from "../../../runtime/node/contract/raft_node.ts";
 import type { HostAndPort } from "../../../runtime/transport/address.ts";
 import { NOT_AN_INTEGER } from "../../engine/errors.ts";
 import { error, integer, list, map, type RespReply, text, verbatim } from "../../engine/reply.ts";

@@ -1,5 +1,5 @@
 // CONFIG GET, and CONFIG SET for the cluster's request limits.
-import { supports } from "../../../runtime/node/cluster_record.ts";
+import { supports } from "../../../runtime/node/state/cluster_record.ts";
 import type { Bytes } from "../../../../core/entry.ts";
 import { keyword } from "../../commands/parse.ts";
 import { MIN_SETTINGS } from "../../commands/server.ts";

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
-import type { Status } from "../../../runtime/node/raft_node.ts";
+import type { Status } from "../../../runtime/node/contract/raft_node.ts";
 import { timeReply } from "../../commands/server.ts";
 import { list, map, OK, type RespReply, text, verbatim, ZERO } from "../../engine/reply.ts";
 import { REDIS_VERSION } from "../../engine/version.ts";

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import type { MemberChanges, MemberStatus, ProposeError, Status } from "../../../runtime/node/raft_node.ts";
+import type { MemberChanges, MemberStatus, ProposeError, Status } from "../../../runtime/node/contract/raft_node.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { unknownSubcommand, wrongArity } from "../../engine/errors.ts";

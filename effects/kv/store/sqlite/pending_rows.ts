@@ -6,7 +6,7 @@
 // twice is harmless, so opening the database after a crash simply starts again from the first.
 import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
-import { StateCorruption } from "../../../runtime/node/state_machine.ts";
+import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { blob } from "./blob.ts";
 import { PENDING_VERSION, VERSION } from "./schema.ts";

@@ -3,7 +3,7 @@
 // A checksum has 52 bits, so that it fits a double. The low 32 cover the key and the value. The high 20 cover the
 // table, the key and the value's length, and can be verified without reading a large value.
 import type { Bytes } from "../../../../core/entry.ts";
-import { StateCorruption } from "../../../runtime/node/state_machine.ts";
+import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { volumeSpace } from "../../../runtime/platform/volume.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";

@@ -3,7 +3,7 @@
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { withSpareFiles } from "../../../runtime/disk/spare_files.ts";
-import { StateCorruption, type SystemRecord } from "../../../runtime/node/state_machine.ts";
+import { StateCorruption, type SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 import { SQLITE_FULL_FSYNC } from "../../../runtime/platform/fsync.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";

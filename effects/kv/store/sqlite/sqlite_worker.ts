@@ -10,7 +10,7 @@ import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
 import { concatBytes } from "../../../runtime/bytes.ts";
 import { describeFileError } from "../../../runtime/input/file_error.ts";
-import { type Restored, StateCorruption } from "../../../runtime/node/state_machine.ts";
+import { type Restored, StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { fsyncDirectory } from "../../../runtime/platform/fsync.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import { SnapshotDecoder, SnapshotEncoder } from "../snapshot_format.ts";

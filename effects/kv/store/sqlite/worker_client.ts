@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import process from "node:process";
 import { type Transferable, Worker } from "node:worker_threads";
-import { StateCorruption } from "../../../runtime/node/state_machine.ts";
+import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { StoreFailure } from "../store.ts";
 // The static import puts the worker into the module graph, where caching, vendoring and `deno compile` find it.
 import { MODULE_URL, serveAt } from "./sqlite_worker.ts";

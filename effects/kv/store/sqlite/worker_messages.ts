@@ -1,6 +1,6 @@
 // The protocol between the main thread and the SQLite worker. Each request gets one reply, in order.
 import type { Bytes } from "../../../../core/entry.ts";
-import type { Restored, SystemRecord } from "../../../runtime/node/state_machine.ts";
+import type { Restored, SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 
 /** Locks a directory and opens its newest database. */
 export interface Open {

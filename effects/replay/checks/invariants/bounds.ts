@@ -1,7 +1,7 @@
 // Checks that a node's logs, queues and windows stay bounded.
 import type { Inflights } from "../../../../core/inflights.ts";
 import type { Common, Leader, Node } from "../../../../core/node.ts";
-import type { Status } from "../../../runtime/node/raft_node.ts";
+import type { Status } from "../../../runtime/node/contract/raft_node.ts";
 import { type Check, type Stepped, violated } from "../check.ts";
 
 /** Upper limits for a node's queues. An omitted limit is not checked. */

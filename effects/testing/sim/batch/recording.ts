@@ -5,7 +5,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { Disk } from "../../../runtime/disk/disk.ts";
 import { type MemoryDisk, memoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import type { Recorder } from "../../../runtime/node/settings.ts";
+import type { Recorder } from "../../../runtime/node/contract/settings.ts";
 import { diskFiles } from "../../../replay/recording/disk_files.ts";
 import { fileRecorder } from "../../../replay/recording/file_recorder.ts";
 import type { RunHooks, WorkloadMaker } from "../workload.ts";

@@ -1,7 +1,7 @@
 // Checks a run by comparing the commands that replicas apply with the responses that clients receive.
 import type { NodeId } from "../../../../core/entry.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
-import type { StateMachine } from "../../../runtime/node/state_machine.ts";
+import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
 import type { ClientOperation, Write } from "../../history/client_operation.ts";
 import { OperationLog, strictlyIncreasingTime, WRITE_MODES } from "../../history/operation_log.ts";
 import { Requests } from "../clients/requests.ts";

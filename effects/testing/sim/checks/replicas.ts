@@ -4,7 +4,7 @@
 // inspecting the node.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/state_machine.ts";
+import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/contract/state_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
 import { tagCommand, untagCommand } from "./tagged_command.ts";

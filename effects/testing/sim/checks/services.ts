@@ -1,6 +1,6 @@
 // Checks the services that a node runs besides requests: leader work, watches and log time.
 import * as E from "fp-ts/lib/Either.js";
-import type { RaftNode, WatchEvent } from "../../../runtime/node/raft_node.ts";
+import type { RaftNode, WatchEvent } from "../../../runtime/node/contract/raft_node.ts";
 import { MAX_LEASE_DRIFT } from "../plan/make_plan.ts";
 import type { SimHost, SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";

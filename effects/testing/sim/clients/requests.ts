@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { ProposeError, RaftNode } from "../../../runtime/node/raft_node.ts";
+import type { ProposeError, RaftNode } from "../../../runtime/node/contract/raft_node.ts";
 import type { OperationLog, PendingWrite } from "../../history/operation_log.ts";
 import type { ReportViolation } from "../checks/guarantees.ts";
 import { checkNotExpired } from "../checks/log_time.ts";

@@ -4,7 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { RaftNode, Session } from "../../../runtime/node/raft_node.ts";
+import type { RaftNode, Session } from "../../../runtime/node/contract/raft_node.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import { Client, type Endpoint } from "../../trials/client.ts";
 import type { SimWorld } from "../workload.ts";

@@ -2,11 +2,11 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import { wait } from "../../../runtime/clock/clock.ts";
-import { StartFailure } from "../../../runtime/node/failures.ts";
-import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
+import { StartFailure } from "../../../runtime/node/contract/failures.ts";
+import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { adaptMachine } from "../../../runtime/later_members.ts";
 import { startNode } from "../../../runtime/node/start_node.ts";
-import type { StateMachine } from "../../../runtime/node/state_machine.ts";
+import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import { scenarioOf } from "../lasting/scenario.ts";

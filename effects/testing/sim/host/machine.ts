@@ -7,7 +7,7 @@ import type { Node } from "../../../../core/node.ts";
 import type { HostView } from "../../../replay/checks/check.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import { type MemoryDisk, memoryDisk, type MemoryDiskOptions } from "../../../runtime/disk/memory_disk.ts";
-import type { Recorder } from "../../../runtime/node/settings.ts";
+import type { Recorder } from "../../../runtime/node/contract/settings.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import type { Storage } from "../../../runtime/storage/storage.ts";
 import { WATCH_CONNECTIONS, type WatchingHandler } from "../../../runtime/transport/connection_watcher.ts";

@@ -1,7 +1,7 @@
 // The operator of the lasting phase adds and removes members through a healthy node. Each change must complete in time.
 import * as E from "fp-ts/lib/Either.js";
 import type { Configuration } from "../../../../core/configuration.ts";
-import type { MemberChanges } from "../../../runtime/node/raft_node.ts";
+import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
 import { addressOf } from "../host/environment.ts";
 import type { AppHost } from "../host/host.ts";
 import type { World } from "../world.ts";

@@ -6,7 +6,7 @@
 // it leads, but never for longer than the bound.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { RaftNode } from "../../../runtime/node/raft_node.ts";
+import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";
 import type { ClientContext } from "../clients/simulated_nodes.ts";
 import type { SimHost } from "../workload.ts";
 import type { InjectedFault } from "./faults.ts";

@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { HostView } from "../../../replay/checks/check.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import type { RaftNode } from "../../../runtime/node/raft_node.ts";
+import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";
 import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_network.ts";
 import type { ConnectionReports } from "../host/connection_reports.ts";
 import type { PlannedEvent } from "../../trials/events.ts";

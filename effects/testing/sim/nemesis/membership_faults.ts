@@ -4,7 +4,7 @@
 import { type Configuration, isJoint } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import type { MemberChanges } from "../../../runtime/node/raft_node.ts";
+import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import { addressOf } from "../host/environment.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";

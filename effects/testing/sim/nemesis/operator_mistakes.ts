@@ -1,6 +1,6 @@
 // Operator mistakes that the cluster must refuse or survive.
 import * as E from "fp-ts/lib/Either.js";
-import { loadMetadata } from "../../../runtime/node/metadata.ts";
+import { loadMetadata } from "../../../runtime/node/state/metadata.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
 import { commitOf, inspectDisk } from "../host/inspect.ts";

@@ -17,7 +17,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "reads-before-it-has-applied",
     area: "shell",
-    file: "effects/runtime/node/reads.ts",
+    file: "effects/runtime/node/requests/reads.ts",
     find: "this.#serveUpTo(this.#parts.applier.index);",
     replace: "this.#serveUpTo(Infinity);",
     description: "A read is answered before the state machine has applied the log up to the read index.",
@@ -27,7 +27,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "reads-what-an-earlier-round-saw",
     area: "shell",
-    file: "effects/runtime/node/reads.ts",
+    file: "effects/runtime/node/requests/reads.ts",
     find: "for (const waiter of batch.waiters) waiter.discardPrepared();\n",
     replace: "",
     description: "A deposed leader returns the query result that it computed in advance, although the new leader " +
@@ -38,11 +38,11 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "reply-to-another-proposal",
     area: "shell",
-    file: "effects/runtime/node/writes.ts",
+    file: "effects/runtime/node/requests/writes.ts",
     find: "      if (appended.term === id.term) appended.pending.waiter.resolve(outcome);",
     replace: "      if (appended.term > 0) appended.pending.waiter.resolve(outcome);",
     also: [{
-      file: "effects/runtime/node/writes.ts",
+      file: "effects/runtime/node/requests/writes.ts",
       find: "      if (index < first.index) continue;",
       replace: "      if (index < Infinity) continue;",
     }],
@@ -54,7 +54,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "replies-in-another-order",
     area: "shell",
-    file: "effects/runtime/node/writes.ts",
+    file: "effects/runtime/node/requests/writes.ts",
     find: "      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + i, term);",
     replace:
       "      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + batch.length - 1 - i, term);",
@@ -65,7 +65,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "batch-in-another-order",
     area: "shell",
-    file: "effects/runtime/node/apply_batch.ts",
+    file: "effects/runtime/node/replica/apply_batch.ts",
     find: "        const position = this.#commands.push(decoded.right) - 1;",
     replace: "        const position = this.#commands.unshift(decoded.right) - 1;",
     description: "The commands of a batch are applied out of log order, so replicas diverge.",
@@ -75,7 +75,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "request-carried-out-twice",
     area: "shell",
-    file: "effects/runtime/node/peer_rpc.ts",
+    file: "effects/runtime/node/peers/peer_rpc.ts",
     find: "    if (counter <= window.highest - WINDOW || window.seen.has(counter)) return false;",
     replace: "    if (counter <= window.highest - WINDOW) return false;",
     description: "A forwarded request that the network duplicates is executed twice.",
@@ -85,7 +85,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "no-answer-is-a-no",
     area: "shell",
-    file: "effects/runtime/node/peer_rpc.ts",
+    file: "effects/runtime/node/peers/peer_rpc.ts",
     find: "    return pipe(response,",
     replace: `    if (O.isNone(response)) return O.some(E.left("NoLeader"));
     return pipe(response,`,
@@ -97,7 +97,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "replaced-by-a-snapshot-is-a-no",
     area: "shell",
-    file: "effects/runtime/node/writes.ts",
+    file: "effects/runtime/node/requests/writes.ts",
     find: `{ type: "Unknown", message: "A snapshot took the place of the entry.", index: at }`,
     replace: `{ type: "Rejected", reason: "Replaced", leader: { _tag: "None" } }`,
     description:
@@ -122,7 +122,7 @@ export const CLIENTS: readonly Mutant[] = [
     find: "Math.max(this.#now, time);",
     replace: "time;",
     also: [{
-      file: "effects/runtime/node/time.ts",
+      file: "effects/runtime/node/requests/time.ts",
       find: "Math.max(date, previous + elapsedMs * SLEW_RATE)",
       replace: "date",
     }],

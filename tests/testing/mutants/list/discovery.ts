@@ -2,8 +2,8 @@
 import type { Simulation } from "../detector.ts";
 import type { Mutant } from "../mutant.ts";
 
-const CLIENT = "effects/runtime/node/discovery.ts";
-const SERVER = "effects/runtime/node/discovery_server.ts";
+const CLIENT = "effects/runtime/node/forming/discovery.ts";
+const SERVER = "effects/runtime/node/forming/discovery_server.ts";
 
 const DEPLOYMENTS: Simulation = { by: "simulator", profile: "calm", deployments: true, limit: 60 };
 
@@ -82,7 +82,7 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "distant-learner-is-never-promoted",
     area: "shell",
-    file: "effects/runtime/node/membership.ts",
+    file: "effects/runtime/node/forming/membership.ts",
     find: "MAX_PROMOTION_LAG.entries, this.#commits.at(0)?.index ?? commit",
     replace: "MAX_PROMOTION_LAG.entries, commit",
     description: "Under load, a distant learner never comes within a fixed number of entries.",

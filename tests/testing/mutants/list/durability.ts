@@ -15,7 +15,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "acknowledges-before-the-sync",
     area: "shell",
-    file: "effects/runtime/node/persistence.ts",
+    file: "effects/runtime/node/state/persistence.ts",
     find: "      await storage.sync();",
     replace: "      storage.sync().catch(() => {});\n      await null;",
     description: "Messages that depend on a write are sent before the fsync, so a crash loses acknowledged entries. " +
@@ -26,11 +26,11 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "goes-on-after-a-failed-sync",
     area: "shell",
-    file: "effects/runtime/node/persistence.ts",
+    file: "effects/runtime/node/state/persistence.ts",
     find: "      this.#failed = true;\n      this.#syncing = null;\n      engine.stop({",
     replace: "      if (group.length < 0) engine.stop({",
     also: [{
-      file: "effects/runtime/node/persistence.ts",
+      file: "effects/runtime/node/state/persistence.ts",
       find: "message: reasonOf(error) });\n      return;",
       replace: "message: reasonOf(error) });",
     }],
@@ -53,7 +53,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "hard-state-after-messages",
     area: "shell",
-    file: "effects/runtime/node/persistence.ts",
+    file: "effects/runtime/node/state/persistence.ts",
     find: "        this.#wantsSync ||= persist.sync;",
     replace: "        this.#wantsSync ||= persist.sync && persist.entries.length > 0;",
     description: "Term and vote are written but not synced before the vote is sent.",
@@ -83,7 +83,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "sessions-not-in-the-snapshot",
     area: "shell",
-    file: "effects/runtime/node/system_state.ts",
+    file: "effects/runtime/node/state/system_state.ts",
     find: "    return inOrder([this.#members(), ...this.time.records()], this.sessions.copy());",
     replace: "    return inOrder([this.#members(), ...this.time.records()]);",
     description: "Snapshots do not contain the client sessions: a restored node applies a repeated command twice.",
@@ -93,7 +93,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "wiped-disk-votes-again",
     area: "shell",
-    file: "effects/runtime/node/admission.ts",
+    file: "effects/runtime/node/peers/admission.ts",
     find: "if (stored && stored.incarnation !== incarnation &&",
     replace: "if (stored && id < 0 &&",
     description: "A node that has lost its disk rejoins under its old ID and votes again.",
@@ -103,7 +103,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "configuration-apart-from-the-applied-index",
     area: "shell",
-    file: "effects/runtime/node/apply.ts",
+    file: "effects/runtime/node/replica/apply.ts",
     find: "        records: () => system.changes(),",
     replace: "        records: () => [],",
     description: "The applied index is stored without the configuration. After a restart, the node computes quorums " +
@@ -121,7 +121,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "compacts-what-is-not-durable",
     area: "shell",
-    file: "effects/runtime/node/snapshots.ts",
+    file: "effects/runtime/node/replica/snapshots.ts",
     find: "return this.#compactDurable(machine.durability.durable());",
     replace: "return this.#compactDurable(applier.index);",
     description:

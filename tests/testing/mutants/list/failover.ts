@@ -4,7 +4,11 @@ import type { Detector } from "../detector.ts";
 import type { Mutant } from "../mutant.ts";
 
 const inReducer = (filter: string): Detector => ({ by: "tests", file: "tests/core/early_election_test.ts", filter });
-const inNode = (filter: string): Detector => ({ by: "tests", file: "tests/runtime/node/failover_test.ts", filter });
+const inNode = (filter: string): Detector => ({
+  by: "tests",
+  file: "tests/runtime/node/leadership/failover_test.ts",
+  filter,
+});
 
 export const FAILOVER: readonly Mutant[] = [
   {
@@ -41,7 +45,7 @@ export const FAILOVER: readonly Mutant[] = [
   {
     name: "promise-record-outlives-a-promise",
     area: "shell",
-    file: "effects/runtime/node/promise_record.ts",
+    file: "effects/runtime/node/leadership/promise_record.ts",
     find: "O.isNone(response.read) ||",
     replace: "O.isNone(response.read) || response.term > 0 ||",
     description: "A follower that promises keeps the record that it owes nothing, and votes right after a restart.",

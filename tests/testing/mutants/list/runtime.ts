@@ -14,13 +14,17 @@ const CORRUPT_LOGS = only({}, {
   events: [{ type: "corruptLogs", at: 3_000 }],
 });
 
-const SMALL_DISKS = { by: "tests", file: "tests/runtime/node/disk_space_test.ts", filter: "on small disks" } as const;
+const SMALL_DISKS = {
+  by: "tests",
+  file: "tests/runtime/node/replica/disk_space_test.ts",
+  filter: "on small disks",
+} as const;
 
 export const RUNTIME: readonly Mutant[] = [
   {
     name: "joins-another-history",
     area: "shell",
-    file: "effects/runtime/node/admission.ts",
+    file: "effects/runtime/node/peers/admission.ts",
     find: " ?? checkHistory(local, peer)",
     replace: "",
     description: "Peers are admitted whatever their cluster ID, so the survivor of a recovery follows the old cluster.",
@@ -30,11 +34,11 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "empty-nodes-bootstrap-again",
     area: "shell",
-    file: "effects/runtime/node/admission.ts",
+    file: "effects/runtime/node/peers/admission.ts",
     find: " ?? checkHistory(local, peer)",
     replace: "",
     also: [{
-      file: "effects/runtime/node/admission.ts",
+      file: "effects/runtime/node/peers/admission.ts",
       find: "(isEmpty && hasCluster)",
       replace: "false",
     }],
@@ -46,15 +50,15 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "rollback-forgotten-on-restart",
     area: "shell",
-    file: "effects/runtime/node/admission.ts",
+    file: "effects/runtime/node/peers/admission.ts",
     find: "(metadata.rolledBack ? rolledBack(local.id) : null) ?? ",
     replace: "",
     also: [{
-      file: "effects/runtime/node/admission.ts",
+      file: "effects/runtime/node/peers/admission.ts",
       find: "  if (profile?.rolledBack) return true;\n",
       replace: "",
     }, {
-      file: "effects/runtime/node/admission.ts",
+      file: "effects/runtime/node/peers/admission.ts",
       find: "if (last < known.durableIndex) return true;",
       replace: "if (starts > known.starts) return false;",
     }],
@@ -65,7 +69,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "removal-loses-the-quorum",
     area: "shell",
-    file: "effects/runtime/node/membership.ts",
+    file: "effects/runtime/node/forming/membership.ts",
     find: "changes.force === true || keepsLiveQuorum",
     replace: "true || keepsLiveQuorum",
     description: "Live voters can be removed while another voter is down.",
@@ -85,7 +89,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "corrupt-state-never-repaired",
     area: "shell",
-    file: "effects/runtime/node/integrity.ts",
+    file: "effects/runtime/node/replica/integrity.ts",
     find: "|| donors.length === 0",
     replace: "|| donors.length >= 0",
     description: "A node with corrupt state never asks a peer for a snapshot.",
@@ -95,7 +99,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "copy-counts-as-a-witness",
     area: "shell",
-    file: "effects/runtime/node/integrity.ts",
+    file: "effects/runtime/node/replica/integrity.ts",
     find: " && !copies.includes(id);",
     replace: ";",
     description: "A node that copied a diverged leader's snapshot helps it to outvote the only correct replica.",
@@ -105,7 +109,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "copy-forgotten-on-restart",
     area: "shell",
-    file: "effects/runtime/node/metadata.ts",
+    file: "effects/runtime/node/state/metadata.ts",
     find: "    starts,\n    startTokens: [token,",
     replace: "    starts,\n    copiedAt: 0,\n    startTokens: [token,",
     description: "After a restart, a copy of a diverged replica counts as an independent witness.",
@@ -115,7 +119,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "log-gaps-never-filled",
     area: "shell",
-    file: "effects/runtime/node/integrity.ts",
+    file: "effects/runtime/node/replica/integrity.ts",
     find: "    this.#log.tick();\n",
     replace: "",
     description:
@@ -147,15 +151,15 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "writes-fill-the-disk",
     area: "shell",
-    file: "effects/runtime/node/write_queue.ts",
+    file: "effects/runtime/node/requests/write_queue.ts",
     find: 'if (fits("data") || ',
     replace: 'if (fits("nothing") || ',
     also: [{
-      file: "effects/runtime/node/snapshots.ts",
+      file: "effects/runtime/node/replica/snapshots.ts",
       find: "if (freeBytes >= 2 * reserveBytes || ",
       replace: "if (freeBytes >= 0 * reserveBytes || ",
     }, {
-      file: "effects/runtime/node/writes.ts",
+      file: "effects/runtime/node/requests/writes.ts",
       find: "if (!disk.logFits(all))",
       replace: "if (false)",
     }],
@@ -166,7 +170,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "one-full-disk-stops-all-writes",
     area: "shell",
-    file: "effects/runtime/node/disk_space.ts",
+    file: "effects/runtime/node/replica/disk_space.ts",
     find: "const mustFit = isVoter && !isSpare &&",
     replace: "const mustFit = isVoter &&",
     description: "A voter below its reserve blocks writes, although the majority has ample room.",
@@ -176,7 +180,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "full-leader-keeps-leading",
     area: "shell",
-    file: "effects/runtime/node/leadership.ts",
+    file: "effects/runtime/node/leadership/leadership.ts",
     find: " || this.#parts.disk.isExcused",
     replace: "",
     description: "A leader whose disk is full does not hand over to the voters that have room.",
@@ -197,7 +201,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "failed-snapshot-stops-the-node",
     area: "shell",
-    file: "effects/runtime/node/snapshots.ts",
+    file: "effects/runtime/node/replica/snapshots.ts",
     find: "this.#lackedRoom = isDiskFull(error);",
     replace: "this.#lackedRoom = false;",
     description: "A snapshot that does not fit on the disk stops the node.",
@@ -207,7 +211,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "log-time-from-one-clock",
     area: "shell",
-    file: "effects/runtime/node/time.ts",
+    file: "effects/runtime/node/requests/time.ts",
     find: "return Math.floor(date);",
     replace: "return instant.date;",
     description: "Log time follows the leader's clock alone, so one wrong clock expires keys early.",
@@ -217,7 +221,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "reads-expired-keys",
     area: "shell",
-    file: "effects/runtime/node/time.ts",
+    file: "effects/runtime/node/requests/time.ts",
     find: "if (machine.due === undefined) return 0;",
     replace: "if (machine.due !== null) return 0;",
     description: "Linearizable reads do not wait for keys that expired during an outage.",
@@ -241,7 +245,7 @@ export const RUNTIME: readonly Mutant[] = [
     find: "if (stalled || !isFit(leader))",
     replace: "if (stalled && !isFit(leader))",
     also: [{
-      file: "effects/runtime/node/slow_leader.ts",
+      file: "effects/runtime/node/leadership/slow_leader.ts",
       find: "if (mayReplace) this.#replace(suspect, verdict);",
       replace: "void mayReplace;",
     }],
@@ -252,7 +256,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "lease-assumes-equal-timeouts",
     area: "shell",
-    file: "effects/runtime/node/peer_probes.ts",
+    file: "effects/runtime/node/peers/peer_probes.ts",
     find: "this.reportOf(id)?.promiseMs ?? 0",
     replace: "promiseMs",
     description: "The lease is computed from the leader's election timeout, although its followers have shorter ones.",
@@ -262,7 +266,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "query-overlaps-apply",
     area: "shell",
-    file: "effects/runtime/node/apply.ts",
+    file: "effects/runtime/node/replica/apply.ts",
     find: "        this.#gate.close();\n",
     replace: "",
     description: "A query runs during an asynchronous apply and can see half a command.",
@@ -274,7 +278,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "watch-hides-a-gap",
     area: "shell",
-    file: "effects/runtime/node/watch.ts",
+    file: "effects/runtime/node/requests/watch.ts",
     find: "yield this.#withEpoch(event);",
     replace: "",
     description: "A watch skips compacted entries without a gap event.",

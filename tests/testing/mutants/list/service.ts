@@ -22,8 +22,8 @@ function lasting(scenario: Partial<Scenario>, more: Partial<Simulation> = {}): S
   };
 }
 
-const SLOW_LEADER = "effects/runtime/node/slow_leader.ts";
-const SNAPSHOTS = "effects/runtime/node/snapshots.ts";
+const SLOW_LEADER = "effects/runtime/node/leadership/slow_leader.ts";
+const SNAPSHOTS = "effects/runtime/node/replica/snapshots.ts";
 const NEVER_LAGS = {
   file: SLOW_LEADER,
   find: "return lags && lost.length === 0",
@@ -38,7 +38,7 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: "reads-wait-for-the-leaders-disk",
     area: "shell",
-    file: "effects/runtime/node/reads.ts",
+    file: "effects/runtime/node/requests/reads.ts",
     find: 'expiry.isCheckedByReader ? "ReadPoint" : "Read"',
     replace: '"Read"',
     // The reads must also succeed while the slow node leads.

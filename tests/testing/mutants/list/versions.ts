@@ -8,7 +8,7 @@ export const VERSIONS: readonly Mutant[] = [
     name: "arrival-time-for-every-release",
     area: "shell",
     description: "Keyed commands always carry their arrival time, so an older member stops at the first one.",
-    file: "effects/runtime/node/write_queue.ts",
+    file: "effects/runtime/node/requests/write_queue.ts",
     find: 'supports(system.cluster.version, "keyArrival")',
     replace: "true",
     detector: { by: "tests", file: WITHHELD, filter: "keyArrival" },

@@ -12,8 +12,8 @@ import type {
   RaftNode,
   RequestOptions,
   Session,
-} from "../../../../effects/runtime/node/raft_node.ts";
-import type { StateMachine } from "../../../../effects/runtime/node/state_machine.ts";
+} from "../../../../effects/runtime/node/contract/raft_node.ts";
+import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";
 import type { Random } from "../../../../effects/runtime/random/random.ts";
 import { randomStream } from "../../../../effects/testing/trials/random_stream.ts";
 import { Clients, type ClientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";

@@ -6,7 +6,7 @@ import { openTimeline } from "../../../../effects/replay/timeline/open_timeline.
 import { type CollectedReports, diagnoseCollected } from "../../../../effects/runtime/diagnosis/fetch_reports.ts";
 import { decodeReport, reportOf } from "../../../../effects/runtime/diagnosis/node_report.ts";
 import type { Finding } from "../../../../effects/runtime/findings/finding.ts";
-import type { Recorder } from "../../../../effects/runtime/node/settings.ts";
+import type { Recorder } from "../../../../effects/runtime/node/contract/settings.ts";
 import { orThrow } from "../../../../effects/runtime/problem.ts";
 import { summarize } from "../../../../effects/runtime/status/summarize.ts";
 import { VERSION } from "../../../../effects/runtime/version.ts";

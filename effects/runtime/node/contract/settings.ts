@@ -1,0 +1,411 @@
+// The options of `startNode` and their defaults.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Message } from "../../../../core/message.ts";
+import type { Node } from "../../../../core/node.ts";
+import { NODE_OPTIONS, type Options, options, type OptionsError } from "../../../../core/options.ts";
+import type { Outbox } from "../../../../core/outbox.ts";
+import { type Clock, systemClock } from "../../clock/clock.ts";
+import { errorLogger } from "../../logging/writers.ts";
+import type { Logger } from "../../logging/logger.ts";
+import type { MonitorOptions } from "../../monitor/options.ts";
+import { type Random, systemRandom } from "../../random/random.ts";
+import type { SessionLimits } from "../../session/sessions.ts";
+import type { Address, Storage } from "../../storage/storage.ts";
+import type { NodeTracer } from "../../telemetry/trace.ts";
+import type { Transport } from "../../transport/transport.ts";
+import { containerMemory, memoryShares, MIN_MEMORY_BYTES } from "./memory_budget.ts";
+import type { ClientAddresses, LeaderInfo } from "./raft_node.ts";
+import type { StateMachine } from "./state_machine.ts";
+
+/**
+ * The options of `startNode`.
+ *
+ * @category Running a node
+ */
+export interface NodeSettings<Command, Reply, Query, Answer> {
+  /** The node's id: a positive integer that no other node of the cluster ever uses. */
+  readonly id: NodeId;
+  /**
+   * The initial members and their peer addresses. Pass the same list on every node and every start. The current
+   * membership is stored in the log.
+   */
+  readonly cluster: ReadonlyMap<NodeId, Address> | Readonly<Record<NodeId, Address>>;
+  /** Set on a node that is not an initial member: it waits until the cluster adds it. Default: false. */
+  readonly join?: boolean;
+  /** Whether this node, as leader, adds nodes that ask to join. `discoverCluster` sets it. Defaults to false. */
+  readonly acceptJoins?: boolean;
+  /**
+   * The discovery list, which the node keeps probing for members that have moved and for a second cluster.
+   * `discoverCluster` sets it. Default: none.
+   */
+  readonly seeds?: readonly Address[];
+  /**
+   * The version of your state machine: a non-negative integer, 0 by default. Raise it when you add a command, and propose
+   * that command only once `status().appVersion` has reached it. Nodes with a lower version are refused from then on.
+   */
+  readonly appVersion?: number;
+  /** The peer address to advertise, which replaces the stored one. Default: the address that the cluster has stored. */
+  readonly address?: Address;
+  /** New addresses of other members, for when all have moved at once. Each is stored once the member answers there. */
+  readonly peers?: ReadonlyMap<NodeId, Address> | Readonly<Record<NodeId, Address>>;
+  /**
+   * Returns this node's client addresses by protocol, given its peer address if known. Called on every tick; changes
+   * appear in `status().members` on all nodes. Default: no addresses.
+   */
+  readonly clients?: (address: Address | undefined) => ClientAddresses;
+  /**
+   * Serves probes, metrics, a status page and the routes for the commands `status`, `doctor` and `backup` at this
+   * `host:port`, until the node stops. Its address is announced as `clients.monitor`. Default: no server.
+   */
+  readonly monitor?: Address | MonitorOptions;
+  /**
+   * Called with `status().leader` whenever it changes: when a leader becomes known, when its addresses change, and with
+   * `undefined` when it is lost. An error that it throws is logged. Default: none.
+   */
+  readonly onLeaderChange?: (leader: LeaderInfo | undefined) => unknown;
+  /** Stores the log and snapshots, for example `fileStorage(directory)`. */
+  readonly storage: Storage;
+  /** Connects the node to its peers, for example `tcpTransport({ listen })`. */
+  readonly transport: Transport;
+  /** The state machine to replicate. */
+  readonly stateMachine: StateMachine<Command, Reply, Query, Answer>;
+  /** Records every reducer step for replay. Default: no recording. */
+  readonly recorder?: Recorder;
+  /** The source of time and timers. Default: `systemClock`. */
+  readonly clock?: Clock;
+  /** The source of randomness. Default: `systemRandom`. */
+  readonly random?: Random;
+  /** Receives log lines. Default: only errors are logged, to stderr. */
+  readonly logger?: Logger;
+  /** Traces proposals. Default: no tracing. */
+  readonly tracer?: NodeTracer;
+  /** Receives fsync and apply latencies. Default: none. */
+  readonly meters?: Meters;
+  /**
+   * The minimum election timeout in milliseconds. It is rounded up to a multiple of `heartbeatMs`, and each timeout is
+   * drawn from one to two times that. Default: 1,000.
+   */
+  readonly electionMs?: number;
+  /**
+   * The heartbeat interval in milliseconds, at most two thirds of `electionMs`. Default: 100, or half of an `electionMs`
+   * from 150 to 200.
+   */
+  readonly heartbeatMs?: number;
+  /**
+   * Whether an election starts as soon as the leader's process has closed its connections, or all members of a starting
+   * cluster are connected. With false, every election waits for `electionMs`. Needs `tcpTransport`. Default: true.
+   */
+  readonly fastFailover?: boolean;
+  /** The timeout of requests without their own `timeoutMs`, in milliseconds. Default: 5,000. */
+  readonly requestTimeoutMs?: number;
+  /**
+   * Lets a leader with a lease serve reads without a quorum round trip. Requires clock rates within 10 % of each other.
+   * Default: false.
+   */
+  readonly leaseReads?: boolean;
+  /** A non-negative integer. A leader transfers leadership to a healthy voter with a higher priority. Default: 0. */
+  readonly leaderPriority?: number;
+  /** The minimum time between replica checks in milliseconds, equal on all nodes. 0 disables them. Default: 60,000. */
+  readonly integrityCheckMs?: number;
+  /**
+   * The memory budget in bytes, at least 256 MiB, which sizes the log and the request queues. Default: the container's
+   * limit, or `Infinity` outside a container.
+   */
+  readonly memoryBytes?: number;
+  /**
+   * When the log is compacted. Default: at 100,000 entries or 256 MiB, keeping 10,000 entries. Unless `keep` or a larger
+   * size is given, a node with a durable state machine keeps only 16 MiB of the entries that every member has applied.
+   */
+  readonly compaction?: Partial<CompactionLimits>;
+  /** When sessions and idempotency keys expire. Must be the same on every node. Default: `SESSION_LIMITS`. */
+  readonly sessions?: Partial<SessionLimits>;
+  /**
+   * Indexes of committed entries to treat as empty because they crash the state machine. Every node needs the same list
+   * until it has compacted those entries. With any list, even an empty one, entries are applied singly so that a
+   * failure names its entry. Default: none.
+   */
+  readonly skipEntries?: readonly number[];
+  /** The maximum number of pending proposals, and of pending reads. Default: 100,000. */
+  readonly maxWaiting?: number;
+  /** @deprecated Use `maxWaiting`. */
+  readonly mostWaiting?: number;
+  /** The maximum size of an encoded command in bytes, up to 60 MiB. Default: 8 MiB. */
+  readonly maxCommandBytes?: number;
+  /** @deprecated Use `maxCommandBytes`. */
+  readonly mostCommandBytes?: number;
+}
+
+/** The settings that have no default. */
+type WithoutDefault =
+  | "address"
+  | "meters"
+  | "monitor"
+  | "onLeaderChange"
+  | "recorder"
+  | "sessions"
+  | "skipEntries"
+  | "tracer";
+
+/** The settings that are converted to another type or name. */
+type Converted = "cluster" | "compaction" | "mostCommandBytes" | "mostWaiting" | "peers";
+
+/** Settings with defaults and derived values filled in. */
+export interface CompleteSettings<Command, Reply, Query, Answer>
+  extends
+    Required<Omit<NodeSettings<Command, Reply, Query, Answer>, WithoutDefault | Converted>>,
+    Pick<NodeSettings<Command, Reply, Query, Answer>, WithoutDefault> {
+  readonly cluster: ReadonlyMap<NodeId, Address>;
+  readonly peers: ReadonlyMap<NodeId, Address>;
+  readonly compaction: CompactionLimits;
+  readonly tickMs: number;
+  /** The minimum election timeout in ticks, rounded up. */
+  readonly electionTick: number;
+  /** The maximum total size of queued commands. */
+  readonly maxQueuedBytes: number;
+  /** See `MemoryShares.backlog`. */
+  readonly maxBacklogBytes: number;
+  /** See `CompactionParts.historyBytes`. */
+  readonly historyBytes: number;
+}
+
+const NO_CLIENTS: ClientAddresses = {};
+
+/** Fills in the defaults. */
+export function completeSettings<Command, Reply, Query, Answer>(
+  settings: NodeSettings<Command, Reply, Query, Answer>,
+): CompleteSettings<Command, Reply, Query, Answer> {
+  const { electionMs = 1_000, memoryBytes = containerMemory() } = settings;
+  // An `electionMs` from 150 to 200 would otherwise be rounded up to 200.
+  const { heartbeatMs = electionMs >= 150 ? Math.min(100, electionMs / 2) : 100 } = settings;
+  const shares = memoryShares(memoryBytes);
+  const { maxCommandBytes, maxWaiting } = requestLimitsOf(settings);
+  return {
+    maxQueuedBytes: Math.max(shares.queued, 2 * maxCommandBytes),
+    maxBacklogBytes: shares.backlog,
+    historyBytes: wantsLongLog(settings.compaction) ? Infinity : HISTORY_BYTES,
+
+    ...settings,
+    // An explicit `undefined` also selects the default.
+    join: settings.join ?? false,
+    acceptJoins: settings.acceptJoins ?? false,
+    seeds: settings.seeds ?? [],
+    appVersion: settings.appVersion ?? 0,
+    clock: settings.clock ?? systemClock,
+    random: settings.random ?? systemRandom,
+    logger: settings.logger ?? errorLogger,
+    requestTimeoutMs: settings.requestTimeoutMs ?? 5_000,
+    fastFailover: settings.fastFailover ?? true,
+    leaseReads: settings.leaseReads ?? false,
+    leaderPriority: settings.leaderPriority ?? 0,
+    integrityCheckMs: settings.integrityCheckMs ?? 60_000,
+    maxWaiting,
+    maxCommandBytes,
+    cluster: addressesOf(settings.cluster),
+    memoryBytes,
+    compaction: compactionLimits(shares.log, settings.compaction),
+    peers: addressesOf(settings.peers),
+    clients: settings.clients ?? (() => NO_CLIENTS),
+    electionMs,
+    heartbeatMs,
+    tickMs: heartbeatMs,
+    electionTick: Math.ceil(electionMs / heartbeatMs - 1e-9), // the margin absorbs floating-point error
+  };
+}
+
+/** The limits on requests, under their current or their former names. */
+export function requestLimitsOf(
+  settings: Pick<NodeSettings<never, never, never, never>, `${"max" | "most"}${"CommandBytes" | "Waiting"}`>,
+): { readonly maxCommandBytes: number; readonly maxWaiting: number } {
+  return {
+    maxCommandBytes: settings.maxCommandBytes ?? settings.mostCommandBytes ?? 8 * 1024 * 1024,
+    maxWaiting: settings.maxWaiting ?? settings.mostWaiting ?? 100_000,
+  };
+}
+
+/** Enough for a watcher to resume after a short disconnect. */
+const HISTORY_BYTES = 16 * 1024 * 1024;
+
+function wantsLongLog({ bytes = 0, keep }: Partial<CompactionLimits> = {}): boolean {
+  return keep !== undefined || bytes > COMPACTION_LIMITS.bytes;
+}
+
+/** Caps `keep` at half of `entries`; otherwise compaction would free little and run constantly. */
+function compactionLimits(
+  logBytes: number,
+  { bytes, entries, keep }: Partial<CompactionLimits> = {},
+): CompactionLimits {
+  const most = entries ?? COMPACTION_LIMITS.entries;
+  return {
+    bytes: bytes ?? logBytes,
+    entries: most,
+    keep: Math.min(keep ?? COMPACTION_LIMITS.keep, Math.floor(most / 2)),
+  };
+}
+
+function addressesOf(members: NodeSettings<never, never, never, never>["cluster"] = {}): ReadonlyMap<NodeId, Address> {
+  return members instanceof Map ? members : new Map(Object.entries(members ?? {}).map(([id, at]) => [Number(id), at]));
+}
+
+/** The reducer's options in a running node. */
+export function reducerOptions(
+  { electionTick, maxBacklogBytes, tickMs }: Pick<Checked, "electionTick" | "maxBacklogBytes" | "tickMs">,
+): Either<OptionsError, Options> {
+  return options({
+    ...NODE_OPTIONS,
+    electionTick,
+    // A promise starts up to a tick after its heartbeat, so this is the longest one that delays no election.
+    promiseMs: (electionTick - 1) * tickMs,
+    maxSizePerMsg: 1024 * 1024,
+    maxInflightBytes: Math.min(64 * 1024 * 1024, Math.floor(maxBacklogBytes / 2)),
+    maxUncommittedSize: maxBacklogBytes,
+  });
+}
+
+/** Thresholds for log compaction. */
+export interface CompactionLimits {
+  /** Compact when the log holds this many applied entries. Default: 100,000. */
+  readonly entries: number;
+  /** Compact when the log holds this many bytes of applied entries. Default: 256 MiB, or a share of `memoryBytes`. */
+  readonly bytes: number;
+  /** The number of entries to retain for lagging followers, at most half of `entries`. Default: 10,000. */
+  readonly keep: number;
+}
+
+/**
+ * The default compaction thresholds.
+ *
+ * @category Running a node
+ */
+export const COMPACTION_LIMITS: CompactionLimits = { entries: 100_000, bytes: 256 * 1024 * 1024, keep: 10_000 };
+
+/** Receives latencies in milliseconds, for example to fill histograms. */
+export interface Meters {
+  /** Called after each fsync of the log. */
+  sync(ms: number): void;
+  /** Called after each batch that the state machine applies. */
+  apply(ms: number): void;
+}
+
+/** Receives every reducer step. It must not throw or block: if it falls behind, it drops steps and marks the gap. */
+export interface Recorder {
+  /** Records the initial state and outbox. */
+  begin(node: Node, outbox: Outbox): void;
+  /** Records a message with the resulting state and outbox. */
+  folded(message: Message, after: Node, outbox: Outbox): void;
+  /** Flushes and closes the recording. `why` is the failure that stopped the node, absent after a graceful shutdown. */
+  close(why?: string): Promise<void>;
+}
+
+// ---- Required settings ----
+// Checks that the required settings are present, for callers without type checking.
+
+const MACHINE_METHODS = [
+  "apply",
+  "codec.command.encode",
+  "codec.command.decode",
+  "codec.reply.encode",
+  "codec.reply.decode",
+];
+
+/** Describes the first required setting that is missing, or returns null. */
+export function missingSetting(settings: unknown): string | null {
+  const at = (path: string): unknown => path.split(".").reduce((value, key) => Object(value)[key], settings);
+  const lacks = (path: string): boolean => typeof at(path) !== "function";
+  if (typeof settings !== "object" || settings === null) {
+    return "startNode requires an object with `id`, `cluster`, `storage`, `transport` and `stateMachine`.";
+  }
+  if (lacks("storage.open")) return '`storage` must be a storage, such as fileStorage("data/1").';
+  if (lacks("transport.open")) {
+    return '`transport` must be a transport, such as tcpTransport({ listen: "127.0.0.1:7001" }).';
+  }
+  if (typeof at("stateMachine") !== "object" || at("stateMachine") === null) {
+    return "`stateMachine` must be an object with `codec`, `apply`, `query`, `snapshot` and `restore`.";
+  }
+  const method = MACHINE_METHODS.map((path) => `stateMachine.${path}`).find(lacks);
+  if (method === undefined) return null;
+  const hint = method.includes("codec") ? " Use `codec: { command: jsonCodec(…), reply: jsonCodec(…) }`." : "";
+  return `\`${method}\` must be a function, got ${typeof at(method)}.${hint}`;
+}
+
+// ---- Validation ----
+// Validates the options of `startNode`.
+
+/** The largest command that fits into a peer message, leaving room for headers. */
+const MAX_COMMAND_BYTES = 60 * 1024 * 1024;
+
+/** Returns a message about the first invalid setting, if any. */
+export function checkSettings<Command, Reply, Query, Answer>(
+  settings: CompleteSettings<Command, Reply, Query, Answer>,
+): Either<string, void> {
+  const wrong = findNodeError(settings) ?? findTimingError(settings) ?? findLimitError(settings);
+  return wrong === null ? E.right(undefined) : E.left(`Cannot start: ${wrong}`);
+}
+
+type Checked = Omit<CompleteSettings<never, never, never, never>, "stateMachine">;
+
+function findNodeError({ cluster, id, integrityCheckMs, leaderPriority, memoryBytes }: Checked): string | null {
+  if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${formatValue(id)}.`;
+  if (!Number.isSafeInteger(leaderPriority) || leaderPriority < 0) {
+    return `\`leaderPriority\` must be a non-negative integer, got ${formatValue(leaderPriority)}.`;
+  }
+  if (!Number.isSafeInteger(integrityCheckMs) || integrityCheckMs < 0) {
+    return `\`integrityCheckMs\` must be a non-negative integer, got ${formatValue(integrityCheckMs)}.`;
+  }
+  if (!(memoryBytes >= MIN_MEMORY_BYTES)) {
+    return `\`memoryBytes\` must be at least ${MIN_MEMORY_BYTES} (256 MiB), got ${formatValue(memoryBytes)}.`;
+  }
+  for (const [member, address] of cluster) {
+    if (!isNodeId(member)) {
+      return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ${
+        formatValue(member)
+      }.`;
+    }
+    if (typeof address !== "string" || address === "") {
+      return `\`cluster\` must give an address for node ${member}, got ${formatValue(address)}.`;
+    }
+  }
+  return null;
+}
+
+function findTimingError({ electionMs, electionTick, heartbeatMs, requestTimeoutMs }: Checked): string | null {
+  for (const [name, ms] of Object.entries({ electionMs, heartbeatMs, requestTimeoutMs })) {
+    if (typeof ms !== "number" || !(ms > 0)) {
+      return `\`${name}\` must be a positive number of milliseconds, got ${formatValue(ms)}.`;
+    }
+  }
+  if (electionMs / heartbeatMs >= 1.5 && electionTick < Infinity) return null;
+  return `\`heartbeatMs\` must be at most two thirds of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
+}
+
+function findLimitError({ compaction, maxCommandBytes, maxWaiting, sessions, skipEntries }: Checked): string | null {
+  const { bytes, entries, keep } = compaction;
+  const limits: readonly (readonly [string, unknown])[] = [
+    ...Object.entries({ maxCommandBytes, maxWaiting }),
+    ...Object.entries({ bytes, entries, keep }).map(([name, limit]) => [`compaction.${name}`, limit] as const),
+    ...Object.entries(sessions ?? {}).map(([name, limit]) => [`sessions.${name}`, limit] as const),
+  ];
+  for (const [name, limit] of limits) {
+    if (limit === undefined) continue;
+    if (typeof limit !== "number" || !(limit >= 0)) {
+      return `\`${name}\` must be a non-negative number, got ${formatValue(limit)}.`;
+    }
+  }
+  const skipped: unknown = skipEntries ?? [];
+  const wrong = Array.isArray(skipped) ? skipped.find((index) => !Number.isSafeInteger(index)) : skipped;
+  if (wrong !== undefined) {
+    return `\`skipEntries\` must be an array of log indexes, as in [17], got ${formatValue(wrong)}.`;
+  }
+  if (maxCommandBytes <= MAX_COMMAND_BYTES) return null;
+  return `\`maxCommandBytes\` must be at most ${MAX_COMMAND_BYTES} to fit into a peer message, got ${maxCommandBytes}.`;
+}
+
+function formatValue(value: unknown): string {
+  return typeof value === "string" ? JSON.stringify(value) : String(value);
+}
+
+/** Whether `id` is a positive safe integer. */
+export function isNodeId(id: unknown): boolean {
+  return typeof id === "number" && Number.isSafeInteger(id) && id > 0;
+}

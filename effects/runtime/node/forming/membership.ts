@@ -1,0 +1,383 @@
+// Executes membership changes on the leader (§6, thesis §4.2.1). New voters start as learners and are promoted once
+// they have caught up. Several changes at once use joint consensus.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { type Change, changeConfiguration } from "../../../../core/conf_change.ts";
+import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
+import { type ConfigurationIds, isJoint, isVoter, NO_MEMBERS, positionOf } from "../../../../core/configuration.ts";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Leader } from "../../../../core/node.ts";
+import { majority } from "../../../../core/quorum.ts";
+import { wait } from "../../clock/clock.ts";
+import type { Address, Incarnation } from "../../storage/storage.ts";
+import { parseAddress, parseReachable } from "../../transport/address.ts";
+import type { ClusterGuard } from "../peers/admission.ts";
+import { memberChange, type RecordUpdate } from "../state/cluster_record.ts";
+import { deadlineOf, type NodeContext } from "../state/engine.ts";
+import type { PeerNetwork } from "../peers/peer_network.ts";
+import type { PeerProbes } from "../peers/peer_probes.ts";
+import type { PeerClient } from "../peers/peer_rpc.ts";
+import type { MemberChanges, MemberStatus, ProposeError, RequestOptions } from "../contract/raft_node.ts";
+import type { Requests } from "../requests/requests.ts";
+import { isNodeId } from "../contract/settings.ts";
+import type { WriteQueue } from "../requests/write_queue.ts";
+
+interface MembershipParts<Reply> extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly probes: PeerProbes;
+  readonly queue: Pick<WriteQueue<never, Reply>, "add">;
+  readonly requests: Requests;
+}
+
+/**
+ * A learner is promoted once it lags by at most this many entries or this much time (thesis §4.2.1). Under load, a distant
+ * learner always lacks the entries of one round trip. The time exceeds the timeout of the readiness check.
+ */
+const MAX_PROMOTION_LAG = { entries: 64, ms: 1_000 };
+
+/** The leader's side of membership changes. */
+export class Membership<Reply> {
+  readonly #parts: MembershipParts<Reply>;
+  /** The number of changes in progress. */
+  #running = 0;
+  /** Whether a change is queued or in the log. The reducer does not know of queued ones. */
+  #isProposing = false;
+  /** This leader's recent commit indexes, oldest first. */
+  #commits: readonly { readonly at: number; readonly index: number }[] = [];
+
+  constructor(parts: MembershipParts<Reply>) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Executes `changes` and resolves with the final configuration. If they only add voters, the pending promotions are
+   * replicated, so they complete even after a timeout or a leader change.
+   */
+  async change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
+    this.#running++;
+    try {
+      const outcome = await this.#change(changes, options);
+      const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
+      const isRejected = E.isLeft(outcome) && outcome.left.type === "Rejected" &&
+        outcome.left.reason !== "InvalidChange";
+      const mayComplete = [...changes.add?.keys() ?? [], ...changes.promote ?? []]
+        .some((id) => promised.has(id) || isVoter(node.configuration, id));
+      return isRejected && mayComplete
+        ? E.left({ type: "Unknown", message: "The change was interrupted. The next leader may complete it." })
+        : outcome;
+    } finally {
+      this.#running--;
+    }
+  }
+
+  /** Call on every tick. Promotes the promised learners that have caught up. */
+  async promoteLearners(at: number): Promise<void> {
+    const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
+    this.#commits = node.role !== "leader" || node.configuration.learners.length === 0
+      ? []
+      : [...this.#commits.filter((old) => at - old.at <= MAX_PROMOTION_LAG.ms), { at, index: node.commit }];
+    if (promised.size === 0 || this.#running > 0 || node.role !== "leader") return;
+    const promote = [...promised].filter((id) => this.#mayPromote(node, id, { promote: [id] }));
+    if (promote.length > 0) await this.change({ promote }, {});
+  }
+
+  async #change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
+    const left = this.#timeLeft(options);
+    const { add = new Map<NodeId, Address>(), learners = new Map(), promote = [], remove = [] } = changes;
+    const isPromise = learners.size + remove.length === 0;
+    for (const [id, address] of [...add, ...promote.map((id) => [id, undefined] as const)]) {
+      const prepared = await this.#prepare(id, address, isPromise, left);
+      if (E.isLeft(prepared)) return prepared;
+    }
+    const caughtUp = await this.#caughtUp([...add.keys(), ...promote], changes, left);
+    if (E.isLeft(caughtUp)) return caughtUp;
+    // Only messages that arrive from now on prove a member live: it may have failed a moment ago.
+    const { clock, cluster, engine } = this.#parts;
+    const since = clock.now();
+    const isLive = (id: NodeId): boolean => id === engine.node.id || cluster.heardAt(id) > since;
+    const isSafe = (): boolean => changes.force === true || keepsLiveQuorum(engine.node.configuration, changes, isLive);
+    return await this.#replicate(this.#final(changes), { addresses: new Map([...add, ...learners]) }, left, isSafe);
+  }
+
+  /** Adds a future voter as a learner. With `isPromise`, later leaders also know to promote it. */
+  async #prepare(
+    id: NodeId,
+    address: Address | undefined,
+    isPromise: boolean,
+    left: () => RequestOptions,
+  ): Promise<Either<ProposeError, unknown>> {
+    const { engine: { node }, system } = this.#parts;
+    const isLearner = node.configuration.learners.includes(id);
+    const at = address ?? system.cluster.addresses.get(id);
+    if (isVoter(node.configuration, id) || at === undefined) return E.right(undefined);
+    if (
+      isLearner &&
+      (!isPromise || system.cluster.promised.has(id) || (node.role === "leader" && this.#hasCaughtUp(node, id)))
+    ) {
+      return E.right(undefined);
+    }
+    const change: Change = { type: isLearner ? "updateNode" : "addLearnerNode", id };
+    const promised = new Set(isPromise ? [id] : []);
+    return await this.#replicate([change], { addresses: new Map([[id, at]]), promised }, left);
+  }
+
+  /** Replicates a member's new address. Membership is unchanged. */
+  async move(id: NodeId, address: Address): Promise<Either<ProposeError, ConfigurationIds>> {
+    const { engine, requests: { rejected }, system: { cluster: { promised } } } = this.#parts;
+    if (positionOf(engine.node.configuration, id) < 0) return E.left(rejected("InvalidChange"));
+    const update = { addresses: new Map([[id, address]]), promised };
+    return await this.#replicate([{ type: "updateNode", id }], update, this.#timeLeft());
+  }
+
+  /** Adds a discovered node as a learner that is promoted once it has caught up. */
+  addDiscovered(id: NodeId, address: Address, incarnation: Incarnation): Promise<Either<ProposeError, unknown>> {
+    const update = {
+      addresses: new Map([[id, address]]),
+      incarnations: new Map([[id, incarnation]]),
+      promised: new Set([id]),
+    };
+    return this.#replicate([{ type: "addLearnerNode", id }], update, this.#timeLeft());
+  }
+
+  /** The changes that remain once all new voters are caught-up learners. */
+  #final({ add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges): readonly Change[] {
+    const { configuration } = this.#parts.engine.node;
+    const changes: Change[] = [];
+    for (const id of [...add.keys(), ...promote]) {
+      changes.push({ type: isVoter(configuration, id) ? "updateNode" : "addNode", id });
+    }
+    for (const id of learners.keys()) {
+      changes.push({ type: configuration.learners.includes(id) ? "updateNode" : "addLearnerNode", id });
+    }
+    for (const id of remove) if (positionOf(configuration, id) >= 0) changes.push({ type: "removeNode", id });
+    return changes;
+  }
+
+  /**
+   * Proposes one change, and waits until it is applied and any joint configuration has been left. The change is rejected
+   * unless `isSafe` holds within an election timeout. It is checked last, so that concurrent changes are accounted for.
+   */
+  async #replicate(
+    changes: readonly Change[],
+    update: RecordUpdate,
+    left: () => RequestOptions,
+    isSafe: () => boolean = () => true,
+  ): Promise<Either<ProposeError, ConfigurationIds>> {
+    const { clock, engine, queue, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
+    if (changes.length === 0) return E.right(engine.node.configuration);
+    const change = memberChange(changes, update, this.#parts.system.cluster.version);
+    for (let ticks = 0;;) {
+      if (!await this.#settled(left)) return E.left({ type: "Timeout" });
+      if (engine.node.role !== "leader") return E.left(rejected("SteppedDown"));
+      if (E.isLeft(changeConfiguration(engine.node.configuration, change))) return E.left(rejected("InvalidChange"));
+      if (this.#isProposing || !isSafe()) {
+        if (!this.#isProposing && ticks++ >= engine.node.options.electionTick) return E.left(rejected("InvalidChange"));
+        if (this.#isOver(left())) return E.left({ type: "Timeout" });
+        await wait(tickMs, clock, signal);
+        continue;
+      }
+      this.#isProposing = true;
+      const outcome = await queue.add(proposeConfChange(change), left(), E.right).finally(() =>
+        this.#isProposing = false
+      );
+      if (E.isLeft(outcome)) return outcome;
+      if (outcome.right.type === "Reconfigured") {
+        if (!outcome.right.changed) return E.left(rejected("InvalidChange"));
+        if (!await this.#settled(left)) return E.left({ type: "Timeout" });
+        return E.right(engine.node.configuration);
+      }
+      // Another change was pending, so the reducer replaced this one with an empty entry. Retry.
+    }
+  }
+
+  /** Waits until no configuration change is pending. Returns false at the deadline. */
+  async #settled(left: () => RequestOptions): Promise<boolean> {
+    const { clock, engine, settings: { tickMs }, signal } = this.#parts;
+    for (;;) {
+      const { node } = engine;
+      const pending = node.role === "leader" && node.own.pendingConfIndex > node.applied;
+      if (!pending && !isJoint(node.configuration)) return true;
+      if (this.#isOver(left())) return false;
+      await wait(tickMs, clock, signal);
+    }
+  }
+
+  async #caughtUp(
+    ids: readonly NodeId[],
+    changes: MemberChanges,
+    left: () => RequestOptions,
+  ): Promise<Either<ProposeError, void>> {
+    const { clock, engine, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
+    for (const id of ids) {
+      for (;;) {
+        const { node } = engine;
+        if (node.role !== "leader") return E.left(rejected("SteppedDown"));
+        const position = positionOf(node.configuration, id);
+        if (position < 0) return E.left(rejected("InvalidChange"));
+        if (isVoter(node.configuration, id)) break;
+        if (this.#mayPromote(node, id, changes)) break;
+        if (this.#isOver(left())) return E.left({ type: "Timeout" });
+        await wait(tickMs, clock, signal);
+      }
+    }
+    return E.right(undefined);
+  }
+
+  /** Returns a function that gives each step of a change the remainder of one shared timeout. */
+  #timeLeft(options: RequestOptions = {}): () => RequestOptions {
+    const { clock, settings } = this.#parts;
+    const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
+    return () => ({ ...options, timeoutMs: Math.max(0, deadline - clock.now()) });
+  }
+
+  /** Whether the change has timed out or been aborted. */
+  #isOver({ timeoutMs = 0, signal }: RequestOptions): boolean {
+    return timeoutMs <= 0 || signal?.aborted === true || this.#parts.signal.aborted;
+  }
+
+  #mayPromote(leader: Leader, id: NodeId, changes: MemberChanges): boolean {
+    return this.#hasCaughtUp(leader, id) && (changes.force === true || !this.#wouldStallQuorum(leader, id, changes));
+  }
+
+  /**
+   * Whether a learner is still loading its snapshot, and would have to stand in for an unhealthy voter after `changes`.
+   * It accepts entries only until its backlog is full, and writes would then stop.
+   */
+  #wouldStallQuorum(
+    { commit, configuration, election, log, own }: Leader,
+    id: NodeId,
+    changes: MemberChanges,
+  ): boolean {
+    const { voters } = configurationAfter(configuration, changes);
+    // A voter that receives nothing may still send, so it must also have acknowledged a recent entry.
+    const isUnhealthy = (voter: NodeId): boolean =>
+      election.peers.some(({ healthy, peer }) => peer === voter && !healthy) ||
+      own.progress[positionOf(configuration, voter)].match < (this.#commits.at(0)?.index ?? commit);
+    const unhealthy = voters.filter((voter) => isVoter(configuration, voter) && isUnhealthy(voter)).length;
+    const isLoading = (this.#parts.probes.reportOf(id)?.applied ?? Infinity) < log.snapshot.index;
+    return isLoading && unhealthy > 0 && voters.length - 1 - unhealthy < majority(voters.length);
+  }
+
+  /** A learner must have acknowledged something: with a short log, an absent one would also be within the lag limit. */
+  #hasCaughtUp({ commit, configuration, own }: Leader, id: NodeId): boolean {
+    const position = positionOf(configuration, id);
+    if (position < 0) return false;
+    const { match } = own.progress[position];
+    return match > 0 && match >= Math.min(commit - MAX_PROMOTION_LAG.entries, this.#commits.at(0)?.index ?? commit);
+  }
+}
+
+// ---- Validation ----
+// Pure functions for membership changes (§6): encoding, validation and the live-quorum check.
+
+/** Whether a majority of the voters that remain after `changes` is live. Changes that keep the voters always pass. */
+export function keepsLiveQuorum(
+  current: ConfigurationIds,
+  changes: MemberChanges,
+  isLive: (id: NodeId) => boolean,
+): boolean {
+  const { voters } = configurationAfter(current, changes);
+  const isUnchanged = voters.length === current.voters.length && voters.every((id) => current.voters.includes(id));
+  return isUnchanged || 2 * voters.filter(isLive).length > voters.length;
+}
+
+/** Adds a message to an `InvalidChange` rejection. A remote leader sends only the reason code. */
+export function explainRejection(error: ProposeError, current: ConfigurationIds, changes: MemberChanges): ProposeError {
+  if (error.type !== "Rejected" || error.reason !== "InvalidChange") return error;
+  const { voters } = configurationAfter(current, changes);
+  const unknown = changes.promote?.find((id) => !current.voters.includes(id) && !current.learners.includes(id));
+  if (unknown !== undefined) return { ...error, message: `Cannot promote node ${unknown}: it is not a member.` };
+  if (voters.length === 0) return { ...error, message: "A cluster must keep at least one voter." };
+  if (changes.force) return error;
+  const message = `The change would lose the quorum: the leader cannot reach a majority of the resulting voters ` +
+    `(${voters.join(", ")}). Start or remove the unreachable members first, or force the change.`;
+  return { ...error, message };
+}
+
+/** The configuration that results from `changes`. */
+export function configurationAfter(
+  { learners, voters }: ConfigurationIds,
+  { add = new Map(), learners: learning = new Map(), promote = [], remove = [] }: MemberChanges,
+): ConfigurationIds {
+  const voting = new Set([...voters, ...add.keys(), ...promote]);
+  const reading = new Set([...learners, ...learning.keys()]);
+  return {
+    ...NO_MEMBERS,
+    voters: [...voting].filter((id) => !remove.includes(id) && !learning.has(id)),
+    learners: [...reading].filter((id) => !remove.includes(id) && !add.has(id) && !promote.includes(id)),
+  };
+}
+
+/**
+ * Returns an error message, or null if `changes` is valid. A new address must have the same form as this node's address
+ * `known`, and must not belong to a connected member.
+ */
+export function validateChanges(
+  { add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges,
+  known: Address,
+  members: readonly MemberStatus[],
+): string | null {
+  // JavaScript callers may pass anything. A non-empty array has `keys` too, but they are not the ids.
+  if ([add, learners].some((map) => typeof map?.keys !== "function" || (Array.isArray(map) && map.length > 0))) {
+    return "`add` and `learners` must be Maps from node ids to addresses.";
+  }
+  if (![remove, promote].every(Array.isArray)) return "`remove` and `promote` must be arrays of node ids.";
+  for (const id of [...add.keys(), ...learners.keys(), ...promote, ...remove]) {
+    if (!isNodeId(id)) return `A node id must be a positive integer, got ${typeof id === "string" ? `"${id}"` : id}.`;
+  }
+  for (const [id, address] of [...add, ...learners]) {
+    if (remove.includes(id)) return `Node ${id} cannot be added and removed in the same change.`;
+    if (typeof address !== "string" || address === "") return `Node ${id} needs a peer address.`;
+    const parsed = parseReachable(address);
+    if (E.isLeft(parsed) && E.isRight(parseAddress(known))) return `Node ${id} cannot be reached: ${parsed.left}.`;
+    const owner = members.find((member) => member.connected && O.toUndefined(member.address) === address);
+    if (owner !== undefined && owner.id !== id && !remove.includes(owner.id)) {
+      return `Node ${id} cannot be reached at ${address}: node ${owner.id} answers there.`;
+    }
+  }
+  return null;
+}
+
+// ---- Moved members ----
+// Writes the new addresses of moved members to the cluster record.
+
+interface AddressChangesParts extends NodeContext {
+  readonly membership: Pick<Membership<never>, "move">;
+  readonly network: PeerNetwork;
+  readonly rpc: PeerClient;
+}
+
+/** Reports moved members to the leader, one at a time. */
+export class AddressChanges {
+  readonly #parts: AddressChangesParts;
+  #isReplicating = false;
+  /** When this node first saw an address that is not replicated yet. */
+  #since: number | null = null;
+
+  constructor(parts: AddressChangesParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Call on every tick. Followers report moves too, because a moved member cannot reach a leader that has also moved.
+   */
+  async replicate(): Promise<void> {
+    const { clock, engine: { node }, membership, network, rpc, settings } = this.#parts;
+    network.retry();
+    if (this.#isReplicating) return;
+    const [moved] = network.moved();
+    if (moved === undefined || O.isNone(node.lead)) {
+      this.#since = null;
+      return;
+    }
+    this.#since ??= clock.now();
+    // A follower waits before it reports a move, since the leader has probably seen it too.
+    if (node.role !== "leader" && clock.now() - this.#since < 2 * settings.electionMs) return;
+    this.#isReplicating = true;
+    this.#since = null;
+    const [[id, address], leader] = [moved, node.lead.value];
+    await (leader === node.id ? membership.move(id, address) : rpc.ask(leader, { type: "Moved", id, address }));
+    this.#isReplicating = false;
+  }
+}

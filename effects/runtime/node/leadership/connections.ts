@@ -1,0 +1,106 @@
+// Tracks the connections of a node whose transport reports them, so that the reducer can hold an election without
+// waiting for its timer (`core/early_election.ts`). A node on another transport, or without `fastFailover`, reports nothing.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { ConnectionWatcher } from "../../transport/connection_watcher.ts";
+import type { ClusterGuard } from "../peers/admission.ts";
+import type { NodeContext } from "../state/engine.ts";
+import type { PeerProbes } from "../peers/peer_probes.ts";
+import type { Persistence } from "../state/persistence.ts";
+import type { Reads } from "../requests/reads.ts";
+import type { Writes } from "../requests/writes.ts";
+
+interface ConnectionsParts extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly persistence: Persistence;
+  readonly probes: PeerProbes;
+  readonly reads: Reads;
+  readonly writes: Pick<Writes<never, never>, "reconnected">;
+}
+
+/**
+ * How long the only initial member listens before it founds a cluster. If it has lost its data, it looks like a new node,
+ * and only the members that joined it later can reveal that the cluster exists. They dial it twice in this time.
+ */
+const FOUNDER_WAIT_MS = 300;
+
+export class Connections implements ConnectionWatcher {
+  readonly #parts: ConnectionsParts;
+  #watchedSince: number | null = null;
+  /** The commit index that the node found in its storage. */
+  #storedCommit = 0;
+
+  constructor(parts: ConnectionsParts) {
+    this.#parts = parts;
+  }
+
+  get areWatched(): boolean {
+    return this.#watchedSince !== null;
+  }
+
+  /**
+   * Whether connections are reported, the log has been replayed, and an existing cluster has had the time to connect.
+   * `replicate` resolves only after the replay, so its program would miss the events of an earlier election.
+   */
+  get isListening(): boolean {
+    const { clock, engine: { node } } = this.#parts;
+    if (this.#watchedSince === null || node.applied < this.#storedCommit) return false;
+    return node.term > 0 || !this.#isSoleFounder(node.id) || clock.now() - this.#watchedSince >= FOUNDER_WAIT_MS;
+  }
+
+  /** Call when a transport offers to report connections. */
+  watch(): ConnectionWatcher | undefined {
+    const { clock, engine, settings: { fastFailover } } = this.#parts;
+    if (!fastFailover) return undefined;
+    this.#watchedSince = clock.now();
+    this.#storedCommit = engine.node.commit;
+    return this;
+  }
+
+  maxRedialMs(peer: NodeId): number {
+    return this.#isSoleFounder(peer) ? FOUNDER_WAIT_MS / 2 : Infinity;
+  }
+
+  /** Call after each handshake. Does at once what would otherwise wait for the next tick. */
+  admitted(peer: NodeId): void {
+    const { clock, cluster, persistence, probes, reads, signal, writes } = this.#parts;
+    if (!this.areWatched) return;
+    clock.soon(() => { // the transport completes the handshake first
+      if (signal.aborted) return;
+      // The heartbeat precedes the probe, so a peer that has just started finds its leader before it would campaign.
+      this.#beat();
+      writes.reconnected(peer);
+      reads.retry();
+      // The probe tells the peer that this node is ready for its messages.
+      if (cluster.isConfirmed(peer)) probes.probeNow(peer);
+      else persistence.wantSync(() => probes.probeNow(peer));
+    });
+  }
+
+  /** Call for everything that arrives from a peer. */
+  heard(peer: NodeId): void {
+    const { clock, probes } = this.#parts;
+    if (!this.areWatched || probes.isInboundOpen(peer)) return;
+    probes.setInbound(peer, true);
+    clock.soon(() => { // after the messages that arrived together
+      probes.report(peer);
+      this.#beat(); // the peer may have been unable to respond to the last heartbeat
+    });
+  }
+
+  closed(peer: NodeId): void {
+    const { engine, probes } = this.#parts;
+    probes.setInbound(peer, false);
+    engine.runNow(() => probes.report(peer));
+  }
+
+  #beat(): void {
+    const { engine, signal } = this.#parts;
+    if (engine.node.role === "leader" && !signal.aborted) engine.runNow(() => engine.deliver({ type: "Beat" }));
+  }
+
+  /** With `acceptJoins`, a node has looked for its cluster in its list of addresses before it started. */
+  #isSoleFounder(id: NodeId): boolean {
+    const { identity: { members }, settings: { acceptJoins } } = this.#parts;
+    return members.size === 1 && members.has(id) && !acceptJoins;
+  }
+}

@@ -1,0 +1,157 @@
+// Runs the callbacks of `RaftNode.whileLeader` under a lease.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { isFit } from "../../../../core/campaign.ts";
+import { isLeaseRevoked } from "../../../../core/lease.ts";
+import type { Leader, Node } from "../../../../core/node.ts";
+import type { Cancel } from "../../clock/clock.ts";
+import { limitRepeats } from "../../logging/repeats.ts";
+import type { NodeContext } from "../state/engine.ts";
+import { type LeaseClock, WORK_SHARE } from "../requests/lease.ts";
+import type { ProposalRejected } from "../contract/raft_node.ts";
+import type { ReadRounds } from "../requests/reads.ts";
+import type { Requests } from "../requests/requests.ts";
+
+interface LeaderWorkParts extends NodeContext {
+  readonly lease: LeaseClock;
+  readonly readRounds: ReadRounds;
+  readonly requests: Requests;
+}
+
+/** How many election timeouts a leader may go without a lease before it warns. */
+const WARNING_TIMEOUTS = 10;
+
+const LEASE_LAPSED = "The leader's work was aborted because its lease lapsed: no quorum answered in time. " +
+  "If this happens on a busy machine or a slow network, increase electionMs";
+
+/** One call of `whileLeader`. */
+interface Task {
+  readonly controller: AbortController;
+  readonly start: () => void;
+  /** The term in which the task started, or null while it waits. */
+  term: number | null;
+  /** The last term in which the task has asked for a lease. */
+  askedIn: number;
+}
+
+export class LeaderWork {
+  readonly #parts: LeaderWorkParts;
+  /** The tasks that are waiting or running, and not aborted. */
+  readonly #tasks = new Set<Task>();
+  #cancelTimer: Cancel | null = null;
+  /** Since when tasks have waited on this leader without a lease. */
+  #starvedSince: number | null = null;
+  #hasHadWork = false;
+
+  constructor(parts: LeaderWorkParts) {
+    this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
+    parts.signal.addEventListener("abort", () => {
+      this.#cancelTimer?.();
+      for (const task of this.#tasks) this.#abort(task);
+    });
+  }
+
+  get needsLease(): boolean {
+    return this.#tasks.size > 0;
+  }
+
+  /** Unlike `needsLease`, this stays true while work that a lapsed lease has aborted is ending. */
+  get hasHadWork(): boolean {
+    return this.#hasHadWork;
+  }
+
+  async run<A>(
+    work: (signal: AbortSignal, fence: number) => Promise<A>,
+    signal?: AbortSignal,
+  ): Promise<Either<ProposalRejected, A>> {
+    const { engine, requests: { rejected }, signal: stopping } = this.#parts;
+    this.#hasHadWork = true;
+    while (!stopping.aborted && !signal?.aborted) {
+      let start = (): void => {};
+      const started = new Promise<void>((resolve) => start = resolve);
+      const task: Task = { controller: new AbortController(), start, term: null, askedIn: 0 };
+      const abort = (): void => this.#abort(task);
+      signal?.addEventListener("abort", abort);
+      this.#tasks.add(task);
+      engine.wake();
+      try {
+        await started;
+        // Work that only listens for the abort event would never end if it were given an aborted signal.
+        if (task.term !== null && this.#tasks.has(task)) return E.right(await work(task.controller.signal, task.term));
+      } finally {
+        this.#tasks.delete(task);
+        signal?.removeEventListener("abort", abort);
+      }
+    }
+    return E.left(rejected("Aborted"));
+  }
+
+  /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
+  update(): void {
+    if (this.#tasks.size === 0) return void (this.#starvedSince = null);
+    const { clock, engine: { node }, lease, logger, readRounds, settings: { tickMs } } = this.#parts;
+    const remainingMs = isFit(node) ? lease.remainingMs(WORK_SHARE) : 0;
+    const isStarved = node.role === "leader" && remainingMs === 0 && isFit(node) && !isLeaseRevoked(node);
+    this.#trackStarvation(isStarved);
+    for (const task of [...this.#tasks]) {
+      if (task.term !== null) {
+        // No election may follow, so nothing else would explain this abort.
+        if (isStarved && task.term === node.term) logger.log("warn", LEASE_LAPSED);
+        if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
+      } else if (remainingMs > 0 && hasAppliedEarlierTerms(node)) {
+        task.term = node.term;
+        task.start();
+        this.#cancelTimer?.(); // it was set before the lease's length was known
+        this.#cancelTimer = null;
+      } else if (task.askedIn < node.term && mayAcquireLease(node)) {
+        task.askedIn = node.term;
+        readRounds.renewLease(); // the first round does not wait for a tick
+      }
+    }
+    if (node.role !== "leader" || this.#tasks.size === 0) return;
+    // The timer fires only if the lease is too short to be renewed by ticks.
+    const dueMs = Math.min(2 * tickMs, renewalMs(node), Math.ceil(remainingMs) || Infinity);
+    this.#cancelTimer ??= clock.after(dueMs, () => {
+      this.renew();
+      this.update();
+    });
+  }
+
+  /** Renews the lease if tasks need it. Call on every tick, so that the round shares the heartbeats' socket writes. */
+  renew(): void {
+    if (this.#cancelTimer === null) return;
+    this.#cancelTimer();
+    this.#cancelTimer = null;
+    this.#parts.readRounds.renewLease();
+  }
+
+  #trackStarvation(isStarved: boolean): void {
+    const { clock, engine, logger, settings: { tickMs } } = this.#parts;
+    this.#starvedSince = isStarved ? this.#starvedSince ?? clock.now() : null;
+    if (this.#starvedSince === null) return;
+    if (clock.now() - this.#starvedSince < WARNING_TIMEOUTS * engine.node.options.electionTick * tickMs) return;
+    logger.log(
+      "error",
+      "whileLeader cannot start because leases expire before a quorum confirms them. Increase electionMs",
+    );
+  }
+
+  #abort(task: Task): void {
+    this.#tasks.delete(task);
+    task.controller.abort();
+    task.start();
+  }
+}
+
+/** How often the lease must be renewed to stay ahead of the shortest promise. */
+function renewalMs({ own: { lease } }: Leader): number {
+  return Math.min(...lease.grants.map(({ promiseMs }) => promiseMs / 4));
+}
+
+function mayAcquireLease(node: Node): boolean {
+  return node.role === "leader" && node.election.status.needsLease && hasAppliedEarlierTerms(node);
+}
+
+function hasAppliedEarlierTerms({ applied, log, term }: Node): boolean {
+  return log.knows(applied) && log.termAt(applied) === term;
+}

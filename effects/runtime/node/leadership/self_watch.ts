@@ -1,0 +1,239 @@
+// Records elections, unreachable or restarted members and stalled writes in the journal. It samples once per tick,
+// which keeps the cost off the request path.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Leader } from "../../../../core/node.ts";
+import type { RoleChanged } from "../../../../core/outbox.ts";
+import type { Instant } from "../../clock/clock.ts";
+import { expiryAlarm, type Unwitnessed } from "../../diagnosis/observation.ts";
+import { THRESHOLDS } from "../../diagnosis/thresholds.ts";
+import { decodeRefusal } from "../../transport/refusal.ts";
+import type { ApplyProgress } from "../replica/apply.ts";
+import { leaderOf } from "../state/engine.ts";
+import { LinkWatch, type LinkWatchParts } from "../peers/link_watch.ts";
+import type { PeerNetwork } from "../peers/peer_network.ts";
+import type { WriteQueue } from "../requests/write_queue.ts";
+
+interface SelfWatchParts extends LinkWatchParts {
+  readonly applier: ApplyProgress;
+  readonly network: PeerNetwork;
+  readonly persistence: { readonly syncingMs: number };
+  readonly queue: Pick<WriteQueue<never, never>, "pendingCount">;
+}
+
+/** The grace period after startup or a join in which absent members are not reported, since nodes start one by one. */
+const START_MS = 10_000;
+
+/** Longer than a restart usually takes. */
+const DEAD_AFTER_MS = 10_000;
+
+const MAX_LAG_SECONDS = THRESHOLDS.lagMs / 1_000;
+
+export class SelfWatch {
+  readonly #parts: SelfWatchParts;
+  readonly #began: number;
+  /** The last known leader. */
+  #leader: NodeId | null = null;
+  /** The leader that transferred leadership to this node, and the term of the resulting election. */
+  #successorOf: { readonly id: NodeId; readonly term: number } | null = null;
+  /** When this node first saw each member in its configuration. */
+  readonly #memberSince = new Map<NodeId, number>();
+  readonly #sessions = new Map<NodeId, string>();
+  /** Each member's message count, and when it last grew. */
+  readonly #heard = new Map<NodeId, { readonly received: number; readonly at: number; readonly wasLeader: boolean }>();
+  /** The time of the last process pause or leader change. Silence is measured from here. */
+  #listensSince: number;
+  /** The end of the last process pause. */
+  #awakeSince: number;
+  readonly #links: LinkWatch;
+  #tickAt: number;
+  /** When the applied index last advanced, or no proposal was pending. */
+  #progress: { readonly applied: number; readonly at: number };
+  /** The commit index in each of the last seconds, oldest first. */
+  #commits: readonly number[] = [];
+  #secondAt = 0;
+  readonly #tickMs: number;
+  /** One entry whose latency is being measured, and when it was seen in the log. */
+  #probe = { index: 0, at: 0 };
+  /** When the state machine last made progress or had nothing to apply. */
+  #appliedAt: number;
+
+  constructor(parts: SelfWatchParts) {
+    this.#parts = parts;
+    this.#links = new LinkWatch(parts);
+    this.#began =
+      this.#listensSince =
+      this.#awakeSince =
+      this.#tickAt =
+        parts.clock.now();
+    this.#progress = { applied: parts.applier.index, at: this.#began };
+    this.#appliedAt = this.#began;
+    const { engine: { node }, journal, settings: { electionMs, tickMs } } = parts;
+    this.#tickMs = tickMs;
+    journal.poll(() => {
+      const certificate = parts.network.transport?.certificate?.();
+      return certificate === undefined ? null : expiryAlarm(node.id, "peer", certificate, journal.now);
+    });
+    journal.timing = { electionMs, heartbeatMs: this.#tickMs * node.options.heartbeatTick };
+  }
+
+  roleChanged({ lead, reason, term, to }: RoleChanged): void {
+    const { engine: { node }, journal } = this.#parts;
+    const before = this.#leader;
+    if (reason.type === "TransferRequested") this.#successorOf = { id: reason.by, term };
+    if (to === "leader") {
+      const isSuccessor = this.#successorOf?.term === term;
+      journal.add({
+        type: "Elected",
+        leader: node.id,
+        term,
+        before: isSuccessor ? this.#successorOf?.id ?? null : before,
+        handedOver: isSuccessor,
+      });
+      this.#leader = node.id;
+    } else if (O.isSome(lead)) {
+      const leader = this.#leader = lead.value;
+      if (before !== null && before !== leader) {
+        journal.add({ type: "Elected", leader, term, before, handedOver: null });
+      }
+    }
+    if (O.isSome(leaderOf(node))) journal.recordOver({ type: "NoLeader", before });
+    this.#listensSince = this.#parts.clock.now();
+  }
+
+  /** Detects a peer's restart from a change of `session`, which identifies its process. */
+  connected(peer: NodeId, session: string, starts: number): void {
+    const before = this.#sessions.get(peer);
+    this.#sessions.set(peer, session);
+    if (before === undefined || before === session) return;
+    this.#parts.journal.add({ type: "PeerStarted", peer, start: starts });
+  }
+
+  tick(instant: Instant): void {
+    const { engine: { node }, journal, settings: { electionMs } } = this.#parts;
+    const { now } = instant;
+    const gapMs = now - this.#tickAt;
+    // A node that was paused itself cannot blame its peers or its state machine for that time.
+    if (gapMs > electionMs / 2) this.#listensSince = this.#awakeSince = this.#appliedAt = now;
+    else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs) journal.recordOngoing({ type: "Starved", times: 1 }, gapMs);
+    this.#tickAt = now;
+    if (this.#parts.cluster.local.isRemoved) return journal.recordOngoing({ type: "Removed" });
+    const isStarting = now - this.#began < START_MS;
+    if (O.isNone(leaderOf(node)) && (this.#leader !== null || !isStarting)) {
+      journal.recordOngoing({ type: "NoLeader", before: this.#leader, ...this.#leader === null && this.#unwitnessed });
+    }
+    this.#checkStall(now);
+    this.#checkPeers(instant);
+    if (now - this.#secondAt < 1_000) return;
+    this.#secondAt = now;
+    this.#commits = node.role === "leader" ? [...this.#commits, node.commit].slice(-MAX_LAG_SECONDS) : [];
+    if (node.role === "leader" && this.#commits.length === MAX_LAG_SECONDS) this.#checkLaggards(node, now);
+  }
+
+  get #unwitnessed(): Unwitnessed {
+    return this.#parts.cluster.local.metadata.starts > 1 ? { isStartUnknown: true } : {};
+  }
+
+  #checkPeers(instant: Instant): void {
+    const { now } = instant;
+    const { engine: { node }, journal, network, probes, settings: { electionMs } } = this.#parts;
+    const counters = network.transport?.counters();
+    const unreachable: NodeId[] = [];
+    for (const peer of node.configuration.members) {
+      if (peer === node.id) continue;
+      const { connected = false, received = 0, refusal } = counters?.get(peer) ?? {};
+      const memberSince = this.#memberSince.get(peer) ?? now;
+      this.#memberSince.set(peer, memberSince);
+      const isStarting = now - memberSince < START_MS;
+      // `DiscoveryServer` reports the nodes without an id, because it can tell a new member from a stranger.
+      const refused = connected ? undefined : decodeRefusal(refusal);
+      if (refused?.code === "LostData") journal.recordOngoing({ type: "Empty", peer: refused.node });
+      const before = this.#heard.get(peer);
+      if (connected && received !== before?.received) {
+        this.#heard.set(peer, { received, at: now, wasLeader: peer === this.#leader });
+      }
+      // Only a leader and its followers exchange heartbeats, so between followers only missing probes count.
+      const speaks = node.role === "leader" || (O.isSome(node.lead) && node.lead.value === peer);
+      const silentMs = now - Math.max(before?.at ?? now, speaks ? this.#listensSince : 0);
+      const { roundTripMs, silentMs: unprobedMs } = this.#links.check(peer, now, this.#awakeSince);
+      if (connected ? (speaks && silentMs >= electionMs) || unprobedMs > 0 : before !== undefined || !isStarting) {
+        // A former leader has been silent since its last heartbeat or probe, not just since the election.
+        const missedMs = before === undefined
+          ? now - memberSince
+          : before.wasLeader
+          ? Math.min(now - before.at, probes.lastContactMs(peer, now) ?? Infinity)
+          : speaks
+          ? silentMs
+          : 0;
+        // Between connected followers, the last message says nothing about when the silence began.
+        const ms = connected && !speaks ? unprobedMs : Math.max(missedMs, unprobedMs);
+        journal.recordOngoing(
+          {
+            type: "Unreachable",
+            peer,
+            connected,
+            ...refusal !== undefined && { refusal },
+            ...!before && !connected && this.#unwitnessed,
+          },
+          ms,
+        );
+        // A follower that misses another may be the one that is cut off.
+        if (speaks || !connected) unreachable.push(peer);
+      } else if (connected && (probes.lastContactMs(peer, now) ?? Infinity) <= 2 * this.#tickMs) {
+        journal.recordOver({ type: "Unreachable", peer, connected });
+      }
+      if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs) {
+        journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs }, roundTripMs);
+      }
+      const aheadMs = probes.aheadOf(peer, instant);
+      if (aheadMs !== undefined && Math.abs(aheadMs) >= THRESHOLDS.clockOffsetMs) {
+        journal.recordOngoing({ type: "ClockDiffers", peer, aheadMs });
+      }
+    }
+    if (unreachable.length > 0) this.#checkDeadVoters(unreachable, now);
+  }
+
+  /** A voter that was replaced but not removed still counts toward the quorum, so the next replacement can lose it. */
+  #checkDeadVoters(unreachable: readonly NodeId[], now: number): void {
+    const { engine: { node }, journal } = this.#parts;
+    const { voters } = node.configuration;
+    const dead = unreachable.filter((id) =>
+      voters.includes(id) && now - (this.#heard.get(id)?.at ?? this.#memberSince.get(id) ?? now) >= DEAD_AFTER_MS
+    );
+    const live = voters.length - dead.length;
+    const spareOf = (size: number): number => live - Math.floor(size / 2) - 1;
+    // The alarm is raised only if a removal would help.
+    if (spareOf(voters.length) !== 0 || spareOf(live) <= 0 || O.isNone(leaderOf(node))) return;
+    const what = "it is unreachable but still a voter, so the cluster loses its quorum if one more voter stops";
+    for (const peer of dead) journal.raise({ type: "Alert", peer, code: "DeadVoter", what });
+  }
+
+  #checkStall(now: number): void {
+    const { applier: { index }, engine: { node }, journal, persistence: { syncingMs }, queue } = this.#parts;
+    // An fsync is otherwise recorded when it returns, which a failing disk may never do.
+    if (syncingMs >= THRESHOLDS.totalDelayMs) {
+      journal.recordOngoing({ type: "SlowDisk", leader: node.role === "leader", slowestMs: syncingMs }, syncingMs);
+    }
+    if (index !== this.#progress.applied || index >= Math.min(node.commit, node.stable)) this.#appliedAt = now;
+    if (now - this.#appliedAt >= THRESHOLDS.totalDelayMs) {
+      journal.recordOngoing({ type: "SlowApply" }, now - this.#appliedAt);
+    }
+    const isIdle = queue.pendingCount === 0;
+    if (isIdle || index !== this.#progress.applied) this.#progress = { applied: index, at: now };
+    // Pipelined writes can all be slow while the log advances steadily, so one entry is followed as well.
+    if (isIdle || index >= this.#probe.index || node.log.lastIndex < this.#probe.index) {
+      this.#probe = { index: node.log.lastIndex, at: now };
+    }
+    const ms = now - Math.min(this.#progress.at, this.#probe.at);
+    if (ms >= THRESHOLDS.slowWriteMs) journal.recordOngoing({ type: "Stalled", longestMs: ms }, ms);
+  }
+
+  #checkLaggards({ commit, configuration, id, own }: Leader, now: number): void {
+    configuration.members.forEach((peer, position) => {
+      const { match } = own.progress[position];
+      const isNew = now - (this.#memberSince.get(peer) ?? now) < THRESHOLDS.lagMs;
+      if (peer === id || isNew || match >= this.#commits[0] || !this.#heard.has(peer)) return;
+      this.#parts.journal.recordOngoing({ type: "Behind", peer, entries: commit - match });
+    });
+  }
+}

@@ -1,0 +1,674 @@
+// Pure admission policy. Raft assumes that all nodes share one history and that none forgets a vote or an acknowledged
+// entry (§5.2). Wiped disks, old copies and partial restores break those assumptions, so such peers are refused.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
+import { isJoint, positionOf } from "../../../../core/configuration.ts";
+import type { NodeId } from "../../../../core/entry.ts";
+import { randomName } from "../../random/random.ts";
+import type { Address } from "../../storage/storage.ts";
+import { encodeRefusal, type Refusal } from "../../transport/refusal.ts";
+import type { PeerIdentity } from "../../transport/transport.ts";
+import type { ApplyProgress } from "../replica/apply.ts";
+import {
+  FEATURE_VERSIONS,
+  isRelatedName,
+  memberChange,
+  planUpdate,
+  raisesVersion,
+  type SeenMember,
+  SUPPORTED_VERSION,
+  supports,
+} from "../state/cluster_record.ts";
+import type { NodeContext } from "../state/engine.ts";
+import { REPLACE_NODE_ADVICE, stopReason } from "../contract/failures.ts";
+import {
+  decodePeer,
+  encodeMetadata,
+  type KnownPeer,
+  knownPeer,
+  type NodeMetadata,
+  type Peer,
+  type Profile,
+  saveMetadata,
+  startsOf,
+  versionOf,
+  withPeer,
+  withRecord,
+} from "../state/metadata.ts";
+import type { PeerNetwork } from "./peer_network.ts";
+import type { PeerClient } from "./peer_rpc.ts";
+import type { Persistence } from "../state/persistence.ts";
+import type { Status } from "../contract/raft_node.ts";
+
+/** The local state that admission depends on. */
+export interface LocalView {
+  readonly id: NodeId;
+  readonly metadata: NodeMetadata;
+  /** The members in the applied configuration. */
+  readonly members: readonly NodeId[];
+  readonly applied: number;
+  /** Whether this node has never had a log entry or a snapshot. */
+  readonly isEmpty: boolean;
+  /** The cluster version that a peer must support. */
+  readonly minVersion: number;
+  /** The application version that a peer must run. */
+  readonly minAppVersion: number;
+}
+
+/** The outcome of {@linkcode admit}. */
+export interface Admission {
+  readonly refusal: Refusal | null;
+  /** The metadata to store, whether or not the peer is admitted. */
+  readonly metadata: NodeMetadata;
+}
+
+const REPLACE_PEER_ADVICE = "Remove it from the cluster, then add it under a new id with an empty data directory.";
+
+function rolledBack(node: NodeId): Refusal {
+  const message = `The data of node ${node} is older than it was: an old copy of its data directory was restored, or ` +
+    `its disk lost synced writes. ${REPLACE_PEER_ADVICE}`;
+  return { code: "RolledBack", node, message };
+}
+
+/** Decides whether this node may exchange messages with `peer`. */
+export function admit(local: LocalView, peer: Peer): Admission {
+  const { metadata } = local;
+  const { id, incarnation, profile, session = "" } = peer;
+  const refusal = (metadata.rolledBack ? rolledBack(local.id) : null) ?? checkHistory(local, peer) ??
+    checkVersions(local, peer);
+  if (refusal !== null) return { refusal, metadata };
+
+  const stored = metadata.peers.get(id);
+  const recordedAt = profile?.isRecorded ? profile.applied : 0;
+  // A member that was removed and added again while this node lagged proves it with a newer cluster record.
+  if (stored && stored.incarnation !== incarnation && recordedAt <= Math.max(stored.asOf, local.applied)) {
+    const message = `Node ${id} has lost its data, or a second node uses its id. ${REPLACE_PEER_ADVICE}`;
+    return { refusal: { code: "LostData", node: id, message }, metadata };
+  }
+  const known = stored?.incarnation === incarnation ? stored : knownPeer(incarnation, local.applied);
+  const remember = (changes: Partial<KnownPeer>): NodeMetadata =>
+    stored || local.members.includes(id) ? withPeer(metadata, id, { ...known, ...changes }) : metadata;
+  if (isRolledBack(known, peer)) return { refusal: rolledBack(id), metadata: remember({ rolledBack: true }) };
+  const process = {
+    session,
+    starts: startsOf(peer),
+    startToken: profile?.startTokens[0] ?? "",
+    version: versionOf(peer),
+    appVersion: profile?.appVersion ?? 0,
+  };
+  const remembered = remember({ ...process, asOf: Math.max(known.asOf, recordedAt), rolledBack: false });
+  const { foundedAt = Infinity } = profile ?? {};
+  return { refusal: null, metadata: foundedAt < (metadata.foundedAt ?? 0) ? { ...remembered, foundedAt } : remembered };
+}
+
+/** Learns from a peer's handshake, even a refused one, that a cluster exists or that this node was rolled back. */
+export function observe({ isEmpty, metadata }: LocalView, { last = 0, profile }: Peer): NodeMetadata {
+  const hasCluster = profile ? profile.applied > 0 || (!profile.isEmpty && profile.lineage.id !== null) : last > 0;
+  return {
+    ...metadata,
+    sawCluster: metadata.sawCluster || (isEmpty && hasCluster),
+    rolledBack: metadata.rolledBack || (profile !== undefined && profile.refusedToken === metadata.startTokens[0]),
+  };
+}
+
+/** An empty node has no history to protect, so it takes the lineage of the peer that is about to supply its log. */
+export function adoptLineage(local: LocalView, peer: Peer): NodeMetadata {
+  const { metadata } = local;
+  const { profile } = peer;
+  if (!local.isEmpty || profile === undefined || profile.isEmpty) return metadata;
+  if (metadata.lineage.id !== null && checkHistory(local, peer) === null) return metadata;
+  return { ...metadata, lineage: profile.lineage, identifiedAt: profile.identifiedAt };
+}
+
+type History = Pick<Profile, "lineage" | "identifiedAt" | "applied">;
+
+function checkHistory({ applied, id, metadata }: LocalView, { id: peer, profile }: Peer): Refusal | null {
+  if (profile === undefined || profile.isEmpty) return null;
+  const own = { ...metadata, applied };
+  if (isCompatibleHistory(own, profile) && isCompatibleHistory(profile, own)) return null;
+  const [ours, theirs] = [own, profile].map(({ lineage }) => lineage.id ?? "not assigned yet");
+  return {
+    code: "OtherHistory",
+    node: peer,
+    message: `Node ${peer} (cluster id ${theirs}) and node ${id} (cluster id ${ours}) have different histories: they ` +
+      "were bootstrapped, restored or recovered separately. Keep the cluster with the right data, and add the other " +
+      "nodes to it under new ids with empty data directories.",
+  };
+}
+
+/** Whether `b` can belong to the history of `a`. It may lack the cluster id only if it has not applied that far. */
+function isCompatibleHistory(a: History, b: History): boolean {
+  if (a.lineage.origin !== b.lineage.origin) return false;
+  if (a.lineage.id === null) return true;
+  return b.lineage.id === null ? b.applied < a.identifiedAt : b.lineage.id === a.lineage.id;
+}
+
+function checkVersions({ minAppVersion, minVersion }: LocalView, peer: Peer): Refusal | null {
+  const outdated = (what: string, actual: number, required: number): Refusal | null =>
+    actual >= required ? null : {
+      code: "Outdated",
+      node: peer.id,
+      message: `Node ${peer.id} supports ${what} ${actual}, but the cluster requires ${required}. Upgrade the node.`,
+    };
+  // A custom transport may report neither version.
+  return outdated("cluster version", peer.minor === undefined ? Infinity : versionOf(peer), minVersion) ??
+    outdated("application version", peer.profile?.appVersion ?? Infinity, minAppVersion);
+}
+
+/** Whether the peer's data directory cannot descend from the one that was seen before. */
+function isRolledBack(known: KnownPeer, peer: Peer): boolean {
+  const { last = Infinity, profile, session } = peer;
+  if (profile?.rolledBack) return true;
+  const starts = startsOf(peer);
+  // `last` dates from the start of the process, so it says nothing about entries that the same process acknowledged.
+  if (starts === 0 || known.session === "" || session === known.session) return false;
+  if (last < known.durableIndex) return true;
+  // After a downgrade, the older version resumes its own start count.
+  if (profile === undefined && known.startToken !== "") return known.rolledBack;
+  if (starts <= known.starts) return true;
+  const token = profile?.startTokens[starts - known.starts];
+  return token === undefined || known.startToken === "" ? known.rolledBack : token !== known.startToken;
+}
+
+// ---- Admitting peers ----
+// Executes the cluster policies in a running node: admits peers, exchanges profiles with them, and on
+// the leader proposes updates of the cluster record (`cluster_record.ts`).
+
+/** How long a request to join holds back higher versions. It spans several rounds of probes. */
+const JOINER_HOLD_MS = 10_000;
+
+interface ClusterGuardParts extends LocalStateParts {
+  readonly network: PeerNetwork;
+  readonly rpc: PeerClient;
+}
+
+/** A peer that was admitted at its last handshake. */
+interface Contact {
+  peer: Peer;
+  /** Why the peer has become unacceptable since, or null. */
+  refusal: string | null;
+  /** Whether admission must be decided again before the peer's next message. */
+  needsReview: boolean;
+  /** A summary of the profile that the peer was last sent. */
+  sentProfile: string;
+  /** When the peer's last message arrived, on the monotonic clock. */
+  heardAt: number;
+}
+
+/** Keeps a node within one cluster history and one cluster version. */
+export class ClusterGuard {
+  readonly local: LocalState;
+  readonly counters = { peersRefused: 0 };
+  /**
+   * The addresses of nodes that were refused for belonging to another cluster, for `DiscoveryServer` to follow up.
+   * `clusterId` is set if that cluster has the same initial members as this one.
+   */
+  readonly strangers = new Map<Address, { readonly at: number; readonly clusterId: string | null }>();
+  readonly #parts: ClusterGuardParts;
+  /** Until when each cluster version and each `appVersion` is in use by a node that is about to join. */
+  readonly #joiners = { version: new Map<number, number>(), appVersion: new Map<number, number>() };
+  readonly #contacts = new Map<NodeId, Contact>();
+  /** Members whose incarnation is written but not yet synced. */
+  readonly #unsynced = new Set<NodeId>();
+  /** The start tokens of the processes that were refused for a rollback. */
+  readonly #refusedTokens = new Map<NodeId, string>();
+  /** The highest first term of a restored peer that was reported to the reducer. */
+  #highestEpoch = 0;
+  /** The last term in which this node proposed an update of the record. */
+  #updatedTerm = 0;
+  #isVersionDue = false;
+
+  constructor(parts: ClusterGuardParts) {
+    this.#parts = parts;
+    this.local = new LocalState(parts);
+  }
+
+  /** The cluster version that every member supports. */
+  get version(): number {
+    return this.local.version;
+  }
+
+  /**
+   * Whether this new leader will raise the cluster version as soon as it has applied the earlier terms' entries. Commands
+   * must wait, or a new cluster whose first leader failed would run them without its features.
+   */
+  get isVersionDue(): boolean {
+    return this.#isVersionDue;
+  }
+
+  /** 0 until a restore or recovery, and different after each. */
+  get epoch(): number {
+    return this.local.metadata.lineage.epoch;
+  }
+
+  /** The highest cluster version that a node supports, or 0 if it has not connected. */
+  versionOf(id: NodeId): number {
+    return this.versionsOf(id)?.version ?? 0;
+  }
+
+  /** The versions that a node reported at its last handshake. */
+  versionsOf(id: NodeId): { readonly version: number; readonly appVersion: number } | undefined {
+    const { identity, settings: { appVersion } } = this.#parts;
+    if (id === identity.id) return { version: SUPPORTED_VERSION, appVersion };
+    const peer = this.#contacts.get(id)?.peer;
+    return peer && { version: versionOf(peer), appVersion: peer.profile?.appVersion ?? 0 };
+  }
+
+  /** Whether a peer has connected with at least this minor version of the handshake. */
+  speaks(id: NodeId, minor: number): boolean {
+    return (this.#contacts.get(id)?.peer.minor ?? 0) >= minor;
+  }
+
+  /** When the last message from a peer arrived, on the monotonic clock. */
+  heardAt(id: NodeId): number {
+    return this.#contacts.get(id)?.heardAt ?? -Infinity;
+  }
+
+  /** Notes that a member holds the committed log up to `index` durably. */
+  holds(id: NodeId, index: number): void {
+    this.local.noteDurable(id, index);
+  }
+
+  /**
+   * Notes that an empty node with these versions asks to join. If it replaces the last member of such a version, the
+   * rollout must not complete between the removal and the addition. Followers note it too, since they may lead by then.
+   */
+  noteJoiner(joiner: { readonly version?: number; readonly appVersion?: number }): void {
+    const now = this.#parts.clock.now();
+    // A node that states no version is of an earlier release. A new cluster does not wait for it (see `planUpdate`).
+    const { appVersion, version = supports(this.version, "record") ? this.version : undefined } = joiner;
+    for (const [held, value] of [[this.#joiners.version, version], [this.#joiners.appVersion, appVersion]] as const) {
+      for (const [one, until] of held) if (until <= now) held.delete(one);
+      if (value !== undefined) held.set(value, now + JOINER_HOLD_MS);
+    }
+  }
+
+  #joining(kind: "version" | "appVersion"): readonly number[] {
+    const now = this.#parts.clock.now();
+    return [...this.#joiners[kind]].flatMap(([version, until]) => until > now ? version : []);
+  }
+
+  /** Whether the leader may write timestamps. Once this returns true, peers that cannot read them are refused. */
+  mayStamp(): boolean {
+    if (supports(this.local.view.minVersion, "logTime")) return true;
+    if (this.#seenMembers().some(({ version }) => !supports(version, "logTime"))) return false;
+    this.local.require(FEATURE_VERSIONS.logTime);
+    this.#reviewAll();
+    return true;
+  }
+
+  profile(to: NodeId): string {
+    return JSON.stringify(this.local.profile(to, this.#refusedTokens.get(to)));
+  }
+
+  /** Decides on a handshake. Returns the admitted peer, or the reason for a refusal. */
+  admit(identity: PeerIdentity): Either<string, Peer> {
+    const { engine, settings: { electionMs } } = this.#parts;
+    const { id } = identity;
+    const peer = decodePeer(identity);
+    if (peer === undefined) return E.left(`Node ${id} sent a malformed profile.`);
+    this.#noteAcknowledged(id);
+    const refusal = this.#learnAndDecide(peer);
+    if (refusal !== null) {
+      this.#noteStranger(peer);
+      return E.left(refusal);
+    }
+    // The profile may have changed while the handshake was in flight, so the next tick sends it again.
+    this.#contacts.set(id, { peer, refusal, needsReview: false, sentProfile: "", heardAt: this.heardAt(id) });
+    const term = peer.profile?.lineage.epoch ?? 0;
+    // Two timeouts are the longest that the peer's election timer can run.
+    if (term > this.#highestEpoch) engine.step({ type: "TermAnnounced", term, ms: 2 * electionMs });
+    this.#highestEpoch = Math.max(this.#highestEpoch, term);
+    return E.right(peer);
+  }
+
+  /** Learns from a peer that this node dialed and that refused it. */
+  refusedBy(identity: PeerIdentity): void {
+    const peer = decodePeer(identity);
+    if (peer === undefined) return;
+    this.#observe(peer);
+    this.#noteStranger(peer);
+  }
+
+  /** Handles a profile that a connected peer sent after its handshake. */
+  profileChanged(id: NodeId, profile: string): void {
+    const contact = this.#contacts.get(id);
+    const peer = contact && decodePeer({ ...contact.peer, profile });
+    if (contact === undefined || peer === undefined) return;
+    contact.peer = peer;
+    contact.refusal = this.#learnAndDecide(peer);
+  }
+
+  /** Call for everything that arrives from a peer. Returns the reason to close its connection, or null. */
+  received(from: NodeId): string | null {
+    const contact = this.#contacts.get(from);
+    if (contact === undefined) return null;
+    if (contact.needsReview) this.#review(contact);
+    if (contact.refusal === null) contact.heardAt = this.#parts.settings.clock.now();
+    return contact.refusal;
+  }
+
+  /** Whether a peer's messages may count. Its vote must not count until this node would notice a wiped disk. */
+  isConfirmed(id: NodeId): boolean {
+    return !this.#unsynced.has(id);
+  }
+
+  /** Whether a connected peer has become unacceptable. No message passes in either direction then. */
+  isRefused(id: NodeId): boolean {
+    return (this.#contacts.get(id)?.refusal ?? null) !== null;
+  }
+
+  /** Call after a configuration change or a snapshot has been applied. */
+  recordChanged(): void {
+    const before = this.local.metadata.peers;
+    this.local.applyRecord();
+    for (const id of before.keys()) if (!this.local.metadata.peers.has(id)) this.#parts.network.forget(id);
+    this.#reviewAll();
+  }
+
+  /** Call on every tick. */
+  tick(): void {
+    this.#stopIfBootstrappingAlone();
+    this.updateRecord();
+    const { isEmpty, isRecorded, metadata: { lineage, rolledBack } } = this.local;
+    const summary = `${isEmpty} ${isRecorded} ${lineage.id} ${lineage.origin} ${rolledBack}`;
+    for (const contact of this.#contacts.values()) {
+      if (contact.sentProfile !== summary) void this.#sendProfile(contact, summary);
+    }
+  }
+
+  /** On a leader, proposes any update that is due. Call on election too, so that the record precedes the first command. */
+  updateRecord(): void {
+    const { engine, settings: { random }, system } = this.#parts;
+    const { node } = engine;
+    this.#isVersionDue = false;
+    if (node.role !== "leader" || this.#isRecordComplete() || isJoint(node.configuration)) return;
+    const { origin } = this.local.metadata.lineage;
+    const newLineage = () => ({ id: randomName(random), origin, epoch: origin === "" ? 0 : node.term });
+    const maxVersion = Math.min(...this.#joining("version"));
+    const members = this.#seenMembers().map((member) => ({ ...member, version: Math.min(member.version, maxVersion) }));
+    if (node.own.pendingConfIndex > node.applied) {
+      this.#isVersionDue = this.#updatedTerm < node.term && raisesVersion(system.cluster, members);
+      return;
+    }
+    const update = planUpdate(system.cluster, members, newLineage, this.#joining("appVersion"));
+    if (update === null) return;
+    this.#updatedTerm = node.term;
+    const version = update.version ?? system.cluster.version;
+    this.local.require(version, update.appVersion);
+    engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update, version))]);
+  }
+
+  /** Whether no peer could make an update due. A version never rises above that of the leader, if it is a member. */
+  #isRecordComplete(): boolean {
+    const { engine: { node: { configuration: { members }, id } }, settings, system: { cluster } } = this.#parts;
+    return cluster.version >= SUPPORTED_VERSION && cluster.appVersion >= settings.appVersion &&
+      cluster.lineage.id !== null && members.includes(id) &&
+      members.every((member) => cluster.incarnations.has(member));
+  }
+
+  #seenMembers(): readonly SeenMember[] {
+    const { engine: { node }, identity } = this.#parts;
+    return node.configuration.members.flatMap((id) => {
+      const known = id === node.id ? identity : this.local.metadata.peers.get(id);
+      return known ? [{ id, version: 0, appVersion: 0, ...known, ...this.versionsOf(id) }] : [];
+    });
+  }
+
+  #learnAndDecide(peer: Peer): string | null {
+    this.#observe(peer);
+    const before = this.local.metadata.lineage;
+    this.local.save(adoptLineage(this.local.view, peer));
+    if (this.local.metadata.lineage !== before) {
+      // An empty node cannot recognize its cluster, so an earlier report may have come from another one.
+      this.local.removedAt = 0;
+      this.local.removalReporters.clear();
+      this.#noteRemoval(peer);
+      this.#reviewAll(peer.id);
+    }
+    return this.#decide(peer);
+  }
+
+  #observe(peer: Peer): void {
+    const { view } = this.local;
+    this.local.save(observe(view, peer));
+    if (this.local.metadata.rolledBack && !view.metadata.rolledBack) this.#reviewAll();
+    this.#stopIfBootstrappingAlone();
+    this.#noteRemoval(peer);
+  }
+
+  /** Learns from a peer that has applied at least as much whether this node was removed. */
+  #noteRemoval(peer: Peer): void {
+    const { name, view } = this.local;
+    const { profile } = peer;
+    if (profile === undefined || (profile.cluster ?? name) !== name) return;
+    // A node of another history knows nothing about this one's members. It may be a recovered copy of one of them.
+    if (profile.applied < Math.max(view.applied, this.local.removedAt) || checkHistory(view, peer) !== null) return;
+    if (profile.recipientRemoved && !this.local.isRemoved) {
+      const message = "This node's id was removed from the cluster. It serves no requests until it is added again.";
+      this.#parts.settings.logger.log("warn", message, { reportedBy: peer.id });
+    }
+    this.local.removedAt = profile.recipientRemoved ? profile.applied : 0;
+    if (profile.recipientRemoved) this.local.removalReporters.add(peer.id);
+    else this.local.removalReporters.clear();
+  }
+
+  #noteStranger(peer: Peer): void {
+    const [{ address, profile }, { name, view }] = [peer, this.local];
+    if (O.isNone(address) || profile === undefined || checkHistory(view, peer) === null) return;
+    const clusterId = (profile.cluster ?? name) === name && !view.isEmpty ? profile.lineage.id : null;
+    this.strangers.set(address.value, { at: this.#parts.clock.now(), clusterId });
+  }
+
+  #decide(peer: Peer): string | null {
+    const { id, profile } = peer;
+    const { metadata, refusal } = admit(this.local.view, peer);
+    const isNew = metadata.peers.get(id)?.incarnation !== this.local.metadata.peers.get(id)?.incarnation;
+    if (isNew) this.#unsynced.add(id);
+    this.local.save(metadata, () => isNew && this.#unsynced.delete(id));
+    if (refusal === null) return null;
+    if (refusal.code === "RolledBack" && refusal.node === id) {
+      this.#parts.journal.recordOngoing({ type: "OldData", peer: id });
+      if (profile !== undefined) this.#refusedTokens.set(id, profile.startTokens[0]);
+    }
+    this.counters.peersRefused++;
+    this.#parts.events.emit({ type: "PeerRefused", peer: id, message: refusal.message });
+    return encodeRefusal(refusal);
+  }
+
+  /** A disconnected peer may have been replaced since its handshake, so its review waits for a sign of life. */
+  #reviewAll(except?: NodeId): void {
+    for (const [id, contact] of this.#contacts) {
+      contact.needsReview = true;
+      if (id !== except && this.#parts.network.isConnected(id)) this.#review(contact);
+    }
+  }
+
+  #review(contact: Contact): void {
+    contact.needsReview = false;
+    contact.refusal = this.#decide(contact.peer);
+  }
+
+  #noteAcknowledged(id: NodeId): void {
+    const { node } = this.#parts.engine;
+    const position = positionOf(node.configuration, id);
+    if (node.role !== "leader" || position < 0) return;
+    this.holds(id, Math.min(node.own.progress[position].match, node.commit));
+  }
+
+  /** A sole voter elects itself without sending a message, so withholding votes cannot stop it. */
+  #stopIfBootstrappingAlone(): void {
+    const { engine, identity: { id, members } } = this.#parts;
+    if (members.size > 1 || !members.has(id) || !this.local.metadata.sawCluster || !this.local.isEmpty) return;
+    engine.stop({
+      type: "Failed",
+      message: `Node ${id} has lost its data, but its cluster still exists: ${REPLACE_NODE_ADVICE}`,
+    });
+  }
+
+  async #sendProfile(contact: Contact, summary: string): Promise<void> {
+    const { network, rpc } = this.#parts;
+    const { id } = contact.peer;
+    if (!supports(versionOf(contact.peer), "record") || !network.isConnected(id)) return;
+    contact.sentProfile = summary;
+    const response = await rpc.ask(id, { type: "Profile", profile: this.profile(id) });
+    if (O.isNone(response) || E.isLeft(response.value)) contact.sentProfile = "";
+  }
+}
+
+// ---- Local state ----
+// Holds a running node's metadata, keeps it durable, and derives the node's profile from it.
+
+/** The state of the data directory when the node started. */
+export interface Start {
+  readonly metadata: NodeMetadata;
+  /** The index of the last log entry. */
+  readonly last: number;
+}
+
+interface LocalStateParts extends NodeContext {
+  readonly start: Start;
+  readonly applier: ApplyProgress;
+  readonly persistence: Persistence;
+}
+
+/** This node's side of every admission decision. */
+export class LocalState {
+  /** The applied index of the peer that reported this node's removal, or 0. A removed node receives no more entries. */
+  removedAt = 0;
+  /** The peers that have reported this node's removal. They may have been removed with it. */
+  readonly removalReporters = new Set<NodeId>();
+  readonly #parts: LocalStateParts;
+  #metadata: NodeMetadata;
+  /** Versions that this node has used as leader, in entries that may not be applied yet. */
+  #proposed = { version: 0, appVersion: 0 };
+
+  constructor(parts: LocalStateParts) {
+    this.#parts = parts;
+    this.#metadata = { ...parts.start.metadata, stoppedAt: null };
+  }
+
+  get metadata(): NodeMetadata {
+    return this.#metadata;
+  }
+
+  get isRemoved(): boolean {
+    const { applier, identity, system } = this.#parts;
+    return system.cluster.removed.has(identity.id) || applier.index < this.removedAt;
+  }
+
+  /** The cluster name used in handshakes. */
+  get name(): string {
+    return this.#metadata.name ?? this.#parts.identity.cluster;
+  }
+
+  /** The cluster version. A log that predates the record shows its version only by having timestamps. */
+  get version(): number {
+    return Math.max(this.#metadata.version, this.#parts.system.time.now > 0 ? FEATURE_VERSIONS.logTime : 0);
+  }
+
+  /** Whether this node has never had a log entry or a snapshot. */
+  get isEmpty(): boolean {
+    const { engine, start } = this.#parts;
+    return start.last === 0 && engine.node.log.lastIndex === 0;
+  }
+
+  /** Whether the cluster record lists this node's data directory. */
+  get isRecorded(): boolean {
+    const { identity, system } = this.#parts;
+    return system.cluster.incarnations.get(identity.id) === identity.incarnation;
+  }
+
+  get view(): LocalView {
+    const { applier, engine: { node } } = this.#parts;
+    return {
+      id: node.id,
+      metadata: this.#metadata,
+      members: node.configuration.members,
+      applied: applier.index,
+      isEmpty: this.isEmpty,
+      minVersion: Math.max(this.version, this.#proposed.version),
+      minAppVersion: Math.max(this.#metadata.appVersion, this.#proposed.appVersion),
+    };
+  }
+
+  /** The cluster's part of the node status. */
+  status(): Pick<Status, "cluster" | "clusterId" | "clusterVersion" | "appVersion" | "epoch" | "removed"> {
+    const { appVersion, lineage: { epoch, id, origin } } = this.#metadata;
+    const { identity, system } = this.#parts;
+    const removed = [...new Set([...system.cluster.removed, ...this.isRemoved ? [identity.id] : []])];
+    return {
+      cluster: origin === "" ? this.name : `${this.name.slice(0, 8)}${origin.slice(0, 8)}`,
+      ...id === null ? {} : { clusterId: id },
+      clusterVersion: this.version,
+      appVersion,
+      epoch,
+      removed,
+    };
+  }
+
+  /** The profile to send to node `to`. */
+  profile(to: NodeId, refusedToken: string | null = null): Profile {
+    const { settings: { appVersion }, system: { cluster } } = this.#parts;
+    const { applied, isEmpty, metadata: { identifiedAt, lineage, rolledBack, starts, startTokens } } = this.view;
+    return {
+      ...{ appVersion, applied, identifiedAt, isEmpty, lineage, refusedToken, rolledBack, starts, startTokens },
+      version: SUPPORTED_VERSION,
+      foundedAt: this.#metadata.foundedAt ?? 0,
+      cluster: this.name,
+      isRecorded: this.isRecorded,
+      recipientRemoved: cluster.removed.has(to),
+    };
+  }
+
+  /** Raises the versions required of peers. Call before appending an entry that depends on them. */
+  require(version: number, appVersion = 0): void {
+    const before = this.#proposed;
+    this.#proposed = {
+      version: Math.max(before.version, version),
+      appVersion: Math.max(before.appVersion, appVersion),
+    };
+  }
+
+  /** Merges the applied cluster record into the metadata. */
+  applyRecord(): void {
+    this.save(withRecord(this.#metadata, this.#parts.system.cluster, this.#parts.applier.index));
+  }
+
+  /** Lets an empty node join a cluster that an older version renamed during a recovery. */
+  adoptName(name: string): void {
+    if (name !== this.name && isRelatedName(name, this.name) && this.isEmpty) {
+      this.save({ ...this.#metadata, name });
+    }
+  }
+
+  /** Notes how much of the log a member holds durably. This changes constantly, so it is written with the next save. */
+  noteDurable(id: NodeId, index: number): void {
+    const known = this.#metadata.peers.get(id);
+    if (known === undefined || index <= known.durableIndex) return;
+    this.#metadata = withPeer(this.#metadata, id, { ...known, durableIndex: index });
+  }
+
+  /**
+   * Writes and syncs `metadata` if it has changed. A storage failure stops the node instead of throwing, because the
+   * transport calls this too, even while a failed node is shutting down.
+   */
+  save(metadata: NodeMetadata, durable: () => void = () => {}): void {
+    const { engine, identity, logger, persistence, storage } = this.#parts;
+    const before = this.#metadata;
+    if (encodeMetadata(metadata) === encodeMetadata(before)) return;
+    this.#metadata = metadata;
+    if (metadata.rolledBack && !before.rolledBack) logger.log("error", rolledBack(identity.id).message);
+    if (metadata.sawCluster && !before.sawCluster) {
+      logger.log("info", "Found an existing cluster. This empty node waits to join it and will not bootstrap another.");
+    }
+    try {
+      saveMetadata(storage, metadata);
+      persistence.wantSync(durable);
+    } catch (error) {
+      engine.stop(stopReason(error, "Failed"));
+    }
+  }
+}

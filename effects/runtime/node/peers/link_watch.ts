@@ -1,0 +1,75 @@
+// Tells a silent link from a slow one, by the probes that all members exchange, followers included.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { ClusterGuard } from "./admission.ts";
+import type { NodeContext } from "../state/engine.ts";
+import { type PeerProbes, PROBE_INTERVAL_MS } from "./peer_probes.ts";
+import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
+
+export interface LinkWatchParts extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly probes: PeerProbes;
+  readonly rpc: PeerClient;
+}
+
+/** After this time, two probes in a row are missing. */
+const OVERDUE_MS = 2.5 * PROBE_INTERVAL_MS;
+
+/** The longest round trip that is measured. */
+const MAX_ROUND_TRIP_MS = 30_000;
+
+/** What is known about the link to one member. */
+export interface LinkCondition {
+  /** For how long the member's probes and answers have been missing, or 0. */
+  readonly silentMs: number;
+  /** The current round trip, or 0 if it is unknown. */
+  readonly roundTripMs: number;
+}
+
+interface WatchedLink {
+  /** The member's last answer to a regular probe, and when it arrived. */
+  readonly report: ProbeReport;
+  readonly answeredAt: number;
+  /** The round trip of a probe without the regular timeout, since the last regular answer. */
+  slowTripMs: number;
+  isMeasuring: boolean;
+}
+
+export class LinkWatch {
+  readonly #parts: LinkWatchParts;
+  readonly #links = new Map<NodeId, WatchedLink>();
+
+  constructor(parts: LinkWatchParts) {
+    this.#parts = parts;
+  }
+
+  /** Call on every tick. This process has run without a pause since `awakeSince`. */
+  check(peer: NodeId, now: number, awakeSince: number): LinkCondition {
+    const { cluster, probes, settings: { electionMs } } = this.#parts;
+    const report = probes.reportOf(peer);
+    if (report !== undefined && report !== this.#links.get(peer)?.report) {
+      this.#links.set(peer, { report, answeredAt: now, slowTripMs: 0, isMeasuring: false });
+    }
+    const link = this.#links.get(peer);
+    // Without a report, the peer may run a release that has no such probes.
+    if (link === undefined) return { silentMs: 0, roundTripMs: probes.roundTripTo(peer) ?? 0 };
+    const answeredAt = Math.max(link.answeredAt, awakeSince);
+    if (now - answeredAt < OVERDUE_MS) return { silentMs: 0, roundTripMs: probes.roundTripTo(peer) ?? 0 };
+    const quietMs = now - Math.max(answeredAt, cluster.heardAt(peer));
+    // The link may have worked until the next probe was due.
+    if (quietMs >= Math.max(OVERDUE_MS, electionMs)) return { silentMs: quietMs - PROBE_INTERVAL_MS, roundTripMs: 0 };
+    if (!link.isMeasuring && quietMs < PROBE_INTERVAL_MS) void this.#measure(peer, link);
+    return { silentMs: 0, roundTripMs: link.slowTripMs };
+  }
+
+  /** The peer is heard, but its answers do not come in time. Either they are late, or this node's probes are lost. */
+  async #measure(peer: NodeId, link: WatchedLink): Promise<void> {
+    const { clock, rpc } = this.#parts;
+    const sentAt = clock.now();
+    link.isMeasuring = true;
+    const response = await rpc.ask(peer, { type: "Date" }, { timeoutMs: MAX_ROUND_TRIP_MS });
+    link.slowTripMs = O.isSome(response) && E.isRight(response.value) ? clock.now() - sentAt : 0;
+    link.isMeasuring = false;
+  }
+}

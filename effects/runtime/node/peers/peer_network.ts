@@ -1,0 +1,344 @@
+// Sends messages through the transport and decides at which address each member is dialed.
+//
+// A member that has moved announces its new address in handshakes, and is dialed there immediately. If the address had
+// to be replicated first, a majority that moved could never elect a leader. Until the member answers there, the
+// announced and the recorded address are tried in turn.
+import * as O from "fp-ts/lib/Option.js";
+import { type NodeId, payloadSize } from "../../../../core/entry.ts";
+import type { Append, Heartbeat, HeartbeatResponse, PeerMessage } from "../../../../core/message.ts";
+import type { Cancel, Clock } from "../../clock/clock.ts";
+import type { Address } from "../../storage/storage.ts";
+import type { OpenTransport } from "../../transport/transport.ts";
+import type { SystemState } from "../state/system_state.ts";
+
+/** How long to try one of a moved member's addresses before switching to the other. */
+const SWITCH_ADDRESS_MS = 2_000;
+
+/** The maximum resend delay, as a multiple of the initial one. */
+const MAX_RESEND_FACTOR = 8;
+
+/** Entries are not repeated while more than this is queued for the peer. Heartbeats alone stay far below it. */
+const MAX_REPEAT_QUEUE_BYTES = 4 * 1024;
+
+/** Entries up to this size get their first repeat at once if the commit index has advanced. */
+const MAX_CHEAP_REPEAT_BYTES = 16 * 1024;
+
+/** A member whose announced address differs from the recorded one. */
+interface Moved {
+  readonly announced: Address;
+  /** The address in the cluster record. */
+  readonly recorded: Address;
+  /** The address currently being dialed. */
+  readonly dialed: Address;
+  readonly since: number;
+}
+
+/** The last non-empty `Append` sent to a peer. */
+interface LastAppend {
+  readonly term: number;
+  readonly prev: number;
+  /** The commit index of the first copy, or `Infinity` once it has been repeated. */
+  readonly commit: number;
+  /** How long repeats are suppressed. Doubles with each repeat, up to a limit. */
+  readonly resendMs: number;
+  readonly until: number;
+}
+
+/** The outbound side of a node's peer traffic. */
+export class PeerNetwork {
+  readonly #id: NodeId;
+  readonly #system: SystemState;
+  readonly #clock: Clock;
+  /** The address that each node announces, including this node. */
+  readonly #announced = new Map<NodeId, Address>();
+  readonly #moved = new Map<NodeId, Moved>();
+  readonly #lastAppends = new Map<NodeId, LastAppend>();
+  readonly #sentBytes = new Map<NodeId, number>();
+  readonly #resendMs: number;
+  /** Null until the transport is open. */
+  transport: OpenTransport | null = null;
+  /** Tracks which peers must answer to confirm reads. */
+  readonly rounds = new RoundPeers();
+  /** Decides when queued messages are flushed. */
+  readonly timing: FlushTiming;
+
+  /** `resendMs` is the initial delay before the same entries are sent again. */
+  constructor(id: NodeId, system: SystemState, clock: Clock, resendMs: number) {
+    this.#resendMs = resendMs;
+    this.#id = id;
+    this.#system = system;
+    this.#clock = clock;
+    this.timing = new FlushTiming(clock, this.rounds, (peers) => this.transport?.flush(peers));
+  }
+
+  open(transport: OpenTransport): void {
+    this.transport = transport;
+    this.updateAddresses();
+  }
+
+  /**
+   * Sends a message from the reducer, except for two kinds. Forwarded client requests are dropped, because the runtime
+   * forwards them itself (`writes.ts`). Repeated appends are rate-limited: the reducer resends on every
+   * heartbeat response, but a live connection loses nothing and the peer's disk may just be slow.
+   */
+  send(message: PeerMessage): void {
+    if (isForwarded(message) || (message.type === "Append" && this.#isInFlight(message))) return;
+    if (message.type === "Append" && message.entries.length > 0) {
+      this.countSent(message.to, payloadSize(message.entries));
+    }
+    this.transport?.send(message);
+    this.timing.sent(message);
+  }
+
+  /** The size of all entries and other bulk data that were sent to a peer. */
+  sentBytes(id: NodeId): number {
+    return this.#sentBytes.get(id) ?? 0;
+  }
+
+  countSent(id: NodeId, bytes: number): void {
+    this.#sentBytes.set(id, this.sentBytes(id) + bytes);
+  }
+
+  /** Call on a new connection. Entries sent on an earlier one may be lost, so they may be resent immediately. */
+  connected(id: NodeId): void {
+    this.#lastAppends.delete(id);
+  }
+
+  announced(id: NodeId, address: Address): void {
+    if (this.#announced.get(id) === address) return;
+    this.#announced.set(id, address);
+    this.#clock.soon(() => this.updateAddresses()); // deferred until the handshake has finished
+  }
+
+  /** Discards the announced address of a removed member. */
+  forget(id: NodeId): void {
+    this.#announced.delete(id);
+  }
+
+  /** Passes the current members and their addresses to the transport. */
+  updateAddresses(): void {
+    const peers = new Map(this.#system.addresses);
+    peers.delete(this.#id);
+    for (const id of this.#moved.keys()) if (!peers.has(id)) this.#moved.delete(id);
+    for (const [id, recorded] of peers) {
+      const moved = this.#chooseAddress(id, recorded);
+      if (moved !== null) peers.set(id, moved.dialed);
+    }
+    this.transport?.setPeers(peers);
+  }
+
+  /** Tries the other address of members that do not answer. */
+  retry(): void {
+    if (this.#moved.size === 0) return;
+    const now = this.#clock.now();
+    const lost = [...this.#moved].filter(([id, { since }]) =>
+      now - since >= SWITCH_ADDRESS_MS && !this.isConnected(id)
+    );
+    for (const [id, moved] of lost) {
+      const { dialed, recorded, announced } = moved;
+      this.#moved.set(id, { ...moved, dialed: dialed === announced ? recorded : announced, since: now });
+    }
+    if (lost.length > 0) this.updateAddresses();
+  }
+
+  /**
+   * The members that have answered at an address other than the recorded one. This node is included only if it is the
+   * sole member; otherwise its peers report it.
+   */
+  moved(): ReadonlyMap<NodeId, Address> {
+    const moved = new Map<NodeId, Address>();
+    for (const [id, { dialed, announced }] of this.#moved) {
+      if (dialed === announced && this.isConnected(id)) moved.set(id, announced);
+    }
+    const { addresses } = this.#system;
+    const own = this.#announced.get(this.#id);
+    if (own !== undefined && addresses.size === 1 && addresses.has(this.#id) && own !== addresses.get(this.#id)) {
+      moved.set(this.#id, own);
+    }
+    return moved;
+  }
+
+  /** Chooses the address to dial: the announced one, unless a newer one has been replicated since. */
+  #chooseAddress(id: NodeId, recorded: Address): Moved | null {
+    const announced = this.#announced.get(id) ?? this.#swappedAddress(recorded);
+    if (announced === undefined || announced === recorded) {
+      this.#moved.delete(id);
+      return null;
+    }
+    const before = this.#moved.get(id);
+    if (before !== undefined && before.announced === announced && before.recorded === recorded) return before;
+    const dialed = before !== undefined && before.recorded !== recorded ? recorded : announced;
+    const moved: Moved = { announced, recorded, dialed, since: this.#clock.now() };
+    this.#moved.set(id, moved);
+    return moved;
+  }
+
+  /** If this node now has a member's recorded address, the two may have swapped addresses. */
+  #swappedAddress(recorded: Address): Address | undefined {
+    return recorded === this.#announced.get(this.#id) ? this.#system.addresses.get(this.#id) : undefined;
+  }
+
+  /** Whether entries from the same position were sent to the peer recently. If not, records this send. */
+  #isInFlight({ to, term, prev, entries, commit }: Append): boolean {
+    if (entries.length === 0) return false;
+    const now = this.#clock.now();
+    const last = this.#lastAppends.get(to);
+    const isRepeated = last !== undefined && last.prev === prev.index && last.term === term;
+    // The reducer sends each commit index once, so without this repeat the peer would wait for the next heartbeat.
+    const isNews = isRepeated && commit > last.commit && payloadSize(entries) <= MAX_CHEAP_REPEAT_BYTES;
+    if (isRepeated && now < last.until && !isNews) return true;
+    // On a slow link, the first copy may not even have left yet.
+    if (isRepeated && (this.transport?.counters().get(to)?.queuedBytes ?? 0) > MAX_REPEAT_QUEUE_BYTES) return true;
+    const resendMs = isRepeated ? Math.min(2 * last.resendMs, MAX_RESEND_FACTOR * this.#resendMs) : this.#resendMs;
+    this.#lastAppends.set(to, {
+      term,
+      prev: prev.index,
+      commit: isRepeated ? Infinity : commit,
+      resendMs,
+      until: now + resendMs,
+    });
+    return false;
+  }
+
+  isConnected(id: NodeId): boolean {
+    return this.transport?.counters().get(id)?.connected === true;
+  }
+}
+
+/** Whether a message is a client request forwarded by the reducer. */
+export function isForwarded({ type }: PeerMessage): boolean {
+  return type === "ForwardedPropose" || type === "ForwardedReadIndex" || type === "ForwardedTransferLeader";
+}
+
+// ---- Flush timing ----
+// Decides when buffered peer messages are written. Most are flushed at the end of the turn, in one write per peer.
+// Three kinds are not urgent and wait briefly to share a write with later messages:
+//
+// - An empty `Append`, which only carries the commit index. With one sequential client, delaying it saves two of five
+// writes. It is urgent while followers have clients of their own, who wait for that index.
+// - An `AppendResponse` that repeats the last acknowledged index.
+// - A read `Heartbeat` to a follower that was not needed for the previous read quorum.
+
+/** The maximum delay of a non-urgent message. This is the shortest possible timer. */
+const MAX_DELAY_MS = 1;
+
+/** The maximum delay of a read heartbeat. If a preferred follower fails, one read round takes this much longer. */
+const MAX_HEARTBEAT_DELAY_MS = 5;
+
+/** How long after a forwarded request followers are assumed to have waiting clients. */
+const RECENT_MS = 100;
+
+export class FlushTiming {
+  readonly #clock: Clock;
+  readonly #rounds: Pick<RoundPeers, "isUrgent">;
+  readonly #flush: (peers: ReadonlySet<NodeId>) => void;
+  /** Peers to flush at the end of this turn. */
+  readonly #urgent = new Set<NodeId>();
+  /** Peers to flush when a timer fires. */
+  readonly #late = new Set<NodeId>();
+  /** The timers by duration. Null marks one that is about to be set. */
+  readonly #timers = new Map<number, Cancel | null>();
+  #acknowledged = 0;
+  #askedAt = -Infinity;
+
+  /** `flush` writes the buffered messages of the given peers. */
+  constructor(
+    clock: Clock,
+    rounds: Pick<RoundPeers, "isUrgent">,
+    flush: (peers: ReadonlySet<NodeId>) => void,
+  ) {
+    this.#clock = clock;
+    this.#rounds = rounds;
+    this.#flush = flush;
+  }
+
+  /** Schedules the flush of a message that was just buffered. */
+  sent(message: PeerMessage): void {
+    if (message.type === "Heartbeat" && !this.#rounds.isUrgent(message)) {
+      this.#flushWithin(MAX_HEARTBEAT_DELAY_MS, message.to);
+    } else if (this.#mayDelay(message)) this.#flushWithin(MAX_DELAY_MS, message.to);
+    else this.#urgent.add(message.to);
+  }
+
+  /** Records that a follower forwarded a client request. */
+  requestForwarded(): void {
+    this.#askedAt = this.#clock.now();
+  }
+
+  /** Flushes the peers that have urgent messages. */
+  endTurn(): void {
+    if (this.#urgent.size === 0) return;
+    for (const id of this.#urgent) this.#late.delete(id);
+    this.#flush(this.#urgent);
+    this.#urgent.clear();
+  }
+
+  stop(): void {
+    this.#late.clear();
+    for (const cancel of this.#timers.values()) cancel?.();
+  }
+
+  #flushWithin(ms: number, to: NodeId): void {
+    this.#late.add(to);
+    if (this.#timers.has(ms)) return;
+    this.#timers.set(ms, null);
+    // A timer costs system calls, and usually this turn or the next one flushes the peer anyway. A client that gets its
+    // reply in this turn schedules the next one only afterwards, hence the second `soon`.
+    this.#clock.soon(() => this.#clock.soon(() => this.#setTimer(ms)));
+  }
+
+  #setTimer(ms: number): void {
+    if (this.#late.size === 0) return void this.#timers.delete(ms);
+    this.#timers.set(
+      ms,
+      this.#clock.after(ms, () => {
+        this.#timers.delete(ms);
+        if (this.#late.size > 0) this.#flush(this.#late);
+        this.#late.clear();
+      }),
+    );
+  }
+
+  #mayDelay(message: PeerMessage): boolean {
+    if (message.type === "Append") {
+      return message.entries.length === 0 && this.#clock.now() - this.#askedAt >= RECENT_MS;
+    }
+    if (message.type !== "AppendResponse" || O.isSome(message.hint)) return false;
+    const isRepeated = message.index === this.#acknowledged;
+    this.#acknowledged = message.index;
+    return isRepeated;
+  }
+}
+
+// ---- Read round peers ----
+// Chooses the followers to contact first in a read round (thesis §6.4). A round needs only a majority, and waking the
+// other followers is its largest cost.
+
+/** Remembers which followers completed the previous read quorum. */
+export class RoundPeers {
+  /** The read position that identifies the current round. */
+  #round = 0;
+  #answered: NodeId[] = [];
+  /** The followers in the previous quorum. Empty before the first round completes. */
+  #lastQuorum: readonly NodeId[] = [];
+
+  /** Records an outgoing heartbeat and returns whether it is urgent. */
+  isUrgent({ read, to }: Heartbeat): boolean {
+    if (O.isNone(read)) return true;
+    if (read.value !== this.#round) {
+      this.#round = read.value;
+      this.#answered = [];
+    }
+    return this.#lastQuorum.length === 0 || this.#lastQuorum.includes(to);
+  }
+
+  answered({ from, read }: HeartbeatResponse): void {
+    if (O.isSome(read) && read.value === this.#round) this.#answered.push(from);
+  }
+
+  /** Call when the current round has reached a quorum. */
+  confirmed(): void {
+    this.#lastQuorum = this.#answered;
+    this.#answered = [];
+  }
+}

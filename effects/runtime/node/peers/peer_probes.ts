@@ -1,0 +1,329 @@
+// Polls the other members for their clock, lease promise, priority and health. Every node does this, so that a new
+// leader already has the answers.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import { isLeaseRevoked } from "../../../../core/lease.ts";
+import { type Instant, instantOf } from "../../clock/clock.ts";
+import { STAMPS_SINCE_MINOR } from "../../session/stamp.ts";
+import type { ClusterGuard } from "./admission.ts";
+import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import type { NodeContext } from "../state/engine.ts";
+import type { PeerNetwork } from "./peer_network.ts";
+import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
+import { type LinkReport, RoundTrips } from "./round_trips.ts";
+import type { PauseDetector } from "../state/ticker.ts";
+
+interface PeerProbesParts extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly network: PeerNetwork;
+  readonly pauses: Pick<PauseDetector, "longestMs" | "repeatedMs">;
+  readonly rpc: PeerClient;
+}
+
+/** The first minor version of the handshake that supports `Probe`. */
+const PROBES_SINCE_MINOR = 3;
+/** Members probe each other this often. */
+export const PROBE_INTERVAL_MS = 1_000;
+/** A tick or heartbeat may come this much early. Waiting for the next one would cost a keepalive. */
+const JITTER_MS = 20;
+/** A busy event loop alone can delay a probe by this much. */
+const MIN_LATE_MS = 100;
+
+interface ProbedPeer {
+  probeAt: number;
+  /** Responses to probes numbered up to this one are outdated. */
+  outdated: number;
+  /** The round-trip times of the last two probes. */
+  roundTrips?: readonly [number, number];
+  readonly recentTrips: RoundTrips;
+  sample?: ClockSample;
+  report?: ProbeReport;
+  reportedAt?: number;
+  /** The applied index in the previous report. */
+  previouslyApplied?: number;
+  /** This node's commit index when the previous report arrived. */
+  previousCommit: number;
+  /** False if the peer's state machine lags by more than one probe interval. */
+  keepsUp: boolean;
+  /** Whether the last probe since the last handshake was answered. */
+  isAnswering?: boolean;
+}
+
+export class PeerProbes {
+  readonly #parts: PeerProbesParts;
+  readonly #peers = new Map<NodeId, ProbedPeer>();
+  /** Whether each peer's connection to this node is open, if the transport reports that. */
+  readonly #inbound = new Map<NodeId, boolean>();
+  readonly #timeoutMs: number;
+  /** A round trip above this is late: it slows every request noticeably, and a lease may lapse between renewals. */
+  readonly lateMs: number;
+  #probeCount = 0;
+  /** The date minus the monotonic time, at the last tick. */
+  #dateOffset = 0;
+  #ledTerm = 0;
+
+  constructor(parts: PeerProbesParts) {
+    this.#parts = parts;
+    this.#timeoutMs = Math.max(PROBE_INTERVAL_MS, parts.settings.electionMs);
+    this.lateMs = Math.max(MIN_LATE_MS, (parts.engine.node.options.promiseMs ?? 0) / 5);
+  }
+
+  /** How long a probe waits for its answer. */
+  get timeoutMs(): number {
+    return 2 * this.#timeoutMs;
+  }
+
+  /** Call when a peer connects. It may have restarted with other settings, so its report is discarded. */
+  connected(id: NodeId): void {
+    const peer = this.#peer(id);
+    peer.report = peer.isAnswering = undefined;
+    peer.outdated = this.#probeCount;
+    peer.probeAt = -Infinity;
+    this.report(id);
+  }
+
+  /** Probes a peer on the next tick. */
+  refresh(id: NodeId): void {
+    this.#peer(id).probeAt = -Infinity;
+  }
+
+  /** Probes a peer at once. */
+  probeNow(id: NodeId): void {
+    const { clock, cluster } = this.#parts;
+    if (cluster.speaks(id, STAMPS_SINCE_MINOR)) void this.#probe(id, this.#peer(id), clock.now());
+  }
+
+  isInboundOpen(id: NodeId): boolean {
+    return this.#inbound.get(id) === true;
+  }
+
+  /** Notes whether a peer's connection to this node is open. Call `report` afterwards. */
+  setInbound(id: NodeId, isOpen: boolean): void {
+    this.#inbound.set(id, isOpen);
+  }
+
+  /** Call before stepping a heartbeat. A probe that is due then shares the socket write of the response. */
+  heartbeatReceived(from: NodeId): void {
+    const [peer, now] = [this.#peers.get(from), this.#parts.clock.now()];
+    // Only a peer that has answered before is known to support probes.
+    if (peer?.sample !== undefined && now >= peer.probeAt) void this.#probe(from, peer, now);
+  }
+
+  lastContactMs(id: NodeId, now: number = this.#parts.clock.now()): number | undefined {
+    const ms = now - this.#parts.cluster.heardAt(id);
+    return ms === Infinity ? undefined : ms;
+  }
+
+  reportOf(id: NodeId): ProbeReport | undefined {
+    return this.#peers.get(id)?.report;
+  }
+
+  /** A peer's report, unless the answer to the next probe is overdue. */
+  currentReportOf(id: NodeId): ProbeReport | undefined {
+    const { report, reportedAt = -Infinity } = this.#peers.get(id) ?? {};
+    return this.#parts.clock.now() - reportedAt < 2 * PROBE_INTERVAL_MS ? report : undefined;
+  }
+
+  /** The index that a peer had applied at least a probe interval ago. */
+  previouslyApplied(id: NodeId): number {
+    return this.#peers.get(id)?.previouslyApplied ?? 0;
+  }
+
+  /** The state of this node's link to a member. */
+  linkTo(id: NodeId): LinkReport {
+    const { clock, pauses } = this.#parts;
+    // A member that has never been reached is not probed.
+    const link = this.#peers.get(id)?.recentTrips.report(clock.now()) ??
+      { quickestMs: this.timeoutMs, medianMs: this.timeoutMs, backlogBytes: 0 };
+    // Probes leave only while this process runs, so they miss the pauses that other messages wait for.
+    return { ...link, medianMs: Math.max(link.medianMs, pauses.repeatedMs) };
+  }
+
+  /** False only if neither this node's link to `id` nor any link that a peer has reported is late. */
+  mayHaveLateLink(id: NodeId, now: number): boolean {
+    for (const { report } of this.#peers.values()) {
+      for (const { medianMs } of report?.links?.values() ?? []) if (medianMs > this.lateMs) return true;
+    }
+    return this.#peers.get(id)?.recentTrips.hasLate(now) ?? true;
+  }
+
+  /** The links for this node's own report, once every member reads them. */
+  links(): ProbeReport["links"] {
+    const { engine: { node }, system } = this.#parts;
+    if (!supports(system.cluster.version, "linkReports")) return undefined;
+    return new Map(node.configuration.members.filter((id) => id !== node.id).map((id) => [id, this.linkTo(id)]));
+  }
+
+  /** The slowest of the recent round trips to a member. A pause of this process counts as one. */
+  slowestTo(id: NodeId): number {
+    const { clock, pauses } = this.#parts;
+    return Math.max(this.#peers.get(id)?.recentTrips.slowestMs(clock.now()) ?? this.timeoutMs, pauses.longestMs);
+  }
+
+  /** Whether the latest round trip to a member was in time, after a late one. */
+  hasRecovered(id: NodeId): boolean {
+    return this.#peers.get(id)?.recentTrips.hasRecovered(this.#parts.clock.now()) ?? false;
+  }
+
+  /** The length of a peer's promise, or 0 while it is unknown. */
+  #promiseMs(id: NodeId): number {
+    const { cluster, engine: { node: { options: { promiseMs = 0 } } } } = this.#parts;
+    // Older releases report nothing, and late ticks can halve their promise. They must use this node's timeout.
+    return cluster.speaks(id, PROBES_SINCE_MINOR) ? this.reportOf(id)?.promiseMs ?? 0 : promiseMs / 2;
+  }
+
+  /** Reports any change of a peer's condition to the reducer. */
+  report(peer: NodeId): void {
+    this.#report(peer, this.#promiseMs(peer), this.#parts.clock.now());
+  }
+
+  #report(peer: NodeId, promiseMs: number, now: number): void {
+    const { cluster, engine, settings, signal } = this.#parts;
+    const probed = this.#peers.get(peer);
+    const { isEligible = true, priority = 0 } = probed?.report ?? {};
+    // Only a leader hears from its peers in every heartbeat interval.
+    const isSilent = engine.node.role === "leader" && now - cluster.heardAt(peer) >= settings.electionMs;
+    const healthy = (isEligible || this.#isLastResort(peer)) && !isSilent && probed?.keepsUp !== false;
+    const isOpen = this.#inbound.get(peer);
+    const isReady = probed?.isAnswering === true && cluster.isConfirmed(peer) &&
+      !cluster.isRefused(peer);
+    const connected = isOpen === true && !isReady ? undefined : isOpen;
+    const known = engine.node.election.peers.find((status) => status.peer === peer);
+    const isKnown = known?.healthy === healthy && known.priority === priority && known.promiseMs === promiseMs &&
+      known.connected === connected;
+    if (isKnown || signal.aborted) return;
+    engine.step({
+      type: "PeerStatus",
+      peer,
+      healthy,
+      priority,
+      promiseMs,
+      ...connected !== undefined && { connected },
+    });
+  }
+
+  /**
+   * A tie-breaker is never eligible, but a leader whose lease is revoked needs a new term for its job. While the other
+   * server is down, only a transfer to the tie-breaker and back provides one.
+   */
+  #isLastResort(peer: NodeId): boolean {
+    const { cluster, engine: { node } } = this.#parts;
+    return node.role === "leader" && node.election.status.needsLease && isLeaseRevoked(node) &&
+      cluster.versionsOf(peer)?.appVersion === TIE_BREAKER_APP_VERSION;
+  }
+
+  /** The estimated dates of the voters whose clocks are known, including this node's. */
+  voterDates({ date: ownDate, now }: Instant): readonly number[] {
+    const { cluster, engine: { node } } = this.#parts;
+    const dates: number[] = [];
+    for (const id of node.configuration.voters) {
+      const sample = this.#peers.get(id)?.sample;
+      if (sample !== undefined) dates.push(estimateDate(sample, now, ownDate));
+      // Waiting for a peer that cannot report its date would block writes forever.
+      else if (id === node.id || (this.lastContactMs(id) !== undefined && !cluster.speaks(id, STAMPS_SINCE_MINOR))) {
+        dates.push(ownDate);
+      }
+    }
+    return dates;
+  }
+
+  /** How far a peer's clock is ahead of this node's, in milliseconds. */
+  aheadOf(id: NodeId, { date, now }: Instant = instantOf(this.#parts.clock)): number | undefined {
+    const sample = this.#peers.get(id)?.sample;
+    return sample === undefined ? undefined : Math.round(estimateDate(sample, now, date) - date);
+  }
+
+  /** A peer's round-trip time in milliseconds, ignoring a single outlier. */
+  roundTripTo(id: NodeId): number | undefined {
+    const roundTrips = this.#peers.get(id)?.roundTrips;
+    return roundTrips === undefined ? undefined : Math.min(...roundTrips);
+  }
+
+  tick({ date, now }: Instant): void {
+    const { cluster, engine, settings: { tickMs } } = this.#parts;
+    const { configuration: { members }, id: self, lead, role, term } = engine.node;
+    // If the date jumped because the machine was suspended, every sample is now wrong.
+    const dateOffset = date - now;
+    const hasJumped = Math.abs(dateOffset - this.#dateOffset) > PROBE_INTERVAL_MS;
+    this.#dateOffset = dateOffset;
+    // The previous leader may have lowered its priority just before it left.
+    const isNewLeader = role === "leader" && term !== this.#ledTerm;
+    if (isNewLeader) this.#ledTerm = term;
+    for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
+    const leader = O.toNullable(lead);
+    for (const id of members) {
+      if (id === self) continue;
+      const promiseMs = this.#promiseMs(id);
+      this.#report(id, promiseMs, now);
+      if (!cluster.speaks(id, STAMPS_SINCE_MINOR)) continue;
+      const peer = this.#peer(id);
+      if (now - (peer.sample?.receivedAt ?? now) > 5 * this.#timeoutMs) peer.sample = undefined;
+      // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
+      const isUrgent = (peer.sample === undefined || promiseMs === 0) &&
+        now - cluster.heardAt(id) < PROBE_INTERVAL_MS;
+      const heartbeatWaitMs = id === leader ? 2 * tickMs : 0;
+      if (now >= peer.probeAt + heartbeatWaitMs || isUrgent || hasJumped || isNewLeader) {
+        void this.#probe(id, peer, now);
+      }
+    }
+  }
+
+  async #probe(id: NodeId, peer: ProbedPeer, sentAt: number): Promise<void> {
+    const { clock, cluster, engine, network, rpc } = this.#parts;
+    const number = ++this.#probeCount;
+    peer.probeAt = sentAt + PROBE_INTERVAL_MS - JITTER_MS;
+    const type = cluster.speaks(id, PROBES_SINCE_MINOR) ? "Probe" : "Date";
+    const returned = peer.recentTrips.sent(sentAt, network.sentBytes(id));
+    const response = await rpc.ask(id, { type }, { timeoutMs: this.timeoutMs });
+    const isAnswered = O.isSome(response) && E.isRight(response.value);
+    returned(isAnswered ? clock.now() - sentAt : null, cluster.heardAt(id));
+    if (number <= peer.outdated) return;
+    peer.isAnswering = isAnswered;
+    if (O.isNone(response) || E.isLeft(response.value)) return;
+    const { date, durableIndex, report } = response.value.right;
+    const receivedAt = clock.now();
+    const roundTripMs = receivedAt - sentAt;
+    cluster.holds(id, durableIndex);
+    peer.outdated = number;
+
+    peer.roundTrips = [peer.roundTrips?.[1] ?? 0, roundTripMs];
+    // A sample is only accurate to its round trip, so a much slower one does not replace a good one.
+    const maxRoundTripMs = peer.sample === undefined ? 2 * this.#timeoutMs : 2 * peer.sample.roundTripMs + 100;
+    if (peer.sample === undefined) engine.wake(); // writes may be waiting for a majority's date
+    if (roundTripMs <= maxRoundTripMs) peer.sample = { date, receivedAt, roundTripMs };
+    peer.previouslyApplied = peer.report?.applied;
+    peer.report = report;
+    peer.reportedAt = receivedAt;
+    peer.keepsUp = report === undefined || report.applied >= peer.previousCommit;
+    peer.previousCommit = engine.node.commit;
+    this.report(id);
+  }
+
+  #peer(id: NodeId): ProbedPeer {
+    let peer = this.#peers.get(id);
+    if (peer === undefined) {
+      const recentTrips = new RoundTrips(this.lateMs, this.timeoutMs);
+      this.#peers.set(id, peer = { probeAt: -Infinity, outdated: 0, previousCommit: 0, keepsUp: true, recentTrips });
+    }
+    return peer;
+  }
+}
+
+/** Clocks that differ by less than this are treated as equal. */
+const TOLERANCE_MS = 20;
+
+/** One measurement of a peer's wall clock. */
+export interface ClockSample {
+  /** The date that the peer reported. */
+  readonly date: number;
+  /** When the report arrived, in local monotonic time, which a jump of the local date does not affect. */
+  readonly receivedAt: number;
+  readonly roundTripMs: number;
+}
+
+/** Estimates a peer's date at monotonic time `now`. Returns `ownDate` if the sample cannot tell the two apart. */
+export function estimateDate({ date, receivedAt, roundTripMs }: ClockSample, now: number, ownDate: number): number {
+  const estimate = date + roundTripMs / 2 + (now - receivedAt);
+  return Math.abs(estimate - ownDate) <= roundTripMs / 2 + TOLERANCE_MS ? ownDate : estimate;
+}

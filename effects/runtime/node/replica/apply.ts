@@ -1,0 +1,481 @@
+// Executes `Apply` and `RestoreSnapshot`: feeds committed entries to the state machine in order, once each, in batches.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { changeConfiguration, type ConfChange, NO_CHANGE } from "../../../../core/conf_change.ts";
+import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
+import type { ConfigurationIds } from "../../../../core/configuration.ts";
+import { type Entry, type EntryId, isConfChange } from "../../../../core/entry.ts";
+import type { Snapshot } from "../../../../core/snapshot.ts";
+import { type Cancel, type Clock, TimeSlice } from "../../clock/clock.ts";
+import type { Logger } from "../../logging/logger.ts";
+import type { OpenStorage } from "../../storage/storage.ts";
+import { ApplyBatch, type EntryOutcome } from "./apply_batch.ts";
+import { recordUpdateIn } from "../state/cluster_record.ts";
+import type { Engine } from "../state/engine.ts";
+import { stopReason } from "../contract/failures.ts";
+import type { Meters } from "../contract/settings.ts";
+import { StateCorruption, type StateMachine } from "../contract/state_machine.ts";
+import { restoreMachine, type SystemState } from "../state/system_state.ts";
+import { openToRestore } from "../contract/disk_reserve.ts";
+
+export interface ApplierParts<Command, Reply, Query, Answer> {
+  readonly engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop">;
+  readonly machine: StateMachine<Command, Reply, Query, Answer>;
+  readonly system: SystemState;
+  readonly storage: OpenStorage;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly meters?: Meters;
+  /** A batch that takes longer than this is logged as a warning. */
+  readonly slowMs: number;
+  /** Indexes of entries to skip. If set, even if empty, entries are applied singly so that an error names its entry. */
+  readonly skip?: readonly number[];
+  readonly observer: ApplyObserver<Command, Reply>;
+}
+
+/** What other components read from the {@linkcode Applier}, whatever its state machine's types. */
+export type ApplyProgress = Pick<
+  Applier<never, never, never, never>,
+  "index" | "dequeued" | "time" | "corruption" | "backlogBytes" | "due"
+>;
+
+/** Receives the applier's progress. `RunningNode` in `node.ts` passes it on to the other components. */
+export interface ApplyObserver<Command, Reply> {
+  /** Called before a batch that changes log time, while the state machine is still at the previous index. */
+  timeAdvancing?(from: number, to: number): void;
+  /** Called after each batch, before `applied` is called for its entries. */
+  batchApplied?(batch: ApplyBatch<Command, Reply>): void;
+  applied(id: EntryId, outcome: EntryOutcome<Reply>): void;
+  /** Called between batches. `bytes` is the size of the entries applied since the last call. */
+  appliedUpTo(index: number, bytes: number): void;
+  reconfigured(configuration: ConfigurationIds, index: number): void;
+  restored(snapshot: Snapshot, isRepair: boolean): void;
+}
+
+const MAX_BATCH_ENTRIES = 1024;
+/** A durable state machine buffers a whole batch before it can apply backpressure. */
+const MAX_BATCH_BYTES = 2 << 20;
+
+/** Owns access to the state machine. */
+export class Applier<Command, Reply, Query, Answer> {
+  readonly #parts: ApplierParts<Command, Reply, Query, Answer>;
+  readonly #gate: QueryGate;
+  readonly #slice: TimeSlice;
+  #queue: Entry[] = [];
+  #head = 0;
+  #snapshot: Snapshot | null = null;
+  #atRest: (() => void)[] = [];
+  #busy = false;
+  #stopped = false;
+  #index: number;
+  #time: number;
+  /** The last entry taken from the queue. It is ahead of `index` during a batch and after a failed one. */
+  dequeued: number;
+  /** Why the state cannot be trusted, or null. Applying and querying are suspended until a snapshot is restored. */
+  corruption: string | null = null;
+  /** The size of the queued entries. */
+  backlogBytes = 0;
+  readonly counters = { appliedEntries: 0, applyBatches: 0, slowApplies: 0 };
+
+  /** `index` is the state machine's applied index. */
+  constructor(parts: ApplierParts<Command, Reply, Query, Answer>, index: number) {
+    this.#parts = parts;
+    this.#gate = new QueryGate(parts.clock);
+    this.#slice = new TimeSlice(parts.clock);
+    this.#index = this.dequeued = index;
+    this.#time = parts.system.time.now;
+  }
+
+  get index(): number {
+    return this.#index;
+  }
+
+  /** The log time at the applied index. */
+  get time(): number {
+    return this.#time;
+  }
+
+  add(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      this.#queue.push(entry);
+      this.backlogBytes += entry.data.length;
+    }
+  }
+
+  /** Replaces the state and all queued entries with a snapshot that the leader has installed. */
+  restore(snapshot: Snapshot): void {
+    this.#queue = [];
+    this.#head = 0;
+    this.#snapshot = snapshot;
+    this.dequeued = snapshot.index;
+    this.backlogBytes = 0;
+  }
+
+  /** Whether a snapshot is queued or being restored. */
+  get isRestoring(): boolean {
+    return this.#snapshot !== null;
+  }
+
+  /** Replaces corrupt state with a snapshot of a committed entry in the log, unless it is too old or no longer needed. */
+  repair(snapshot: Snapshot): void {
+    if (this.corruption === null || this.isRestoring || snapshot.index < this.dequeued) return;
+    this.#snapshot = snapshot;
+    this.flush();
+  }
+
+  /** Suspends the state machine if `error` reports corruption. Returns whether it does. */
+  suspendIfCorrupt(error: unknown): boolean {
+    if (!(error instanceof StateCorruption)) return false;
+    this.corruption ??= error.message;
+    this.#gate.close();
+    return true;
+  }
+
+  /**
+   * Calls `read`, which queries the state machine, between batches. A read that hits corruption is retried after the
+   * repair. Fails with `QueryTimeout` at `deadline`.
+   */
+  isolated<A>(read: () => A | Promise<A>, deadline: number): A | Promise<A> {
+    const retry = (error: unknown): A | Promise<A> => {
+      if (!this.suspendIfCorrupt(error)) throw error;
+      return this.isolated(read, deadline);
+    };
+    try {
+      const answer = this.#gate.run(read, deadline);
+      return answer instanceof Promise ? answer.catch(retry) : answer;
+    } catch (error) {
+      return retry(error);
+    }
+  }
+
+  /** The state machine's next deadline in log time, or null. */
+  due(): number | null {
+    try {
+      return this.corruption === null ? this.#parts.machine.due?.() ?? null : null;
+    } catch (error) {
+      if (!this.suspendIfCorrupt(error)) this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
+      return null;
+    }
+  }
+
+  /** Calls `work` between batches, when the state corresponds to `index`. */
+  whenAtRest(work: () => void): void {
+    this.#atRest.push(work);
+    this.flush();
+  }
+
+  /** Stops applying. Resolves when the batch in progress has finished. */
+  stop(): Promise<void> {
+    this.#stopped = true;
+    this.#gate.stop();
+    return this.#busy ? new Promise((resolve) => this.#atRest.push(resolve)) : Promise.resolve();
+  }
+
+  /** Applies the queued entries, unless that is already in progress. */
+  flush(): void {
+    const isIdle = this.#head >= this.#queue.length && this.#snapshot === null && this.#atRest.length === 0;
+    if (this.#busy || isIdle) return;
+    this.#slice.restart();
+    this.#run();
+  }
+
+  #run(): void {
+    try {
+      for (;;) {
+        for (const work of this.#atRest.splice(0)) work();
+        const step = this.#nextStep();
+        if (step === null) return;
+        if (this.#slice.isOver) return this.#wait(this.#slice.pause());
+        this.#gate.close();
+        const pending = this.#gate.drained() ?? this.#process(step);
+        if (pending !== null) return this.#wait(pending);
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** The snapshot or entry to process next, or null if there is none or the state awaits a repair. */
+  #nextStep(): Snapshot | Entry | null {
+    if (this.#stopped || (this.corruption !== null && this.#snapshot === null)) return null;
+    return this.#snapshot?.index === this.dequeued ? this.#snapshot : this.#queue.at(this.#head) ?? null;
+  }
+
+  /** Returns null if the step completed synchronously. */
+  #process(step: Snapshot | Entry): Promise<void> | null {
+    if ("configuration" in step) return this.#restoreFrom(step);
+    if (this.#snapshot === null && !isConfChange(step)) return this.#apply(this.#nextBatch());
+    this.#head++;
+    this.dequeued = step.index;
+    this.backlogBytes -= step.data.length;
+    if (this.#snapshot === null) return this.#reconfigure(step);
+    // The repair snapshot covers this entry, but the reducer still has to see configuration changes.
+    if (isConfChange(step)) this.#stepConfChange(step);
+    this.#parts.engine.deliver({ type: "Applied", index: step.index });
+    return null;
+  }
+
+  #wait(pending: Promise<void>): void {
+    this.#busy = true;
+    // A promise alone does not yield to I/O, so only a timer that fires meanwhile starts a new slice.
+    const cancel = this.#parts.clock.after(1, () => this.#slice.restart());
+    pending.then(() => {
+      cancel();
+      this.#busy = false;
+      this.#run();
+      this.#parts.engine.wake();
+    }, (error) => {
+      cancel();
+      this.#busy = false;
+      this.#fail(error);
+    });
+  }
+
+  #nextBatch(): ApplyBatch<Command, Reply> {
+    const { machine, skip, system } = this.#parts;
+    const batch = new ApplyBatch<Command, Reply>(machine.codec, system, skip);
+    const maxEntries = skip === undefined ? MAX_BATCH_ENTRIES : 1;
+    while (this.#head < this.#queue.length && batch.size < maxEntries && batch.bytes < MAX_BATCH_BYTES) {
+      const entry = this.#queue[this.#head];
+      if (isConfChange(entry) || !batch.takes(entry)) break;
+      batch.add(entry);
+      this.#head++;
+      const command = batch.commands.at(-1);
+      if (command !== undefined && machine.endsBatch?.(command)) break;
+    }
+    // Under sustained load the queue never empties, and it must not keep applied entries alive.
+    if (2 * this.#head >= this.#queue.length) {
+      this.#queue = this.#queue.slice(this.#head);
+      this.#head = 0;
+    }
+    this.dequeued = batch.index;
+    this.backlogBytes -= batch.bytes;
+    return batch;
+  }
+
+  #apply(batch: ApplyBatch<Command, Reply>): Promise<void> | null {
+    const { clock, machine, observer } = this.#parts;
+    if (batch.time !== this.#time) observer.timeAdvancing?.(this.#time, batch.time);
+    const began = clock.now();
+    // Even a timestamp that leaves log time unchanged counts: another replica may batch it with the next command.
+    const needsEmptyBatch = machine.durability !== undefined ||
+      (machine.due !== undefined && batch.stamped);
+    if (batch.commands.length === 0 && !needsEmptyBatch) {
+      this.#applied(batch, [], began);
+      return null;
+    }
+    const failed = (error: unknown): never => {
+      throw batch.failure(error);
+    };
+    let replies: readonly Reply[] | Promise<readonly Reply[]>;
+    try {
+      replies = machine.apply(batch);
+    } catch (error) {
+      return failed(error);
+    }
+    if (replies instanceof Promise) return replies.then((replies) => this.#applied(batch, replies, began), failed);
+    this.#applied(batch, replies, began);
+    return null;
+  }
+
+  #applied(batch: ApplyBatch<Command, Reply>, replies: readonly Reply[], began: number): void {
+    const { clock, engine, logger, meters, observer, slowMs } = this.#parts;
+    try {
+      batch.settle(replies);
+      observer.batchApplied?.(batch);
+    } catch (error) { // The reply count is wrong, or `toWatchers` threw.
+      throw batch.failure(error);
+    }
+    this.counters.applyBatches++;
+    this.counters.appliedEntries += batch.size;
+    const ms = clock.now() - began;
+    meters?.apply(ms);
+    if (ms > slowMs) {
+      this.counters.slowApplies++;
+      logger.log("warn", "Applying a batch was slow", { ms: Math.round(ms), limitMs: slowMs, entries: batch.size });
+    }
+    this.#advance(batch.index);
+    batch.outcomes((id, outcome) => observer.applied(id, outcome));
+    engine.deliver({ type: "Applied", index: batch.index });
+    observer.appliedUpTo(batch.index, batch.bytes);
+  }
+
+  /** Passes a configuration change to the reducer. Returns `NO_CHANGE` for an invalid one, which every node rejects alike. */
+  #stepConfChange(entry: Entry): ConfChange {
+    const { engine } = this.#parts;
+    const decoded = decodeConfChange(entry);
+    const isValid = E.isRight(decoded) && E.isRight(changeConfiguration(engine.node.configuration, decoded.right));
+    const change = isValid ? decoded.right : NO_CHANGE;
+    engine.step({ type: "ApplyConfChange", change });
+    return change;
+  }
+
+  #reconfigure(entry: Entry): Promise<void> | null {
+    const { engine, machine, observer, system } = this.#parts;
+    const change = this.#stepConfChange(entry);
+    const { configuration } = engine.node;
+    system.setMembers(configuration, recordUpdateIn(change.context));
+    const done = (): void => {
+      system.forgetChanges();
+      this.#advance(entry.index);
+      observer.applied(entry, { type: "Reconfigured", configuration, changed: change !== NO_CHANGE });
+      observer.reconfigured(configuration, entry.index);
+      engine.deliver({ type: "Applied", index: entry.index });
+      observer.appliedUpTo(entry.index, entry.data.length);
+    };
+    if (machine.durability !== undefined) {
+      const stored = machine.apply({
+        commands: [],
+        stamped: false,
+        index: entry.index,
+        time: system.time.now,
+        records: () => system.changes(),
+      });
+      if (stored instanceof Promise) return stored.then(done);
+    }
+    done();
+    return null;
+  }
+
+  async #restoreFrom(snapshot: Snapshot): Promise<void> {
+    const { engine, machine, observer, storage, system } = this.#parts;
+    const isRepair = this.corruption !== null;
+    const file = openToRestore(storage, snapshot, machine.durability !== undefined);
+    if (O.isNone(file)) throw new Error(`Cannot find the snapshot at index ${snapshot.index} that was received.`);
+    try {
+      await restoreMachine(file.value, machine, system, isRepair);
+    } finally {
+      file.value.close();
+      if (this.#snapshot === snapshot) this.#snapshot = null;
+    }
+    this.corruption = null;
+    this.#advance(snapshot.index);
+    const { index, term, configuration, data } = snapshot;
+    // The snapshot may end at the batch that failed, which was never reported as applied.
+    if (isRepair && index > engine.node.log.snapshot.index) engine.deliver({ type: "Applied", index });
+    engine.deliver({ type: "SnapshotAvailable", index, term, configuration, data });
+    observer.restored(snapshot, isRepair);
+    observer.appliedUpTo(snapshot.index, 0);
+  }
+
+  /** Publishes the state at `index` to queries. */
+  #advance(index: number): void {
+    this.#index = index;
+    this.#time = this.#parts.system.time.now;
+    if (this.corruption === null) this.#gate.open();
+  }
+
+  #fail(error: unknown): void {
+    if (this.suspendIfCorrupt(error)) return this.#run();
+    this.#stopped = true;
+    for (const work of this.#atRest.splice(0)) work();
+    this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
+  }
+}
+
+// ---- Query gate ----
+// A readers-writer lock between queries and changes to the state machine, so that no query sees half a command.
+// Synchronous state machines never wait on it.
+
+/** How often waiting and running queries are checked against their deadlines. */
+const EXPIRY_CHECK_MS = 20;
+
+/** A query did not finish before its deadline, or before the node stopped. */
+export class QueryTimeout extends Error {}
+
+interface PendingQuery {
+  readonly deadline: number;
+  readonly reject: (error: unknown) => void;
+}
+
+export class QueryGate {
+  readonly #clock: Clock;
+  readonly #waiting = new Set<PendingQuery & { readonly start: () => void }>();
+  readonly #running = new Set<PendingQuery>();
+  #isOpen = true;
+  #isStopped = false;
+  #onDrained: (() => void) | null = null;
+  #cancelTimer: Cancel | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Runs `query` now, or once the gate opens. */
+  run<A>(query: () => A | Promise<A>, deadline: number): A | Promise<A> {
+    if (this.#isOpen) {
+      const answer = query();
+      return answer instanceof Promise && !this.#isStopped ? this.#track(answer, deadline) : answer;
+    }
+    if (this.#isStopped) throw new QueryTimeout("The node has stopped.");
+    return new Promise((resolve, reject) => {
+      const start = (): void => {
+        try {
+          resolve(this.run(query, deadline));
+        } catch (error) {
+          reject(error);
+        }
+      };
+      this.#waiting.add({ deadline, reject, start });
+      this.#scheduleExpiry();
+    });
+  }
+
+  /** Makes new queries wait. */
+  close(): void {
+    this.#isOpen = false;
+  }
+
+  /** Resolves when the running queries have finished or timed out. Null if there are none. */
+  drained(): Promise<void> | null {
+    return this.#running.size === 0 ? null : new Promise((resolve) => this.#onDrained = resolve);
+  }
+
+  /** Starts the waiting queries. Call after every batch, so that a stream of writes cannot starve them. */
+  open(): void {
+    this.#isOpen = true;
+    if (this.#waiting.size === 0) return;
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const { start } of waiting) start();
+  }
+
+  /** Rejects all unfinished queries. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTimer?.();
+    this.#expire(Infinity);
+  }
+
+  #track<A>(answer: Promise<A>, deadline: number): Promise<A> {
+    return new Promise((resolve, reject) => {
+      const query = { deadline, reject };
+      this.#running.add(query);
+      this.#scheduleExpiry();
+      answer.then(resolve, reject).then(() => {
+        this.#running.delete(query);
+        if (this.#running.size === 0) this.#onDrained?.();
+      });
+    });
+  }
+
+  #scheduleExpiry(): void {
+    this.#cancelTimer ??= this.#clock.after(EXPIRY_CHECK_MS, () => {
+      this.#cancelTimer = null;
+      if (!this.#isOpen) this.#expire(this.#clock.now());
+      if (this.#waiting.size + this.#running.size > 0) this.#scheduleExpiry();
+    });
+  }
+
+  /** An overdue query loses its answer, so that it neither blocks writes forever nor returns a torn read. */
+  #expire(now: number): void {
+    for (const queries of [this.#waiting, this.#running] as Set<PendingQuery>[]) {
+      for (const query of queries) {
+        if (query.deadline > now) continue;
+        queries.delete(query);
+        query.reject(new QueryTimeout("The query timed out."));
+      }
+    }
+    if (this.#running.size === 0) this.#onDrained?.();
+  }
+}

@@ -1,0 +1,261 @@
+// Decodes committed entries into a batch of commands, filters out duplicates, and maps replies back to entries.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import type { ConfigurationIds } from "../../../../core/configuration.ts";
+import { type Bytes, type Entry, type EntryId, NO_BYTES } from "../../../../core/entry.ts";
+import { reasonOf } from "../../problem.ts";
+import { decodeEnvelope } from "../../session/envelope.ts";
+import type { CachedReply, Verdict } from "../../session/sessions.ts";
+import { isStamped, readStamp } from "../../session/stamp.ts";
+import type { SystemRecord } from "../../session/system_record.ts";
+import { StorageFailure } from "../../storage/storage.ts";
+import { type Batch, type Codec, StateCorruption } from "../contract/state_machine.ts";
+import type { SystemState } from "../state/system_state.ts";
+
+/** How to determine an entry's outcome once the batch has been applied. */
+type Plan =
+  /** The entry is the next of the batch's commands, and gets the next reply. */
+  | { readonly type: "Reply" }
+  | { readonly type: "Repeat"; readonly kept: CachedReply }
+  | { readonly type: "Settled"; readonly outcome: EntryOutcome<never> };
+
+const REPLY: Plan = { type: "Reply" };
+const NOTHING: Plan = { type: "Settled", outcome: { type: "Nothing" } };
+
+export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
+  readonly #codec: { readonly command: Codec<Command>; readonly reply: Codec<Reply> };
+  readonly #system: SystemState;
+  readonly #skip: readonly number[];
+  readonly #entries: Entry[] = [];
+  readonly #plans: Plan[] = [];
+  readonly #kept: { readonly kept: CachedReply; readonly position: number }[] = [];
+  readonly #commands: Command[] = [];
+  readonly #unchanged: number[] = [];
+  #bytes = 0;
+  #time = 0;
+  #replies: readonly Reply[] | null = null;
+
+  /** Entries whose index is in `skip` are treated as empty. */
+  constructor(
+    codec: { readonly command: Codec<Command>; readonly reply: Codec<Reply> },
+    system: SystemState,
+    skip: readonly number[] = [],
+  ) {
+    this.#codec = codec;
+    this.#system = system;
+    this.#skip = skip;
+  }
+
+  get size(): number {
+    return this.#entries.length;
+  }
+
+  /** The total size of the entries' data. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get commands(): readonly Command[] {
+    return this.#commands;
+  }
+
+  /** The indexes of non-empty entries that do not reach the state machine: duplicates, rejected or skipped entries. */
+  get unchanged(): readonly number[] {
+    return this.#unchanged;
+  }
+
+  /** The index of the first entry. */
+  get first(): number {
+    return this.#entries[0].index;
+  }
+
+  /** The index of the last entry. */
+  get index(): number {
+    return this.#entries[this.#entries.length - 1].index;
+  }
+
+  /** The log time, which is the same for all entries of a batch. */
+  get time(): number {
+    return this.#time;
+  }
+
+  get stamped(): boolean {
+    return isStamped(this.#entries[0].data);
+  }
+
+  /** A timestamped entry must start a new batch, so that a command sees the same time however a node batches. */
+  takes({ data }: Entry): boolean {
+    return this.#entries.length === 0 || !isStamped(data);
+  }
+
+  /** Adds the next entry, which must not be a configuration change. */
+  add(entry: Entry): void {
+    const first = this.#entries.length === 0;
+    this.#entries.push(entry);
+    this.#bytes += entry.data.length;
+    const data = first && isStamped(entry.data) ? this.#advanceTime(entry) : entry.data;
+    if (first) this.#time = this.#system.time.now;
+    const plan = data.length === 0 || this.#skip.includes(entry.index) ? NOTHING : this.#plan(entry, data);
+    this.#plans.push(plan);
+    if (plan.type !== "Reply" && data.length > 0) this.#unchanged.push(entry.index);
+  }
+
+  /** An arrow function, so that state machines can destructure it from the batch. */
+  readonly records = (replies: readonly Reply[]): readonly SystemRecord[] => {
+    this.#cacheReplies(replies);
+    return this.#system.changes();
+  };
+
+  /** Validates the state machine's replies and caches them in their sessions. */
+  settle(replies: readonly Reply[]): void {
+    const count = replies?.length ?? 0; // Untyped code may return nothing.
+    if (count !== this.#commands.length) {
+      throw new Error(
+        `The state machine gave ${count} replies to ${this.#commands.length} commands: \`apply\` returns one for each.`,
+      );
+    }
+    this.#cacheReplies(replies);
+    this.#system.forgetChanges();
+  }
+
+  /**
+   * Adds the batch's log position to an error from `apply`. Storage errors are not caused by an entry and pass through.
+   */
+  failure(error: unknown): unknown {
+    if (error instanceof StorageFailure || error instanceof StateCorruption) return error;
+    const [first, last] = [this.#entries[0], this.#entries[this.#entries.length - 1]];
+    const why = reasonOf(error).replace(/\.$/, "");
+    if (first === last) {
+      return unappliableEntryError(first, `Cannot apply the committed entry ${nameOf(first)}: ${why}`);
+    }
+    return new Error(
+      `Cannot apply one of the committed entries ${first.index} to ${last.index}: ${why}. ` +
+        "If that stops every node, start one with `skipEntries: []`: it names the entry.",
+    );
+  }
+
+  /** Returns the last command's index and encoded reply, or null if the batch has no command. */
+  lastReply(): { readonly index: number; readonly bytes: Bytes } | null {
+    const last = this.#plans.findLastIndex(({ type }) => type === "Reply");
+    if (last < 0 || this.#replies === null) return null;
+    return { index: this.#entries[last].index, bytes: this.#encoded(this.#replies[this.#commands.length - 1]) };
+  }
+
+  /** Visits the outcome of each entry. */
+  outcomes(visit: (id: EntryId, outcome: EntryOutcome<Reply>) => void): void {
+    const replies = this.#replies ?? [];
+    for (let i = 0, position = 0; i < this.#entries.length; i++) {
+      const plan = this.#plans[i];
+      if (plan.type === "Reply") visit(this.#entries[i], { type: "Replied", reply: replies[position++] });
+      else visit(this.#entries[i], plan.type === "Repeat" ? this.#repeated(plan.kept) : plan.outcome);
+    }
+  }
+
+  /** Visits each applied command with its reply. */
+  replies(visit: (index: number, command: Command, reply: Reply) => void): void {
+    const replies = this.#replies ?? [];
+    for (let i = 0, position = 0; i < this.#entries.length; i++) {
+      if (this.#plans[i].type !== "Reply") continue;
+      visit(this.#entries[i].index, this.#commands[position], replies[position]);
+      position++;
+    }
+  }
+
+  /** Advances log time to the entry's timestamp and returns the entry's remaining data. */
+  #advanceTime(entry: Entry): Bytes {
+    const stamped = readStamp(entry.data);
+    if (E.isLeft(stamped)) throw unreadableEntryError(entry, stamped.left);
+    const { data, stamp } = stamped.right;
+    this.#system.time.advance(stamp);
+    this.#system.sessions.expire(entry.index);
+    return data;
+  }
+
+  #plan(entry: Entry, data: Bytes): Plan {
+    const envelope = decodeEnvelope(data);
+    if (E.isLeft(envelope)) throw unreadableEntryError(entry, envelope.left);
+    return this.#planFor(entry, this.#system.sessions.judge(envelope.right, entry.index));
+  }
+
+  #planFor(entry: Entry, verdict: Verdict): Plan {
+    switch (verdict.type) {
+      case "Apply": {
+        const decoded = this.#codec.command.decode(verdict.command);
+        if (E.isLeft(decoded)) throw unreadableEntryError(entry, decoded.left);
+        const position = this.#commands.push(decoded.right) - 1;
+        if (verdict.kept !== null) this.#kept.push({ kept: verdict.kept, position });
+        return REPLY;
+      }
+      case "Repeat":
+        return verdict;
+      case "Opened":
+      case "Closed":
+      case "SessionExpired":
+      case "TooManyKeys":
+      case "KeyReused":
+      case "AlreadyAcknowledged":
+        return { type: "Settled", outcome: verdict };
+    }
+  }
+
+  /** Encodes the replies that sessions cache. Runs only once, because encoding is expensive. */
+  #cacheReplies(replies: readonly Reply[]): void {
+    if (this.#replies !== null) return;
+    this.#replies = replies;
+    for (const { kept, position } of this.#kept) kept.reply = this.#encoded(replies[position]);
+  }
+
+  /** A reply that cannot be encoded is cached as empty on every node, since its command is already applied. */
+  #encoded(reply: Reply): Bytes {
+    try {
+      const bytes = this.#codec.reply.encode(reply);
+      return bytes instanceof Uint8Array ? bytes : NO_BYTES;
+    } catch {
+      return NO_BYTES;
+    }
+  }
+
+  #decoded(reply: Bytes): Either<string, Reply> {
+    try {
+      return this.#codec.reply.decode(reply);
+    } catch (error) {
+      return E.left(reasonOf(error));
+    }
+  }
+
+  #repeated(kept: CachedReply): EntryOutcome<Reply> {
+    const reply = this.#decoded(kept.reply);
+    return E.isLeft(reply) ? { type: "ReplyUnreadable", message: reply.left } : { type: "Replied", reply: reply.right };
+  }
+}
+
+/** An unreadable committed entry stops the node, because skipping it would make the replicas diverge. */
+function unreadableEntryError(entry: EntryId, why: string): Error {
+  return unappliableEntryError(entry, `Cannot read the committed entry ${nameOf(entry)}: ${why}`);
+}
+
+function unappliableEntryError({ index }: EntryId, what: string): Error {
+  return new Error(
+    `${what}. If that stops every node, start all of them with \`skipEntries: [${index}]\`, or run \`recover --skip-entry ${index}\` on each.`,
+  );
+}
+
+function nameOf({ index, term }: EntryId): string {
+  return `${index} (term ${term})`;
+}
+
+export type EntryOutcome<Reply> =
+  /** The state machine's reply, or the cached reply if the command is a duplicate. */
+  | { readonly type: "Replied"; readonly reply: Reply }
+  /** A duplicate command whose cached reply could not be encoded or decoded. */
+  | { readonly type: "ReplyUnreadable"; readonly message: string }
+  | { readonly type: "Opened"; readonly session: number }
+  | { readonly type: "Closed" }
+  | { readonly type: "SessionExpired" }
+  | { readonly type: "TooManyKeys" }
+  | { readonly type: "KeyReused" }
+  | { readonly type: "AlreadyAcknowledged" }
+  /** The configuration after a membership change. `changed` is false if the change was rejected. */
+  | { readonly type: "Reconfigured"; readonly configuration: ConfigurationIds; readonly changed: boolean }
+  /** An entry without data. */
+  | { readonly type: "Nothing" };

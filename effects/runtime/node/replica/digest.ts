@@ -1,0 +1,31 @@
+// Hash functions for comparing replicas.
+import type { Bytes } from "../../../../core/entry.ts";
+import { checksum } from "../../wire/checksum.ts";
+
+/**
+ * Hashes a stream of chunks. If equal states always produce the same snapshot chunks, a state machine can implement
+ * `digest()` as `digestOf(this.snapshot())`. The hash detects accidents and is not cryptographic.
+ *
+ * @category State machines
+ */
+export async function digestOf(chunks: AsyncIterable<Bytes>): Promise<string> {
+  let hash = 0;
+  let length = 0;
+  for await (const chunk of chunks) {
+    hash = (Math.imul(hash, 0x9e3779b1) + checksum(chunk)) >>> 0;
+    length += chunk.length;
+  }
+  return `${hash.toString(16)}-${length}`;
+}
+
+const BYTE_HASHES = Uint32Array.from(
+  { length: 256 },
+  (_, byte) => Math.imul(checksum(Uint8Array.of(byte)), 2 * byte + 1),
+);
+
+/** Ignores byte order, because a restored replica may legitimately list fields or set members in another order. */
+export function replyDigest(bytes: Bytes): string {
+  let sum = 0;
+  for (let i = 0; i < bytes.length; i++) sum = (sum + BYTE_HASHES[bytes[i]]) >>> 0;
+  return sum.toString(16);
+}

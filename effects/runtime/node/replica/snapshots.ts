@@ -1,0 +1,723 @@
+// Creates state machine snapshots and sends them to followers that need compacted entries (§7). `Compaction`, below, decides
+// when to take one for compaction.
+//
+// A snapshot is normally a file. If the volume has no room for it, a backup or a follower gets a stream instead.
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import { type Bytes, type EntryId, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
+import { listsMember } from "../../../../core/install_snapshot.ts";
+import type { InstallSnapshot } from "../../../../core/message.ts";
+import type { Snapshot } from "../../../../core/snapshot.ts";
+import { wait } from "../../clock/clock.ts";
+import { isCorruption, isDiskFull } from "../../storage/health.ts";
+import {
+  type SnapshotFile,
+  type SnapshotReceiver,
+  type SnapshotWriter,
+  StorageFailure,
+} from "../../storage/storage.ts";
+import type { Applier, ApplyProgress } from "./apply.ts";
+import type { NodeContext } from "../state/engine.ts";
+import { stopReason } from "../contract/failures.ts";
+import { LogHolds } from "./log_holds.ts";
+import type { PeerNetwork } from "../peers/peer_network.ts";
+import type { PeerProbes } from "../peers/peer_probes.ts";
+import type { StateMachine } from "../contract/state_machine.ts";
+import { snapshotContents } from "../state/system_state.ts";
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { reasonOf } from "../../problem.ts";
+import { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
+import { usableRoom } from "../contract/disk_reserve.ts";
+import { type DiskWatch, formatMib } from "./disk_space.ts";
+
+interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
+  readonly machine: StateMachine<Command, Reply, Query, Answer>;
+  readonly applier: Applier<Command, Reply, Query, Answer>;
+  readonly disk: DiskWatch;
+  readonly network: PeerNetwork;
+}
+
+/** The key of an internal option of `backup`, for a caller that uses `prefetch` and so can do without a file. */
+export const MAY_STREAM: unique symbol = Symbol("raftfold.mayStream");
+
+/** The delay before retrying after the state machine failed to produce a snapshot. */
+const RETRY_DELAY_MS = 60_000;
+
+/** The delay before retrying a snapshot for which this node or the receiver may have had no room. */
+const NO_ROOM_DELAY_MS = 5_000;
+
+/** The free space is checked whenever a snapshot file has grown by this much. */
+const SPACE_CHECK_BYTES = 1 << 16;
+
+/** A stream keeps the state machine from discarding old data, so it is closed when nobody has read it for this long. */
+const MAX_STREAM_IDLE_MS = 60_000;
+
+/** What a durable state machine needs besides the size of a snapshot that it restores. */
+const RESTORE_OVERHEAD = 0.1;
+
+interface OpenStream {
+  readonly progress: number;
+  readonly progressAt: number;
+  readonly freeAtStart: number;
+}
+
+export class MachineSnapshots<Command, Reply, Query, Answer> {
+  readonly #parts: SnapshotParts<Command, Reply, Query, Answer>;
+  #making: Promise<Option<Snapshot>> | null = null;
+  #latest: Option<Snapshot> = O.none;
+  /** The earliest time for an automatic retry after a failed snapshot. */
+  #retryAt = 0;
+  readonly #sending = new Map<NodeId, EntryId>();
+  /** The number of callers that wait for a file and cannot use a stream. */
+  #fileReaders = 0;
+  /** Whether the last file failed for lack of space. */
+  #lackedRoom = false;
+  readonly #streams = new Map<StreamedSnapshot, OpenStream>();
+  /** The stream that the reducer may send. A stream serves only one follower. */
+  #spare: StreamedSnapshot | null = null;
+  /** Whether a stream for a follower is being measured. */
+  #isPreparing = false;
+  #streamAt = 0;
+  #isKeeping = false;
+  #hasResigned = false;
+  readonly holds = new LogHolds();
+  readonly counters = { snapshotsMade: 0, snapshotsSent: 0, snapshotsFailed: 0 };
+
+  /** `made` is the snapshot recovered at startup. */
+  constructor(parts: SnapshotParts<Command, Reply, Query, Answer>, made: Option<Snapshot>) {
+    this.#parts = parts;
+    this.#latest = made;
+    if (O.isSome(made)) parts.disk.snapshotBytes = this.#storedBytes(made.value);
+  }
+
+  /** True unless a snapshot is in progress or has failed recently. */
+  get isReady(): boolean {
+    return this.#making === null && this.#parts.clock.now() >= this.#retryAt;
+  }
+
+  get isMaking(): boolean {
+    return this.#making !== null || this.#isKeeping;
+  }
+
+  /** Handles `SnapshotWanted`: `peer` needs a snapshot, and none that lists it is available. */
+  wanted(peer: NodeId): void {
+    const { applier, clock, disk, engine: { node } } = this.#parts;
+    if (disk.declinesSnapshots(peer)) return; // The snapshot would only take this node's space.
+    const spare = this.#spare?.snapshot;
+    if (spare !== undefined && spare.index >= node.log.snapshot.index && listsMember(spare, peer)) {
+      return this.#announce(spare);
+    }
+    this.#closeSpare();
+    if (this.#isPreparing || clock.now() < this.#streamAt) return;
+    if (this.isReady || (this.#lackedRoom && this.#making === null)) {
+      this.holds.begin(peer, Math.max(applier.index, node.log.snapshot.index));
+      this.#prepare(peer).catch((error) => this.failed(error));
+    }
+  }
+
+  async #prepare(peer: NodeId): Promise<void> {
+    const made = this.isReady ? await this.make() : O.none;
+    if (O.isSome(made)) return this.#resignIfOutrun(made.value, peer);
+    if (!this.#lackedRoom || this.#isPreparing) return;
+    this.#isPreparing = true;
+    this.#spare = await this.#stream();
+    this.#isPreparing = false;
+    if (this.#spare === null) this.#streamAt = this.#parts.clock.now() + NO_ROOM_DELAY_MS;
+    else this.#announce(this.#spare.snapshot);
+  }
+
+  /**
+   * If the log was compacted past a follower's snapshot while it was made, the next one would be as useless. Another voter
+   * may be quicker. Each node tries that only once, because all of them may be equally slow.
+   */
+  #resignIfOutrun({ index }: Snapshot, peer: NodeId): void {
+    const { engine, logger } = this.#parts;
+    const { configuration: { members }, log, role } = engine.node;
+    if (index >= log.snapshot.index || role !== "leader" || !members.includes(peer) || this.#hasResigned) return;
+    this.#hasResigned = true;
+    logger.log(
+      "warn",
+      "Transferring leadership, because this node makes snapshots too slowly for a member to catch up",
+    );
+    engine.deliver({ type: "Resign", ticket: engine.ticket() });
+  }
+
+  /** Closes abandoned streams, and deletes a snapshot file that has become useless or takes up scarce space. */
+  tick(): void {
+    const { applier, clock, disk, engine: { node }, logger, machine: { durability }, storage } = this.#parts;
+    const latest = durability === undefined || storage.dropSnapshots === undefined ? null : O.toNullable(this.#latest);
+    if (latest === null && this.#streams.size === 0) return;
+    const { freeBytes = Infinity, reserveBytes = 0 } = disk.own ?? {};
+    for (const [stream, open] of this.#streams) {
+      const isIdle = stream.progress === open.progress && clock.now() - open.progressAt > MAX_STREAM_IDLE_MS;
+      const fillsDisk = freeBytes < Math.min(reserveBytes / 4, open.freeAtStart / 2);
+      if (!stream.isClosed && (isIdle || fillsDisk)) {
+        logger.log(
+          "warn",
+          `A snapshot stream was closed, because ${isIdle ? "nobody reads it" : "the disk is filling up"}`,
+        );
+        if (stream === this.#spare) this.#closeSpare();
+        stream.close();
+      }
+      if (stream.isClosed) this.#streams.delete(stream);
+      else if (stream.progress !== open.progress) {
+        this.#streams.set(stream, { ...open, progress: stream.progress, progressAt: clock.now() });
+      }
+    }
+    if (latest === null || this.isMaking || applier.isRestoring || this.#sending.size > 0) return;
+    // The file is a second copy of the state, but it can be restored only while the log continues from it.
+    const isWanted = latest.index >= node.log.snapshot.index && freeBytes >= 2 * reserveBytes;
+    if (isWanted && this.#storedBytes(latest) > 0 || applier.corruption !== null) return;
+    this.#latest = O.none;
+    this.compactedTo(node.log.snapshot.index);
+    this.#drop(latest.index).catch((error) => this.failed(error));
+  }
+
+  async #drop(index: number): Promise<void> {
+    const { machine: { durability }, storage } = this.#parts;
+    if (durability === undefined) return;
+    if (durability.durable() >= index || await durability.sync() >= index) await storage.dropSnapshots?.(index);
+  }
+
+  /** Call when the node stops. */
+  close(): void {
+    for (const stream of this.#streams.keys()) stream.close();
+  }
+
+  /**
+   * Starts or resumes receiving a peer's snapshot, or returns why there is no room for it. Other disk failures stop the
+   * node, which the transport cannot do.
+   */
+  receive(
+    from: NodeId,
+    at: EntryId,
+    size: number,
+    { isRepair, beforeFinish }: { readonly isRepair: boolean; readonly beforeFinish: () => Promise<void> },
+  ): Either<string, SnapshotReceiver> {
+    const { disk, engine, identity, journal, machine, storage } = this.#parts;
+    const failed = (error: unknown): never => {
+      if (!isDiskFull(error)) engine.stop(stopReason(error, "Failed"));
+      throw error;
+    };
+    const guarded = <A>(work: () => A): A => {
+      try {
+        return work();
+      } catch (error) {
+        return failed(error);
+      }
+    };
+    const receiver = guarded(() => storage.receiveSnapshot(from, at, size, isRepair));
+    guarded(() => this.#removeOthers()); // Abandoned transfers may be in the way.
+    const needed = size * (machine.durability === undefined ? 1 : 1 + RESTORE_OVERHEAD) - receiver.offset;
+    if (needed > usableRoom(disk.measure())) {
+      receiver.pause();
+      const what =
+        "its disk has no room for the snapshot that it needs. Enlarge its volume, or replace it with an empty node";
+      journal.recordOngoing({ type: "Alert", peer: identity.id, what });
+      return E.left(`Node ${identity.id} has no room for a snapshot of ${formatMib(size)}.`);
+    }
+    return E.right({
+      offset: receiver.offset,
+      write: (bytes) => guarded(() => receiver.write(bytes)),
+      finish: async () => {
+        const [, finished] = await Promise.all([beforeFinish(), receiver.finish().catch(failed)]);
+        return finished;
+      },
+      pause: () => receiver.pause(),
+    });
+  }
+
+  send(message: InstallSnapshot): void {
+    this.#send(message).catch((error) => this.failed(error));
+  }
+
+  /** Stops the node after a state machine or disk failure, unless it is already stopping. */
+  failed(error: unknown): void {
+    if (this.#parts.signal.aborted || this.#parts.applier.suspendIfCorrupt(error)) return;
+    this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
+  }
+
+  async #send(message: InstallSnapshot): Promise<void> {
+    const { clock, engine, events, logger, network, signal, storage } = this.#parts;
+    const { to: peer, snapshot } = message;
+    if (this.#sending.has(peer)) return;
+    // Each failed transfer makes this node verify the whole file.
+    if (this.#parts.disk.declinesSnapshots(peer)) {
+      return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
+    }
+    const open = network.transport;
+    const stream = this.#spare?.snapshot.index === snapshot.index ? this.#spare : null;
+    const file: Option<SnapshotFile> = stream === null ? storage.openSnapshot(snapshot) : O.some(stream);
+    if (stream !== null) {
+      this.#spare = null;
+      this.compactedTo(engine.node.log.snapshot.index);
+    }
+    if (open === null || O.isNone(file)) return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
+    this.#sending.set(peer, snapshot);
+    this.holds.begin(peer, snapshot.index);
+    const began = clock.now();
+    const arrived = await open.sendSnapshot(message, file.value, signal);
+    const [ms, bytes] = [Math.round(clock.now() - began), file.value.size];
+    file.value.close();
+    // The receiver verifies the file, so a failed transfer may mean that it is corrupt.
+    if (!arrived && stream === null) await this.scrub();
+    if (!arrived && stream !== null) this.#streamAt = clock.now() + NO_ROOM_DELAY_MS;
+    this.#sending.delete(peer);
+    if (!arrived) this.holds.end(peer);
+    if (signal.aborted) return;
+    if (arrived) this.counters.snapshotsSent++;
+    else this.counters.snapshotsFailed++;
+    logger.log("info", "A snapshot was sent", { to: peer, index: snapshot.index, arrived, bytes, ms });
+    events.emit({ type: "SnapshotSent", to: peer, index: snapshot.index, arrived });
+    engine.deliver({ type: "SnapshotStatus", peer, arrived });
+  }
+
+  /** Verifies the latest snapshot file, and replaces it with a new snapshot if it is corrupt. */
+  async scrub(): Promise<void> {
+    if (!await this.#verifyLatest()) await this.make();
+  }
+
+  /** Returns false after withdrawing the latest snapshot because it is corrupt. */
+  async #verifyLatest(): Promise<boolean> {
+    const { engine, logger, signal, storage } = this.#parts;
+    const latest = this.#latest;
+    const file = O.isNone(latest) || signal.aborted ? O.none : storage.openSnapshot(latest.value);
+    if (O.isNone(file)) return true;
+    try {
+      for await (const _ of file.value.chunks()) if (signal.aborted) break;
+      return true;
+    } catch (error) {
+      if (!isCorruption(error)) throw error;
+      if (this.#latest !== latest) return true;
+      logger.log("error", "A snapshot file is corrupt and will be rebuilt", { error: error.message });
+      this.#latest = O.none;
+      engine.deliver({ type: "SnapshotUnavailable" });
+      return false;
+    } finally {
+      file.value.close();
+    }
+  }
+
+  /** Call when a leader's snapshot has replaced the log. */
+  restored(snapshot: Snapshot): void {
+    this.#latest = O.some(snapshot);
+    this.#parts.disk.snapshotBytes = this.#storedBytes(snapshot);
+    this.#removeOthers();
+    this.#parts.events.emit({ type: "SnapshotRestored", index: snapshot.index });
+  }
+
+  /** After compaction up to `index`, notifies the reducer whether the latest snapshot can still be sent. */
+  compactedTo(index: number): void {
+    if (O.isSome(this.#latest) && this.#latest.value.index >= index) this.#offer(this.#latest.value);
+    else this.#parts.engine.deliver({ type: "SnapshotUnavailable" });
+  }
+
+  /** Takes a snapshot at the applied index and opens it. */
+  async file(): Promise<Option<SnapshotFile>> {
+    if (O.toNullable(this.#latest)?.index === this.#parts.applier.index) await this.#verifyLatest(); // It is reused.
+    await this.#making; // A snapshot in progress may predate this call.
+    const made = await this.make();
+    if (O.isSome(made)) return this.#parts.storage.openSnapshot(made.value);
+    return this.#lackedRoom ? O.fromNullable(await this.#stream()) : O.none;
+  }
+
+  /** Like `file`, for a reader that may not call `prefetch`. It gets a stream only if a file cannot fit at all. */
+  async seekableFile(): Promise<Option<SnapshotFile>> {
+    this.#fileReaders++;
+    return await this.file().finally(() => this.#fileReaders--);
+  }
+
+  /** Opens a snapshot that includes `index`, taking a new one if necessary. */
+  async fileWith(index: number): Promise<Option<SnapshotFile>> {
+    if (O.isSome(this.#latest) && this.#latest.value.index >= index) await this.#verifyLatest();
+    const made = this.#latest;
+    const file = O.isSome(made) && made.value.index >= index ? this.#parts.storage.openSnapshot(made.value) : O.none;
+    return O.isSome(file) ? file : await this.file();
+  }
+
+  /** Takes a snapshot at the applied index, or joins the one in progress. */
+  make(): Promise<Option<Snapshot>> {
+    this.#making ??= this.#atRest(() => this.#makeNow()).finally(() => this.#making = null);
+    return this.#making;
+  }
+
+  /**
+   * Writes the suspended state to a backup file before a repair replaces it, and resolves with whether that succeeded. A
+   * durable state machine keeps its own files instead.
+   */
+  async keepState(): Promise<boolean> {
+    const { logger, machine, storage } = this.#parts;
+    const create = storage.createBackup?.bind(storage);
+    if (machine.durability !== undefined || create === undefined) return true;
+    this.#isKeeping = true;
+    try {
+      return await this.#atRest(async () => {
+        const snapshot = this.#describeState();
+        if (snapshot === null) return false;
+        await this.#write(() => create(snapshot));
+        logger.log("warn", "The state that will be replaced was saved in the data directory", {
+          index: snapshot.index,
+        });
+        return true;
+      });
+    } catch (error) {
+      logger.log("error", "The state cannot be replaced, because saving it failed", { error: reasonOf(error) });
+      return false;
+    } finally {
+      this.#isKeeping = false;
+    }
+  }
+
+  /** Calls `capture` between batches. It must capture the state before its first `await`. */
+  async #atRest<A>(capture: () => Promise<A>): Promise<A> {
+    const { applier } = this.#parts;
+    await new Promise<void>((resolve) => applier.whenAtRest(resolve));
+    return await new Promise((resolve) => applier.whenAtRest(() => resolve(capture())));
+  }
+
+  /** Returns the position of the current state, or null if it cannot be used for a snapshot. */
+  #describeState(): Snapshot | null {
+    const { applier: { index }, engine: { node: { configuration, log } }, signal } = this.#parts;
+    // Below the compaction point the term is unknown, and a leader's snapshot is about to replace the state.
+    if (index === 0 || index < log.snapshot.index || signal.aborted) return null;
+    return { index, term: log.termAt(index), configuration, data: NO_BYTES };
+  }
+
+  async #makeNow(): Promise<Option<Snapshot>> {
+    const { applier, clock, disk, events, logger, signal } = this.#parts;
+    const snapshot = applier.corruption === null ? this.#describeState() : null;
+    if (snapshot === null) return O.none;
+    const { index } = snapshot;
+    const latest = O.toNullable(this.#latest);
+    if (latest?.index === index && this.#storedBytes(latest) > 0) return this.#offer(latest);
+    const began = clock.now();
+    try {
+      const size = disk.snapshotBytes = await this.#write(() => this.#parts.storage.createSnapshot(snapshot));
+      this.#lackedRoom = false;
+      this.counters.snapshotsMade++;
+      logger.log("info", "A snapshot was made", { index, bytes: size, ms: Math.round(clock.now() - began) });
+      events.emit({ type: "SnapshotMade", index, size });
+      if (O.isNone(this.#latest) || this.#latest.value.index <= index) this.#latest = O.some(snapshot);
+      this.#removeOthers();
+      return this.#offer(snapshot);
+    } catch (error) {
+      this.#lackedRoom = isDiskFull(error);
+      if (signal.aborted || applier.suspendIfCorrupt(error)) return O.none;
+      const fields = { index, error: String(error) };
+      if (this.#lackedRoom) {
+        logger.log("warn", "The disk has no room for a snapshot file", { index, ...disk.own });
+        this.#retryAt = clock.now() + NO_ROOM_DELAY_MS;
+      } else if (error instanceof StorageFailure) {
+        logger.log("error", "A snapshot could not be made", fields);
+        this.failed(error);
+      } else { // Keep running: nothing is lost, and the same error would stop every node after every restart.
+        logger.log("error", "A snapshot could not be made: the log is not compacted", fields);
+        this.#retryAt = clock.now() + RETRY_DELAY_MS;
+      }
+      return O.none;
+    }
+  }
+
+  /** Writes the current state to a file and resolves with its size. A file that fails is deleted. */
+  async #write(create: () => SnapshotWriter): Promise<number> {
+    const { snapshotBytes } = this.#parts.disk;
+    // The last size avoids starting a file that cannot fit, but it may be outdated.
+    if (this.#isFileOptional) this.#checkRoom(snapshotBytes, snapshotBytes);
+    const writer = create();
+    try {
+      let [size, checked] = [0, 0];
+      for await (const chunk of this.#contents()) {
+        size += chunk.length;
+        if (size - checked >= SPACE_CHECK_BYTES) this.#checkRoom(chunk.length, checked = size);
+        writer.write(chunk);
+      }
+      return await writer.finish();
+    } catch (error) {
+      abandon(writer);
+      throw error;
+    }
+  }
+
+  /** A durable state machine's log is compacted without a snapshot. */
+  get #isFileOptional(): boolean {
+    return this.#parts.machine.durability !== undefined && this.#fileReaders === 0;
+  }
+
+  /** Throws unless `bytes` more fit on the disk, for a file that then has `size` bytes. */
+  #checkRoom(bytes: number, size: number): void {
+    const disk = this.#parts.disk.measure();
+    if (disk === undefined) return;
+    // A large file that the node can do without must stay clear of the reserve, or it would block writes.
+    const isOptional = this.#isFileOptional && size > disk.reserveBytes / 16;
+    if (bytes <= (isOptional ? disk.freeBytes - 2 * disk.reserveBytes : usableRoom(disk))) return;
+    throw new StorageFailure({ type: "DiskFull", path: "", message: "The disk has no room for the snapshot." });
+  }
+
+  /** Opens a stream of the current state. Resolves with null if that fails. */
+  async #stream(): Promise<StreamedSnapshot | null> {
+    const { applier, clock, disk, logger, signal } = this.#parts;
+    try {
+      const stream = await this.#atRest(async () => {
+        const snapshot = applier.corruption === null ? this.#describeState() : null;
+        return snapshot && await StreamedSnapshot.of(snapshot, this.#contents(), this.#contents());
+      });
+      if (stream === null) return null;
+      if (signal.aborted) stream.close();
+      disk.snapshotBytes = stream.size;
+      this.#streams.set(stream, { progress: 0, progressAt: clock.now(), freeAtStart: disk.measure()?.freeBytes ?? 0 });
+      logger.log("info", "A snapshot is streamed without a file", { index: stream.snapshot.index, bytes: stream.size });
+      return stream;
+    } catch (error) {
+      if (!signal.aborted && !applier.suspendIfCorrupt(error)) {
+        logger.log("error", "A snapshot could not be made", { error: String(error) });
+      }
+      return null;
+    }
+  }
+
+  #contents(): AsyncIterableIterator<Bytes> {
+    const { clock, machine, signal, system } = this.#parts;
+    return snapshotContents(system.copy(), machine.snapshot(), signal, () => wait(0, clock));
+  }
+
+  #closeSpare(): void {
+    if (this.#spare === null) return;
+    this.#spare.close();
+    this.#spare = null;
+    this.compactedTo(this.#parts.engine.node.log.snapshot.index);
+  }
+
+  /** The size of a snapshot's file, or 0 if restoring the snapshot has deleted it. */
+  #storedBytes(at: EntryId): number {
+    const file = O.toNullable(this.#parts.storage.openSnapshot(at));
+    file?.close();
+    return file?.size ?? 0;
+  }
+
+  #offer(snapshot: Snapshot): Option<Snapshot> {
+    this.#announce(snapshot);
+    return O.some(snapshot);
+  }
+
+  #announce({ index, term, configuration, data }: Snapshot): void {
+    const { engine } = this.#parts;
+    if (index >= engine.node.log.snapshot.index) {
+      engine.deliver({ type: "SnapshotAvailable", index, term, configuration, data });
+    }
+  }
+
+  #removeOthers(): void {
+    const kept = [...this.#sending.values()];
+    if (O.isSome(this.#latest)) kept.push(this.#latest.value);
+    this.#parts.storage.keepSnapshots(kept);
+  }
+}
+
+function abandon(writer: SnapshotWriter): void {
+  try {
+    writer.abandon();
+  } catch {
+    // The storage has already failed, and the node stops with that error.
+  }
+}
+
+// ---- Compaction ----
+// Decides when to compact the log, and how far (§7).
+//
+// An in-memory state machine is snapshotted first. A durable state machine needs no snapshot: the log is compacted up
+// to its durable index. That is cheap, so with the default limits it also happens early, for entries that every member
+// has applied.
+
+interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
+  readonly machine: StateMachine<Command, Reply, Query, Answer>;
+  readonly applier: ApplyProgress;
+  readonly disk: DiskWatch;
+  readonly probes: PeerProbes;
+  readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
+}
+
+/** The factor by which the log may exceed its limits while a follower catches up through a snapshot (`log_holds.ts`). */
+const TRANSFER_SLACK = { entries: 10, bytes: 4 };
+
+/** Roughly what an entry takes on disk besides its data, if it has a record of its own. */
+const ENTRY_OVERHEAD_BYTES = 48;
+
+export class Compaction<Command, Reply, Query, Answer> {
+  readonly #parts: CompactionParts<Command, Reply, Query, Answer>;
+  /** The size of the applied entries in the log. */
+  #bytes: number;
+  /** The index of the last requested compaction, which the reducer may not have processed yet. */
+  #compacted = 0;
+  #isSyncing = false;
+  #isFreeingSpace = false;
+
+  /** Counts the recovered entries too, so that a node that restarts often still compacts. */
+  constructor(parts: CompactionParts<Command, Reply, Query, Answer>) {
+    this.#parts = parts;
+    this.#bytes = this.#bytesAfter(parts.engine.node.log.snapshot.index);
+  }
+
+  /** Call after each batch with the size of its entries. */
+  appliedMore(bytes: number): void {
+    this.#bytes += bytes;
+    this.#compactIfDue();
+  }
+
+  /** Call when a leader's snapshot has replaced the log. */
+  restored(): void {
+    this.#bytes = 0;
+  }
+
+  /** A snapshot transfer can postpone compaction, and the disk can fill up, without any entry being applied. */
+  tick(): void {
+    this.#compactIfDue();
+    const { freeBytes = 0, reserveBytes = 0 } = this.#parts.disk.own ?? {};
+    if (freeBytes >= 2 * reserveBytes || this.#isFreeingSpace) return;
+    this.#isFreeingSpace = true;
+    this.#freeSpace().catch((error) => this.#parts.snapshots.failed(error)).finally(() => this.#isFreeingSpace = false);
+  }
+
+  #compactIfDue(): void {
+    const { applier, engine, settings: { compaction: limits }, machine, snapshots } = this.#parts;
+    const index = Math.max(engine.node.log.snapshot.index, this.#compacted);
+    if (applier.index - index < limits.entries && this.#bytes < limits.bytes) return this.#compactEarly(index);
+    if (this.#parts.applier.corruption !== null || this.#compactableIndex(applier.index) <= index) return;
+    if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
+    if (snapshots.isReady) this.compact().catch((error) => snapshots.failed(error));
+  }
+
+  /**
+   * Snapshots or syncs the state machine and compacts as far as allowed. Resolves with the index that is now durable.
+   */
+  async compact(): Promise<number> {
+    const { applier, clock, engine } = this.#parts;
+    if (applier.corruption !== null) return engine.node.log.snapshot.index;
+    const covered = await this.#makeDurable();
+    this.#compactTo(covered);
+    // Let the event loop process the compaction before resolving.
+    await new Promise<void>((resolve) => clock.soon(resolve));
+    return covered;
+  }
+
+  /** Resolves with the index up to which the state is durable. */
+  async #makeDurable(): Promise<number> {
+    const { engine, machine: { durability }, snapshots } = this.#parts;
+    const { index } = engine.node.log.snapshot;
+    return durability === undefined ? O.toNullable(await snapshots.make())?.index ?? index : await durability.sync();
+  }
+
+  /**
+   * Compacts the log regardless of the thresholds, before it grows into the reserve. A member that needed a snapshot
+   * would probably have no room for it either, so its entries are kept until half of the reserve is gone.
+   */
+  async #freeSpace(): Promise<void> {
+    const { applier, disk: { isLow, own }, engine, machine, snapshots } = this.#parts;
+    if (own === undefined || applier.corruption !== null || (machine.durability === undefined && !snapshots.isReady)) {
+      return;
+    }
+    const compacted = (): number => Math.max(engine.node.log.snapshot.index, this.#compacted);
+    const limit = Math.min(applier.index, own.freeBytes < own.reserveBytes / 2 ? Infinity : this.#appliedByPeers());
+    const entryBytes = ENTRY_OVERHEAD_BYTES + this.#bytes / Math.max(1, applier.index - compacted());
+    if ((limit - compacted()) * entryBytes < own.reserveBytes / (isLow ? 16 : 2)) return;
+    const discard = (durable: number): void => {
+      const covered = Math.min(durable, engine.node.applied);
+      if (Math.min(limit, covered) > compacted()) this.#discard(Math.min(limit, covered), covered);
+    };
+    discard(machine.durability?.durable() ?? 0); // The sync may itself be waiting for space.
+    discard(await this.#makeDurable());
+  }
+
+  /** The lowest applied index that the other members have reported. */
+  #appliedByPeers(): number {
+    const { engine: { node }, probes } = this.#parts;
+    const peers = node.configuration.members.filter((id) => id !== node.id);
+    return Math.min(...peers.map((id) => probes.reportOf(id)?.applied ?? 0));
+  }
+
+  /** The log is held in memory, so it should fill its limit only while a member lags. */
+  #compactEarly(compacted: number): void {
+    const { applier, engine, machine: { durability }, settings: { historyBytes } } = this.#parts;
+    if (durability === undefined || this.#bytes < 2 * historyBytes || applier.corruption !== null) return;
+    const retained = Math.ceil((applier.index - compacted) * historyBytes / this.#bytes);
+    const covered = Math.min(durability.durable(), engine.node.applied);
+    const to = Math.min(covered, this.#appliedByPeers(), applier.index - retained);
+    if (to - compacted >= retained) this.#discard(to, covered);
+  }
+
+  #compactDurable(durable: number): void {
+    const { applier, settings: { compaction: limits }, logger, machine } = this.#parts;
+    this.#compactTo(durable);
+    const isBehind = applier.index - durable >= limits.entries / 2 || this.#bytes >= limits.bytes;
+    if (!isBehind || this.#isSyncing || machine.durability === undefined) return;
+    this.#isSyncing = true;
+    machine.durability.sync().then(
+      (index) => {
+        this.#isSyncing = false;
+        this.#compactTo(index);
+      },
+      (error) => {
+        this.#isSyncing = false;
+        logger.log("error", "The state machine could not be made durable", { error: String(error) });
+        this.#parts.snapshots.failed(error);
+      },
+    );
+  }
+
+  /** Compacts up to the durable index `covered`, minus the entries retained for followers. */
+  #compactTo(covered: number): void {
+    const { log, applied } = this.#parts.engine.node;
+    const to = this.#compactableIndex(Math.min(covered, applied));
+    if (to > Math.max(log.snapshot.index, this.#compacted)) this.#discard(to, Math.min(covered, applied));
+  }
+
+  /** Discards the entries up to `to`. The state is durable up to `covered`. */
+  #discard(to: number, covered: number): void {
+    const { engine, events, snapshots } = this.#parts;
+    const { log, configuration } = engine.node;
+    const id = log.idAt(covered);
+    // The reducer compacts only up to a snapshot, so report the durable state as one, although it cannot be sent.
+    engine.deliver({ type: "SnapshotAvailable", index: id.index, term: id.term, configuration, data: NO_BYTES });
+    engine.deliver({ type: "Compact", index: to });
+    snapshots.compactedTo(to);
+    this.#compacted = to;
+    this.#bytes = this.#bytesAfter(to);
+    events.emit({ type: "Compacted", index: to });
+  }
+
+  /** Returns the highest index that may be compacted, given that the state is durable up to `covered`. */
+  #compactableIndex(covered: number): number {
+    const { applier, engine, settings: { compaction: limits }, probes, snapshots } = this.#parts;
+    const retained = this.#retainedEntries();
+    const to = covered - retained;
+    // Each hold has its own limit, so that a hopeless follower does not take the log from a new member.
+    const entryBytes = this.#bytes /
+      Math.max(1, applier.index - Math.max(engine.node.log.snapshot.index, this.#compacted));
+    const fits = (index: number): boolean =>
+      to - index < TRANSFER_SLACK.entries * limits.entries &&
+      (applier.index - index) * entryBytes < TRANSFER_SLACK.bytes * limits.bytes;
+    // A follower has caught up only relative to the applied index, because `covered` may lag far behind.
+    const held = snapshots.holds.before(
+      applier.index - retained,
+      engine.node,
+      (peer) => probes.reportOf(peer)?.applied,
+    );
+    return Math.min(to, ...held.filter(fits));
+  }
+
+  /** Retains at most half of the byte limit, assuming entries of average size. */
+  #retainedEntries(): number {
+    const { applier, engine, settings: { compaction: limits } } = this.#parts;
+    const entries = applier.index - Math.max(engine.node.log.snapshot.index, this.#compacted);
+    return 2 * this.#bytes < limits.bytes
+      ? limits.keep
+      : Math.min(limits.keep, Math.floor(entries * limits.bytes / this.#bytes / 2));
+  }
+
+  #bytesAfter(compacted: number): number {
+    const { applier, engine: { node: { log } } } = this.#parts;
+    let bytes = 0;
+    for (let index = compacted + 1; index <= applier.index; index++) bytes += log.at(index).data.length;
+    return bytes;
+  }
+}

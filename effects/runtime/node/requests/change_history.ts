@@ -1,0 +1,244 @@
+// Reconstructs watch events from the log.
+//
+// The log holds the commands, but not which of them were rejected or duplicates, their replies, or the log time before
+// its first timestamp. This history keeps those facts in memory, from the index at which the state machine started.
+import * as E from "fp-ts/lib/Either.js";
+import { type Bytes, type Entry, isConfChange } from "../../../../core/entry.ts";
+import { decodeEnvelope } from "../../session/envelope.ts";
+import { isStamped, readStamp } from "../../session/stamp.ts";
+import type { ApplyBatch } from "../replica/apply_batch.ts";
+import type { Engine } from "../state/engine.ts";
+import type { WatchEvent } from "../contract/raft_node.ts";
+import type { StateMachine } from "../contract/state_machine.ts";
+
+/** The number of decoded changes to cache, since concurrent watchers read the same entries. */
+const CACHE_SIZE = 1024;
+
+/** The watch event for one log entry. */
+export type Change<Command, Reply> = Extract<WatchEvent<Command, Reply>, { type: "Applied" | "TimePassed" }>;
+
+type WatchedMachine<Command, Reply> = Pick<
+  StateMachine<Command, Reply>,
+  "codec" | "due" | "toWatchers" | "expiredToWatchers" | "watchedBytes"
+>;
+
+interface TimePoint {
+  readonly index: number;
+  readonly time: number;
+}
+
+/** The applied changes that watchers can still read. */
+export class ChangeHistory<Command, Reply> {
+  readonly #engine: Pick<Engine, "node">;
+  readonly #machine: WatchedMachine<Command, Reply>;
+  /** The history is complete after this index. */
+  #begin: number;
+  #last: number;
+  /** Nothing is kept for the indexes up to this one. */
+  #releasedTo = 0;
+  /** The indexes at which the log time changed, in ascending order. */
+  #times: TimePoint[];
+  /** Replies for watchers, by index. Null marks an entry that changed nothing. */
+  #replies: IndexRing<Reply | null> | null = null;
+  #expired: IndexRing<Reply> | null = null;
+  readonly #recent: (Change<Command, Reply> | undefined)[] = [];
+  #waiting: (() => void)[] = [];
+
+  /** `index` and `time` are the state machine's position at startup. */
+  constructor(
+    engine: Pick<Engine, "node">,
+    machine: WatchedMachine<Command, Reply>,
+    { index, time }: TimePoint,
+  ) {
+    this.#engine = engine;
+    this.#machine = machine;
+    this.#begin = this.#last = index;
+    this.#times = [{ index, time }];
+    // Extend the history back over no-op entries, so that a restart does not report a gap for them.
+    const { log } = engine.node;
+    while (this.#begin > log.snapshot.index && log.knows(this.#begin) && this.#changesNothing(log.at(this.#begin))) {
+      this.#begin--;
+    }
+  }
+
+  /** Changes after this index are available. */
+  get first(): number {
+    return Math.max(this.#begin, this.#engine.node.log.snapshot.index);
+  }
+
+  /** The applied index. It is less than `first` while a snapshot is being restored. */
+  get last(): number {
+    return this.#last;
+  }
+
+  /** Call after each batch is applied. */
+  applied(batch: ApplyBatch<Command, Reply>): void {
+    if (batch.time !== this.#times[this.#times.length - 1].time) {
+      this.#recordTime({ index: batch.first, time: batch.time });
+    }
+    for (const index of batch.unchanged) this.#storeReply(index, null);
+    const expired = batch.stamped ? this.#machine.expiredToWatchers?.() : undefined;
+    if (expired !== undefined) this.#store(this.#expired ??= new IndexRing(), batch.first, expired);
+    const { toWatchers } = this.#machine;
+    if (toWatchers === undefined) return;
+    batch.replies((index, command, reply) => {
+      const stored = toWatchers.call(this.#machine, command, reply);
+      if (stored !== undefined) this.#storeReply(index, stored);
+    });
+  }
+
+  /** Advances the applied index and wakes the watchers. */
+  appliedUpTo(index: number): void {
+    this.#last = index;
+    if (this.#releasedTo < this.first) this.#releaseUnreadable();
+    if (this.#waiting.length > 0) this.wake();
+  }
+
+  /** Resets the history after a snapshot is restored. */
+  restored({ index, time }: TimePoint): void {
+    this.#begin = index;
+    this.#times = [{ index, time }];
+    this.#replies = this.#expired = null;
+  }
+
+  /** Resolves when the applied index advances or `wake` is called. */
+  nextApplied(): Promise<void> {
+    return new Promise((resolve) => void this.#waiting.push(resolve));
+  }
+
+  /** Wakes all waiting watchers. */
+  wake(): void {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const resolve of waiting) resolve();
+  }
+
+  /** Returns the change at `index`, which must be in `(first, last]`, or null if the entry changed nothing. */
+  at(index: number): Change<Command, Reply> | null {
+    const recent = this.#recent[index % CACHE_SIZE];
+    if (recent?.index === index) return recent;
+    const [read, expired] = [this.#read(index), this.#expired?.get(index)];
+    const change = read === null || expired === undefined ? read : { ...read, expired };
+    if (change !== null) this.#recent[index % CACHE_SIZE] = change;
+    return change;
+  }
+
+  /** Commands and replies can hold views of their entry, which would keep its memory after the log is compacted. */
+  #releaseUnreadable(): void {
+    const { first } = this;
+    for (let index = Math.max(this.#releasedTo, first - CAPACITY) + 1; index <= first; index++) {
+      this.#replies?.release(index);
+      this.#expired?.release(index);
+      if ((this.#recent[index % CACHE_SIZE]?.index ?? Infinity) <= index) this.#recent[index % CACHE_SIZE] = undefined;
+    }
+    this.#releasedTo = first;
+  }
+
+  #read(index: number): Change<Command, Reply> | null {
+    const { codec, due } = this.#machine;
+    const stored = this.#replies?.get(index);
+    const entry = this.#engine.node.log.at(index);
+    if (isConfChange(entry)) return null;
+    const time = this.#timeAt(index);
+    const bytes = stored === null ? null : commandIn(entry.data);
+    if (bytes === null) return due !== undefined && isStamped(entry.data) ? { type: "TimePassed", index, time } : null;
+    const command = codec.command.decode(bytes);
+    if (E.isLeft(command)) return null; // unreachable: the command was decoded when it was applied
+    const reply = stored === undefined || stored === null ? {} : { reply: stored };
+    return { type: "Applied", index, time, command: command.right, ...reply };
+  }
+
+  /** Whether the entry cannot have affected the state machine. */
+  #changesNothing(entry: Entry): boolean {
+    if (isConfChange(entry)) return true;
+    return commandIn(entry.data) === null && (this.#machine.due === undefined || !isStamped(entry.data));
+  }
+
+  #storeReply(index: number, stored: Reply | null): void {
+    this.#store(this.#replies ??= new IndexRing(), index, stored);
+  }
+
+  #store<A extends Reply | null>(ring: IndexRing<A>, index: number, value: A): void {
+    const bytes = value === null ? 0 : this.#machine.watchedBytes?.(value as Reply);
+    this.#begin = Math.max(this.#begin, ring.set(index, value, bytes));
+  }
+
+  #recordTime(point: TimePoint): void {
+    this.#times.push(point);
+    // Splicing is linear, so wait until half of the items refer to compacted entries.
+    const half = this.#times.length >> 1;
+    if (this.#times[half].index <= this.first) this.#times.splice(0, half);
+  }
+
+  #timeAt(index: number): number {
+    let [low, high] = [0, this.#times.length - 1];
+    while (low < high) {
+      const middle = (low + high + 1) >> 1;
+      if (this.#times[middle].index <= index) low = middle;
+      else high = middle - 1;
+    }
+    return this.#times[low].time;
+  }
+}
+
+/** Extracts the command from an entry's data, or returns null if there is none. */
+export function commandIn(data: Bytes): Bytes | null {
+  if (isStamped(data)) {
+    const stamped = readStamp(data);
+    return E.isLeft(stamped) ? null : commandIn(stamped.right.data);
+  }
+  const envelope = data.length === 0 ? null : decodeEnvelope(data);
+  return envelope === null || E.isLeft(envelope) || !("command" in envelope.right) ? null : envelope.right.command;
+}
+
+// ---- Index ring ----
+// A ring buffer of values keyed by log index.
+
+const CAPACITY = 16_384;
+const MAX_BYTES = 32 << 20;
+
+/**
+ * Keeps the values of the last `CAPACITY` indexes, or fewer if they exceed `MAX_BYTES`. A `Map` would slow down as its
+ * oldest keys are deleted.
+ */
+export class IndexRing<A> {
+  readonly #indexes = new Float64Array(CAPACITY);
+  readonly #sizes = new Float64Array(CAPACITY);
+  readonly #values = new Array<A | undefined>(CAPACITY);
+  #bytes = 0;
+  /** Eviction by size has visited the slots up to this index. */
+  #sweptTo = 0;
+
+  /** Stores a value and returns the highest index that it evicts, or 0. */
+  set(index: number, value: A, bytes = 0): number {
+    const slot = index % CAPACITY;
+    let evicted = this.#clear(slot);
+    this.#sweptTo = Math.max(this.#sweptTo, index - CAPACITY);
+    while (this.#bytes + bytes > MAX_BYTES && this.#sweptTo < index - 1) {
+      evicted = Math.max(evicted, this.#clear(++this.#sweptTo % CAPACITY));
+    }
+    this.#indexes[slot] = index;
+    this.#values[slot] = value;
+    this.#sizes[slot] = bytes;
+    this.#bytes += bytes;
+    return evicted;
+  }
+
+  get(index: number): A | undefined {
+    const slot = index % CAPACITY;
+    return this.#indexes[slot] === index ? this.#values[slot] : undefined;
+  }
+
+  /** Removes the value at `index`, or an older one in its slot. */
+  release(index: number): void {
+    if (this.#indexes[index % CAPACITY] <= index) this.#clear(index % CAPACITY);
+  }
+
+  #clear(slot: number): number {
+    const index = this.#indexes[slot];
+    this.#bytes -= this.#sizes[slot];
+    this.#indexes[slot] = this.#sizes[slot] = 0;
+    this.#values[slot] = undefined;
+    return index;
+  }
+}

@@ -1,0 +1,349 @@
+// The queue of linearizable reads. A batch of reads gets one read index from the leader (`ReadRounds`),
+// waits until this node has applied that index and expired what was due (`time.ts`), and then queries the local state machine.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { LeaseRead, Ticket, WitnessedRead } from "../../../../core/message.ts";
+import type { ReadReady, Rejected } from "../../../../core/outbox.ts";
+import { mayServeReads } from "../../../../core/read_index.ts";
+import { type Clock, turnTime } from "../../clock/clock.ts";
+import type { ApplyProgress } from "../replica/apply.ts";
+import { supports } from "../state/cluster_record.ts";
+import { deadlineOf, leaderOf, type NodeContext } from "../state/engine.ts";
+import type { LeaseClock } from "./lease.ts";
+import type { PeerNetwork } from "../peers/peer_network.ts";
+import type { PeerClient, ReadPoint, TermWitness } from "../peers/peer_rpc.ts";
+import type { ReadError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
+import { type Answer, type Requests, Waiter, type Waiting } from "./requests.ts";
+import type { ExpiryBarrier } from "./time.ts";
+
+interface ReadParts extends NodeContext {
+  readonly applier: ApplyProgress;
+  readonly expiry: ExpiryBarrier;
+  readonly requests: Requests;
+  readonly rounds: ReadRounds;
+  readonly rpc: PeerClient;
+}
+
+interface ReadBatch {
+  readonly waiters: readonly Waiting<void>[];
+  readonly leader: NodeId;
+  /** The read index, or Infinity until the leader has named it. */
+  index: number;
+  time: number;
+}
+
+export class Reads {
+  readonly #parts: ReadParts;
+  readonly #clock: Pick<Clock, "now">;
+  #queue: Waiting<void>[] = [];
+  readonly #batches = new Set<ReadBatch>();
+  /** The batch that awaits a remote leader's response. */
+  #forwarded: ReadBatch | null = null;
+  /** The term in which a request to a remote leader has failed. In that term, the retry waits for the next tick. */
+  #failedTerm = 0;
+  #isClosed = false;
+  #size = 0;
+  readonly #settled = (): void => void this.#size--;
+
+  constructor(parts: ReadParts) {
+    this.#parts = parts;
+    this.#clock = turnTime(parts.clock);
+  }
+
+  /** The number of pending reads. */
+  get size(): number {
+    return this.#size;
+  }
+
+  get hasQueued(): boolean {
+    return this.#queue.length > 0;
+  }
+
+  /** Resolves once the local state reflects every write acknowledged before the call. Failures are not journaled. */
+  ready(options: RequestOptions): Promise<Either<ReadError, void>> {
+    return this.#enqueue(options, () => E.right(undefined));
+  }
+
+  /** Like `ready`, but calls `read` at that point and resolves with its result. */
+  whenReady<A>(options: RequestOptions, read: () => Answer<A>): Promise<Either<ReadError, A>> {
+    return this.#enqueue(options, read, this.#parts.requests.readFailed);
+  }
+
+  /** Requests a read index for the queued reads, unless a request is in flight. */
+  flush(): void {
+    const { engine: { node }, rounds } = this.#parts;
+    if (this.#queue.length === 0 && this.#forwarded === null) return;
+    const leader = O.toNullable(leaderOf(node));
+    if (leader === null) return;
+    // A deposed leader may never respond.
+    if (this.#forwarded !== null && this.#forwarded.leader !== leader) {
+      this.#settle(this.#forwarded, E.left("SteppedDown"));
+    }
+    const isLocal = node.role === "leader";
+    const isBackingOff = this.#failedTerm === node.term;
+    if (isLocal ? rounds.isInFlight : this.#forwarded !== null || isBackingOff || leader === node.id) return;
+    const waiters = this.#queue;
+    const batch: ReadBatch = { waiters, leader, index: Infinity, time: 0 };
+    this.#queue = [];
+    this.#batches.add(batch);
+    if (isLocal) {
+      const prepare = (): void => waiters.forEach((waiter) => waiter.prepare());
+      return rounds.request({ settle: (result) => this.#settle(batch, result), prepare, count: waiters.length });
+    }
+    this.#forwarded = batch;
+    void this.#askLeader(leader).then((result) => {
+      if (this.#forwarded !== batch) return;
+      this.#failedTerm = E.isLeft(result) ? node.term : 0;
+      this.#settle(batch, result);
+    });
+  }
+
+  async #askLeader(leader: NodeId): Promise<ReadIndexResult> {
+    const { engine: { node: { id, term } }, expiry, rpc, settings, system } = this.#parts;
+    const witness = supports(system.cluster.version, "readWitness") ? { id, term } : undefined;
+    // The timeout is short because later reads queue behind this request, and a retry is harmless.
+    const type = expiry.isCheckedByReader ? "ReadPoint" : "Read";
+    const response = await rpc.ask(leader, { type, witness }, { timeoutMs: settings.electionMs });
+    if (O.isNone(response)) return E.left("NoLeader");
+    return pipe(response.value, E.map((point) => typeof point === "number" ? { index: point, time: 0 } : point));
+  }
+
+  /** Checks for expired state on behalf of an older follower, and resolves with the index that it must apply. */
+  async forOlderFollower(point: ReadPoint): Promise<Either<WhyRejected, number>> {
+    if (point.time === 0) return E.right(point.index);
+    const { applier, identity, settings } = this.#parts;
+    const waiter = new Waiter<void, number>(this.#clock.now() + settings.electionMs, () => E.right(applier.index));
+    this.#batches.add({ waiters: [waiter], leader: identity.id, ...point });
+    this.#serveUpTo(applier.index);
+    const result = await waiter.answered;
+    return E.isLeft(result) ? E.left("NoLeader") : result;
+  }
+
+  /** Call between apply batches. */
+  applied(index: number): void {
+    this.#serveUpTo(index);
+  }
+
+  #serveUpTo(index: number): void {
+    const { applier, expiry } = this.#parts;
+    const isBetweenBatches = applier.dequeued === applier.index;
+    for (const batch of this.#batches) {
+      if (batch.index > index) continue;
+      if (batch.time > 0 && !(isBetweenBatches && expiry.hasReached(batch.time))) continue;
+      this.#batches.delete(batch);
+      for (const waiter of batch.waiters) waiter.resolve();
+    }
+  }
+
+  /** Ends the wait after a failed request, because a connection has opened. */
+  retry(): void {
+    this.#failedTerm = 0;
+    if (this.hasQueued) this.#parts.engine.wake();
+  }
+
+  /** Times out overdue reads and drops abandoned ones. */
+  expire(now: number): void {
+    this.#failedTerm = 0;
+    if (this.#queue.length === 0 && this.#batches.size === 0) return;
+    for (const waiter of this.#waiters()) if (waiter.deadline <= now) waiter.reject({ type: "Timeout" });
+    this.#queue = this.#queue.filter(({ waits }) => waits);
+    for (const batch of this.#batches) if (!batch.waiters.some(({ waits }) => waits)) this.#batches.delete(batch);
+    const { applier, expiry } = this.#parts;
+    expiry.tick();
+    this.#serveUpTo(applier.index); // asks again for a timestamp that was lost
+  }
+
+  close(message: string): void {
+    this.#isClosed = true;
+    for (const waiter of this.#waiters()) waiter.reject({ type: "Unknown", message });
+    this.#parts.rounds.fail("Aborted");
+  }
+
+  #enqueue<A>(
+    options: RequestOptions,
+    read: () => Answer<A>,
+    failed?: (error: ReadError) => void,
+  ): Promise<Either<ReadError, A>> {
+    const { engine, requests: { rejected, timeoutMs }, rounds, settings } = this.#parts;
+    if (this.#isClosed) return Promise.resolve(E.left(rejected("Aborted")));
+    const waiter = new Waiter<void, A>(deadlineOf(this.#clock, options, timeoutMs), read, failed).abortWith(
+      options,
+      timedOut,
+    );
+    if (this.#size >= settings.maxWaiting) waiter.reject(rejected("Overloaded"));
+    if (!waiter.waits) return waiter.answered;
+    this.#size++;
+    waiter.whenSettled(this.#settled);
+    this.#queue.push(waiter);
+    // A request in flight wakes the engine when it completes.
+    if (!rounds.isInFlight && this.#forwarded === null) engine.wake();
+    return waiter.answered;
+  }
+
+  #settle(batch: ReadBatch, result: ReadIndexResult): void {
+    if (this.#forwarded === batch) this.#forwarded = null;
+    if (E.isRight(result)) {
+      batch.index = result.right.index;
+      batch.time = result.right.time;
+      this.#serveUpTo(this.#parts.applier.index);
+    } else {
+      this.#batches.delete(batch);
+      for (const waiter of batch.waiters) waiter.discardPrepared();
+      this.#queue = [...batch.waiters.filter(({ waits }) => waits), ...this.#queue];
+    }
+    if (this.#queue.length > 0) this.#parts.engine.wake();
+  }
+
+  #waiters(): readonly Waiting<void>[] {
+    return [this.#queue, ...Array.from(this.#batches, ({ waiters }) => waiters)].flat();
+  }
+}
+
+function timedOut(): ReadError {
+  return { type: "Timeout" };
+}
+
+// ---- Read rounds ----
+// The leader's side of linearizable reads (thesis §6.4). The reducer names a read index once it has proof that this
+// node still leads (`core/read_index.ts`). The request of a follower or a lease may prove that at once; otherwise it
+// takes a round of heartbeats. Requests that arrive during a round share the next one, because a round's read index
+// covers only the writes that were committed when the round started.
+
+/** What a node must reach before it serves a read, or why the leader named nothing. */
+export type ReadIndexResult = Either<WhyRejected, ReadPoint>;
+
+/** A request for a read index, on behalf of a batch of reads. */
+export interface ReadIndexRequest {
+  readonly settle: (result: ReadIndexResult) => void;
+  /** Called during the round if the local state is already recent enough, so that queries overlap the round trip. */
+  readonly prepare?: () => void;
+  /** The number of reads in the batch, for metrics. Default: 1. */
+  readonly count?: number;
+  readonly witness?: TermWitness;
+}
+
+interface ReadRoundsParts extends NodeContext {
+  readonly applier: ApplyProgress;
+  readonly expiry: ExpiryBarrier;
+  readonly lease: LeaseClock;
+  readonly network: PeerNetwork;
+}
+
+interface Round {
+  readonly ticket: Ticket;
+  readonly term: number;
+  readonly requests: readonly ReadIndexRequest[];
+  readonly requiredTime: number;
+  isPrepared: boolean;
+}
+
+export class ReadRounds {
+  readonly #parts: ReadRoundsParts;
+  readonly #queue: ReadIndexRequest[] = [];
+  #round: Round | null = null;
+  #wantsRenewal = false;
+  readonly counters = { readRounds: 0, leaseReads: 0 };
+
+  constructor(parts: ReadRoundsParts) {
+    this.#parts = parts;
+  }
+
+  get isInFlight(): boolean {
+    return this.#round !== null;
+  }
+
+  get hasQueued(): boolean {
+    return this.#queue.length > 0 || this.#wantsRenewal;
+  }
+
+  request(request: ReadIndexRequest): void {
+    const { engine, expiry } = this.#parts;
+    const { witness } = request;
+    const requiredTime = witness !== undefined && mayServeReads(engine.node) ? expiry.requiredTime() : null;
+    if (witness !== undefined && requiredTime !== null) {
+      const { id, term } = witness;
+      const index = this.#confirmAtOnce({ type: "WitnessedRead", ticket: engine.ticket(), witness: id, term });
+      if (index !== null) return request.settle(E.right({ index, time: requiredTime }));
+    }
+    this.#queue.push(request);
+    if (this.#round === null) engine.wake();
+  }
+
+  /** Requests a round even if no read is queued, because only a round renews the lease. */
+  renewLease(): void {
+    this.#wantsRenewal = true;
+    this.flush();
+  }
+
+  /** Starts a round for the queued requests, unless one is in flight. */
+  flush(): void {
+    const { engine, expiry, lease, settings: { leaseReads, random } } = this.#parts;
+    const { node } = engine;
+    // The reducer drops a pending read silently when the leader steps down.
+    if (node.role !== "leader") return this.fail("NoLeader");
+    if (this.#round !== null && this.#round.term !== node.term) this.fail("SteppedDown");
+    if (this.#round !== null || !this.hasQueued || !mayServeReads(node)) return;
+    const requiredTime = this.#queue.length === 0 ? 0 : expiry.requiredTime();
+    if (requiredTime === null) return;
+    const requests = this.#queue.splice(0);
+    const index = leaseReads && !this.#wantsRenewal
+      ? this.#confirmAtOnce({ type: "LeaseRead", ticket: engine.ticket(), elapsedMs: lease.elapsedMs() })
+      : null;
+    if (index !== null) {
+      for (const { count = 1 } of requests) this.counters.leaseReads += count;
+      return settleAll(requests, E.right({ index, time: requiredTime }));
+    }
+    if (leaseReads || this.#wantsRenewal) lease.report(); // the lease from this round counts from the last report
+    this.#wantsRenewal = false;
+    this.counters.readRounds++;
+    const ticket = engine.ticket();
+    this.#round = { ticket, term: node.term, requests, requiredTime, isPrepared: false };
+    engine.deliver({ type: "ReadIndex", ticket, context: random.bytes(16) });
+  }
+
+  /** The read index, if the reducer can confirm it without a round. */
+  #confirmAtOnce(read: LeaseRead | WitnessedRead): number | null {
+    const [effect] = this.#parts.engine.step(read);
+    return effect?.type === "ReadReady" ? effect.index : null;
+  }
+
+  /** Runs the round's queries early, if the local state is recent enough. Call after the turn's messages are sent. */
+  prepare(): void {
+    const round = this.#round;
+    if (round === null || round.isPrepared || round.requiredTime > 0) return;
+    if (this.#parts.applier.index < this.#parts.engine.node.commit) return;
+    round.isPrepared = true;
+    for (const request of round.requests) request.prepare?.();
+  }
+
+  /** Handles a `ReadReady` effect, if its ticket belongs to the round. */
+  confirmed({ index, ticket }: ReadReady): void {
+    const round = this.#round;
+    if (round?.ticket !== ticket) return;
+    this.#round = null;
+    this.#parts.network.rounds.confirmed();
+    settleAll(round.requests, E.right({ index, time: round.requiredTime }));
+    this.#parts.engine.wake();
+  }
+
+  /** Handles a `Rejected` effect, if its ticket belongs to the round. */
+  reject({ reason, ticket }: Rejected): void {
+    if (O.isSome(ticket) && ticket.value === this.#round?.ticket) this.fail(reason);
+  }
+
+  /** Fails every request. Their nodes retry with the next leader. */
+  fail(reason: WhyRejected): void {
+    if (this.#round === null && !this.hasQueued) return;
+    const requests = [...this.#round?.requests ?? [], ...this.#queue.splice(0)];
+    this.#round = null;
+    this.#wantsRenewal = false;
+    settleAll(requests, E.left(reason));
+  }
+}
+
+function settleAll(requests: readonly ReadIndexRequest[], result: ReadIndexResult): void {
+  for (const { settle } of requests) settle(result);
+}

@@ -1,0 +1,227 @@
+// What writes, reads and administrative requests share: deadlines, rejections and the count of failures.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { EntryOutcome } from "../replica/apply_batch.ts";
+import type { ClientDirectory } from "../peers/client_directory.ts";
+import { leaderOf, type NodeContext } from "../state/engine.ts";
+import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
+
+interface RequestsParts extends NodeContext {
+  readonly clients: ClientDirectory;
+}
+
+/** The typical length of an election in election timeouts, allowing for one failed round. */
+const TIMEOUTS_PER_ELECTION = 2;
+
+/** Rejections caused by the cluster's state and not by the request. */
+const CLUSTER_FAILURES: ReadonlySet<WhyRejected> = new Set([
+  "NoLeader",
+  "ForwardingDisabled",
+  "NotAMember",
+  "TransferInProgress",
+  "UncommittedSizeExceeded",
+  "SteppedDown",
+  "Overloaded",
+  "DiskFull",
+  "TooManyKeys",
+  "Aborted",
+  "Replaced",
+]);
+
+export class Requests {
+  readonly #parts: RequestsParts;
+  #leaderSeenAt: number;
+  #whyStopped: string | undefined;
+  /** The valid requests that have failed since the last tick, or null. */
+  #failures: { refused: Record<string, number>; undecided: number; index: number | null } | null = null;
+
+  constructor(parts: RequestsParts) {
+    this.#parts = parts;
+    this.#leaderSeenAt = parts.clock.now();
+  }
+
+  /**
+   * The default timeout for a request that starts now. Requests normally wait through an election. After a whole timeout
+   * without a leader the quorum is probably lost, so requests fail sooner and clients can try another node.
+   */
+  get timeoutMs(): number {
+    const { clock, engine, settings: { electionMs, requestTimeoutMs } } = this.#parts;
+    const isQuorumLost = O.isNone(leaderOf(engine.node)) && clock.now() - this.#leaderSeenAt > requestTimeoutMs;
+    return isQuorumLost ? Math.min(requestTimeoutMs, TIMEOUTS_PER_ELECTION * electionMs) : requestTimeoutMs;
+  }
+
+  /** Call on every tick. */
+  noteLeader(now: number): void {
+    if (O.isSome(leaderOf(this.#parts.engine.node))) this.#leaderSeenAt = now;
+  }
+
+  /** Makes later rejections explain why the node stopped. */
+  stopped(why: string): void {
+    this.#whyStopped = why;
+  }
+
+  /** Builds a rejection that names the current leader, if known. */
+  readonly rejected = (reason: WhyRejected, message = this.#whyStopped): ProposalRejected => {
+    const { clients, engine, system: { addresses } } = this.#parts;
+    const leader = pipe(
+      engine.node.lead,
+      O.map((id) => ({ id, address: O.fromNullable(addresses.get(id)), ...clients.about(id) })),
+    );
+    const rejection: ProposalRejected = { type: "Rejected", reason, leader };
+    return message === undefined ? rejection : { ...rejection, message };
+  };
+
+  /** The state machine's reply, if the entry held a command that was applied. */
+  readonly reply = <Reply>(outcome: EntryOutcome<Reply>): Either<ProposeError, Reply> => {
+    switch (outcome.type) {
+      case "Replied":
+        return E.right(outcome.reply);
+      case "SessionExpired":
+      case "TooManyKeys":
+      case "KeyReused":
+        return E.left(this.rejected(outcome.type));
+      case "AlreadyAcknowledged":
+        return E.left({
+          type: "Unknown",
+          message: "An earlier attempt was applied, but its reply is no longer cached.",
+        });
+      case "ReplyUnreadable":
+        return E.left({
+          type: "Unknown",
+          message: `The command was applied, but its cached reply cannot be decoded: ${outcome.message}`,
+        });
+      case "Nothing":
+        return E.left(this.rejected("InvalidRequest", "The leader cannot read the command."));
+      case "Opened":
+      case "Closed":
+      case "Reconfigured":
+        return E.left({ type: "Unknown", message: "The entry holds no command." });
+    }
+  };
+
+  /** The id of the session that the entry opened. */
+  readonly session = (outcome: EntryOutcome<unknown>): Either<ProposeError, number> =>
+    outcome.type === "Opened" ? E.right(outcome.session) : E.left(
+      outcome.type === "TooManyKeys"
+        ? this.rejected(outcome.type)
+        : { type: "Unknown", message: "No session was opened." },
+    );
+
+  readonly writeFailed = (error: ProposeError): void => {
+    if (error.type === "Rejected") return this.readFailed(error);
+    this.#failures ??= { refused: {}, undecided: 0, index: null };
+    this.#failures.undecided++;
+    this.#failures.index = error.index ?? this.#failures.index;
+  };
+
+  /** Counts a failed read. Reads have no effect, so none counts as undecided. */
+  readonly readFailed = (error: ProposeError): void => {
+    if (error.type === "Rejected" && !CLUSTER_FAILURES.has(error.reason)) return;
+    const why = error.type === "Rejected" ? error.reason : error.type;
+    const { refused } = this.#failures ??= { refused: {}, undecided: 0, index: null };
+    refused[why] = (refused[why] ?? 0) + 1;
+  };
+
+  /** Writes the counted failures to the journal. Call on every tick. */
+  reportFailures(): void {
+    if (this.#failures !== null) this.#parts.journal.recordOngoing({ type: "FailedRequests", ...this.#failures });
+    this.#failures = null;
+  }
+}
+
+// ---- Pending requests ----
+// A pending request. It settles exactly once: with its outcome, at its deadline, on abort, or when the node stops.
+
+/** A request that waits for a value of type `A`. */
+export interface Waiting<A> {
+  /** When the request times out, in monotonic milliseconds. */
+  readonly deadline: number;
+  /** Whether the request is still pending. */
+  readonly waits: boolean;
+  /** Computes the result ahead of time, for `resolve` to deliver. */
+  prepare(answer: A): void;
+  discardPrepared(): void;
+  resolve(answer: A): void;
+  reject(error: ProposeError): void;
+}
+
+/** A request's result, which may be asynchronous. */
+export type Answer<B> = Either<ProposeError, B> | Promise<Either<ProposeError, B>>;
+
+/** Waits for an `A` and resolves with the `B` that `view` derives from it. */
+export class Waiter<A, B = A> implements Waiting<A> {
+  readonly deadline: number;
+  readonly answered: Promise<Either<ProposeError, B>>;
+  readonly #view: (answer: A) => Answer<B>;
+  #resolve: ((answer: Answer<B>) => void) | null = null;
+  #prepared: Answer<B> | null = null;
+  #whenSettled: (() => void) | null = null;
+  #forget: (() => void) | null = null;
+  readonly #failed: ((error: ProposeError) => void) | undefined;
+
+  /** `failed` is called if the request is rejected, but not if its caller aborts it. */
+  constructor(deadline: number, view: (answer: A) => Answer<B>, failed?: (error: ProposeError) => void) {
+    this.deadline = deadline;
+    this.#view = view;
+    this.#failed = failed;
+    this.answered = new Promise((resolve) => this.#resolve = resolve);
+  }
+
+  /** Fails the request with `late()` when the caller's signal aborts. */
+  abortWith({ signal }: RequestOptions, late: () => ProposeError): this {
+    if (signal === undefined) return this;
+    const abort = (): void => void (this.waits && this.#settle(E.left(late())));
+    if (signal.aborted) abort();
+    else signal.addEventListener("abort", abort, { once: true });
+    this.#forget = () => signal.removeEventListener("abort", abort);
+    return this;
+  }
+
+  /** Registers a callback that runs on settlement, before the caller resumes. */
+  whenSettled(settled: () => void): void {
+    this.#whenSettled = settled;
+  }
+
+  get waits(): boolean {
+    return this.#resolve !== null;
+  }
+
+  prepare(answer: A): void {
+    if (this.#resolve !== null) this.#prepared = this.#view(answer);
+  }
+
+  discardPrepared(): void {
+    this.#prepared = null;
+  }
+
+  resolve(answer: A): void {
+    if (this.#resolve !== null) this.#settle(this.#prepared ?? this.#view(answer));
+  }
+
+  reject(error: ProposeError): void {
+    if (this.#resolve === null) return;
+    this.#failed?.(error);
+    this.#settle(E.left(error));
+  }
+
+  #settle(answer: Answer<B>): void {
+    const resolve = this.#resolve;
+    this.#resolve = null;
+    this.#prepared = null;
+    this.#forget?.();
+    this.#forget = null;
+    this.#whenSettled?.();
+    resolve?.(answer);
+  }
+}
+
+/** Describes what is invalid about `options`, or returns null. */
+export function wrongOptions(options: RequestOptions): string | null {
+  if (typeof options !== "object" || options === null) return `The options must be an object, got ${options}.`;
+  const { signal } = options;
+  return signal === undefined || typeof signal?.addEventListener === "function"
+    ? null
+    : "`signal` must be an AbortSignal.";
+}

@@ -1,0 +1,186 @@
+// Streams applied commands to a watcher. A slow watcher blocks nothing and buffers nothing: each event is read from the
+// log on demand. If the log was compacted in the meantime, the watcher gets a snapshot or a gap event.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { abortable } from "../../abortable.ts";
+import { type Clock, TimeSlice, wait } from "../../clock/clock.ts";
+import type { Logger } from "../../logging/logger.ts";
+import { Problem } from "../../problem.ts";
+import { LogTime } from "../../session/log_time.ts";
+import type { SnapshotFile } from "../../storage/storage.ts";
+import type { ChangeHistory } from "./change_history.ts";
+import type { WatchEvent, WatchOptions } from "../contract/raft_node.ts";
+import type { Reads } from "./reads.ts";
+import type { MachineSnapshots } from "../replica/snapshots.ts";
+import { readRecords } from "../state/system_state.ts";
+
+export interface WatchParts<Command, Reply, Query, Answer> extends StallMonitorParts {
+  readonly history: ChangeHistory<Command, Reply>;
+  readonly snapshots: Pick<MachineSnapshots<Command, Reply, Query, Answer>, "fileWith">;
+  /** Provides the read barrier that distinguishes a lagging node from an unknown index. */
+  readonly reads: Pick<Reads, "ready">;
+  readonly clock: Clock;
+  readonly cluster?: { readonly epoch: number };
+  /** Aborts when the node stops. */
+  readonly stopping: AbortSignal;
+}
+
+/** The delay before a failed read barrier is retried. */
+const RETRY_MS = 100;
+
+/** Each node's monitor, keyed by its history and created by its first watch. */
+const MONITORS = new WeakMap<object, StallMonitor>();
+
+/** Streams the changes after `after` until the node stops, the signal aborts or the consumer returns. */
+export function watch<Command, Reply, Query, Answer>(
+  parts: WatchParts<Command, Reply, Query, Answer>,
+  { after = parts.history.last, epoch, failOnStall = false, snapshot = true, signal }: WatchOptions,
+): AsyncIterable<WatchEvent<Command, Reply>> {
+  if (!Number.isSafeInteger(after) || after < 0) {
+    throw new RangeError(`after must be a non-negative integer, got ${after}.`);
+  }
+  const monitor = MONITORS.get(parts.history) ?? new StallMonitor(parts);
+  MONITORS.set(parts.history, monitor);
+  return abortable(async function* (cancelled) {
+    const stalled = new AbortController();
+    const ended = AbortSignal.any([cancelled, stalled.signal]);
+    const unsubscribe = monitor.subscribe((message) => failOnStall && stalled.abort(new Problem(message)));
+    ended.addEventListener("abort", () => {
+      unsubscribe(); // The consumer may never resume the generator.
+      parts.history.wake();
+    }, { once: true });
+    try {
+      yield* new Watcher(parts, snapshot, ended).eventsAfter(after, after === 0 ? undefined : epoch);
+      if (!cancelled.aborted) stalled.signal.throwIfAborted();
+    } finally {
+      unsubscribe();
+    }
+  }, [parts.stopping, signal]);
+}
+
+class Watcher<Command, Reply, Query, Answer> {
+  readonly #parts: WatchParts<Command, Reply, Query, Answer>;
+  readonly #wantsSnapshot: boolean;
+  readonly #signal: AbortSignal;
+
+  constructor(parts: WatchParts<Command, Reply, Query, Answer>, wantsSnapshot: boolean, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#wantsSnapshot = wantsSnapshot;
+    this.#signal = signal;
+  }
+
+  async *eventsAfter(after: number, epoch?: number): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
+    const { clock, history } = this.#parts;
+    let position = await this.#isFromOtherHistory(after, epoch) ? -1 : after;
+    const slice = new TimeSlice(clock);
+    while (!this.#signal.aborted) {
+      if (position >= history.last || history.last < history.first) {
+        await history.nextApplied();
+        slice.restart();
+      } else if (position < history.first) {
+        for await (const event of this.#gapEvents()) {
+          yield this.#withEpoch(event);
+          position = event.index;
+        }
+      } else {
+        const change = history.at(++position);
+        if (change !== null) yield this.#withEpoch(change);
+        if (slice.isOver) await slice.pause();
+      }
+    }
+  }
+
+  #withEpoch(event: WatchEvent<Command, Reply>): WatchEvent<Command, Reply> {
+    const epoch = this.#parts.cluster?.epoch;
+    return epoch ? { ...event, epoch } : event;
+  }
+
+  /** Whether a position predates a restore or recovery. A read barrier rules out that this node is merely lagging. */
+  async #isFromOtherHistory(index: number, epoch: number | undefined): Promise<boolean> {
+    const { clock, cluster, history, reads } = this.#parts;
+    const isUnknown = (): boolean => index > history.last || (epoch !== undefined && epoch !== (cluster?.epoch ?? 0));
+    while (isUnknown() && !this.#signal.aborted) {
+      if (E.isRight(await reads.ready({ signal: this.#signal }))) break;
+      await wait(RETRY_MS, clock, this.#signal);
+    }
+    return isUnknown();
+  }
+
+  /** Yields a snapshot or a `Missed` event in place of compacted entries. */
+  async *#gapEvents(): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
+    const { history, snapshots } = this.#parts;
+    const file = this.#wantsSnapshot ? await snapshots.fileWith(history.first) : O.none;
+    if (O.isNone(file)) yield { type: "Missed", index: history.last };
+    else yield* snapshotEvent(file.value);
+  }
+}
+
+/** Closes the file when the consumer requests the next event. */
+async function* snapshotEvent(file: SnapshotFile): AsyncGenerator<WatchEvent<never, never>, void, void> {
+  try {
+    const chunks = file.chunks()[Symbol.asyncIterator]();
+    const time = new LogTime();
+    time.restore(await readRecords(chunks));
+    const { index } = file.snapshot;
+    yield { type: "Snapshot", index, time: time.now, chunks: { [Symbol.asyncIterator]: () => chunks } };
+  } finally {
+    file.close();
+  }
+}
+
+// ---- Stalled watchers ----
+// Distinguishes an idle cluster from a node that no longer receives the log. To a watcher, both look the same.
+
+export interface StallMonitorParts {
+  readonly history: { readonly last: number };
+  readonly reads: Pick<Reads, "ready">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const CHECK_INTERVAL_MS = 5_000;
+
+/** Long enough for several elections. */
+const BARRIER_TIMEOUT_MS = 10_000;
+
+/** Runs only while it has listeners. All watchers of a node share one, so they cost one read barrier per interval. */
+export class StallMonitor {
+  readonly #parts: StallMonitorParts;
+  readonly #listeners = new Set<(message: string) => void>();
+  #running = new AbortController();
+
+  constructor(parts: StallMonitorParts) {
+    this.#parts = parts;
+  }
+
+  /** Calls `listener` after each check that finds a stall. Returns a function that unsubscribes it. */
+  subscribe(listener: (message: string) => void): () => void {
+    if (this.#listeners.add(listener).size === 1) {
+      this.#running = new AbortController();
+      void this.#run(this.#running.signal);
+    }
+    return () => {
+      this.#listeners.delete(listener);
+      if (this.#listeners.size === 0) this.#running.abort();
+    };
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, history, logger, reads } = this.#parts;
+    let isLogged = false;
+    while (!signal.aborted) {
+      const index = history.last;
+      const isIdle = (): boolean => history.last === index && !signal.aborted;
+      await wait(CHECK_INTERVAL_MS, clock, signal);
+      const barrier = isIdle() ? await reads.ready({ signal, timeoutMs: BARRIER_TIMEOUT_MS }) : null;
+      const isStalled = barrier !== null && E.isLeft(barrier) && isIdle();
+      if (isStalled) {
+        const message = "Watches are stalled: this node cannot confirm that it is up to date. " +
+          "Check that it is still a member and can reach a quorum, or watch on another node.";
+        if (!isLogged) logger.log("error", message, { index });
+        for (const listener of this.#listeners) listener(message);
+      }
+      isLogged = isStalled;
+    }
+  }
+}

@@ -1,0 +1,660 @@
+// The path of a write, from the queue (`write_queue.ts`) to its result.
+//
+// 1. **Submit** (`flush`). A leader appends the queued proposals as one batch. A follower forwards its batch to the
+//    leader (`#forward`), which adds it to its own next batch (`receive`). While one batch is in flight the next one
+//    accumulates, so batches grow with the load and a lone write never waits.
+// 2. **Learn the position** (`#settle`). The reducer, or the leader's response, names the index and term of the batch.
+//    If the leader never responds, the committed log reveals the position (`ForwardedProposals`).
+// 3. **Get the result** (`applied`). The leader does not send results. Every node applies every entry, so the node that
+//    holds the client's request takes the result from its own state machine (`AppendedProposals`).
+//
+// A proposal that was provably not appended, or was overwritten, is retried in order. It is `Rejected` instead if the
+// reason is permanent or a later proposal has overtaken it. A proposal that may still take effect fails with `Timeout`
+// or `Unknown`.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import {
+  type Bytes,
+  type Entry,
+  type EntryId,
+  isConfChange,
+  type NodeId,
+  ORIGIN,
+  type Proposal,
+  proposal,
+} from "../../../../core/entry.ts";
+import { equalBytes } from "../../bytes.ts";
+import type { Cancel, Clock } from "../../clock/clock.ts";
+import { entryTagger } from "../../session/envelope.ts";
+import type { ClusterGuard } from "../peers/admission.ts";
+import type { EntryOutcome } from "../replica/apply_batch.ts";
+import { supports } from "../state/cluster_record.ts";
+import type { DiskWatch } from "../replica/disk_space.ts";
+import { type AppendResult, type Engine, leaderOf, type NodeContext } from "../state/engine.ts";
+import type { PeerClient } from "../peers/peer_rpc.ts";
+import type { Persistence } from "../state/persistence.ts";
+import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
+import type { Requests } from "./requests.ts";
+import type { StateMachine } from "../contract/state_machine.ts";
+import type { Stamping } from "./time.ts";
+import { emptyIfUndecodable, type PendingProposal, type WriteQueue } from "./write_queue.ts";
+
+interface WritesParts<Command, Reply> extends NodeContext {
+  readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
+  readonly queue: WriteQueue<Command, Reply>;
+  readonly requests: Requests;
+  readonly cluster: ClusterGuard;
+  readonly disk: Pick<DiskWatch, "isDispensable" | "logFits">;
+  readonly persistence: Persistence;
+  readonly rpc: PeerClient;
+  readonly stamping: Stamping;
+}
+
+/** One node's share of a leader's batch. */
+interface Submission {
+  readonly entries: readonly Proposal[];
+  readonly term: number;
+  readonly report: (result: AppendResult) => void;
+}
+
+/** Submits this node's queued proposals and follows each one to its result. */
+export class Writes<Command, Reply> {
+  readonly #parts: WritesParts<Command, Reply>;
+  readonly #appended: AppendedProposals<Reply>;
+  readonly #window: BatchWindow;
+  /** Makes an entry's data unique in the log. */
+  readonly #tag: (data: Bytes) => Bytes;
+
+  /** Followers' batches that wait to join this leader's next one. */
+  readonly #received: Submission[] = [];
+  /** Proposals rejected for a transient reason, to be retried on the next tick. */
+  #retrying: PendingProposal<Reply>[] = [];
+  readonly #forwarded = new ForwardedProposals<Reply>();
+
+  /** The term and queue order of the latest proposal that may have been appended. Earlier ones are not retried. */
+  #lastAppended = { term: 0, order: 0 };
+
+  #closed = false;
+
+  constructor(parts: WritesParts<Command, Reply>) {
+    this.#parts = parts;
+    this.#tag = entryTagger(parts.identity.id, parts.rpc.run);
+    this.#window = new BatchWindow(parts.engine, parts.clock);
+    this.#appended = new AppendedProposals((replaced) => {
+      this.#scheduleRetry(replaced, "Replaced");
+      this.requeueRetries();
+    });
+  }
+
+  /** Whether anything waits to be submitted. */
+  get hasQueued(): boolean {
+    return !this.#parts.queue.isEmpty || this.#received.length > 0;
+  }
+
+  /** Adds entries that a follower forwarded in `term` to this leader's next batch. */
+  receive(forwarded: readonly Proposal[], term: number): Promise<AppendResult> {
+    if (!this.#mayAppendCommands()) return Promise.resolve(E.left("NoLeader"));
+    if (this.#closed) return Promise.resolve(E.left("SteppedDown"));
+    const entries = forwarded.map((entry) => emptyIfUndecodable(this.#parts.machine.codec.command, entry));
+    this.#parts.engine.wake();
+    return new Promise((report) => this.#received.push({ entries, term, report }));
+  }
+
+  /** Submits the next batch, if a leader can take it. */
+  flush(): void {
+    const { engine: { node }, persistence, queue } = this.#parts;
+    if (!this.hasQueued) return;
+    if (node.role === "leader" && this.#window.isClosed()) return;
+    const submissions = this.#received.splice(0);
+    const leader = this.#maySubmitQueue(node.term) ? O.toNullable(leaderOf(node)) : null;
+    if (leader !== null && leader !== node.id) {
+      // Only one batch is in flight, so that batches cannot be reordered.
+      if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable());
+    } else if (leader !== null && node.role === "leader" && !persistence.busy && this.#mayAppendCommands()) {
+      const batch = queue.take(node.term);
+      const report = (result: AppendResult): void => this.#settle(batch, O.some(result));
+      if (batch.length > 0) {
+        submissions.push({ entries: batch.map(({ proposal }) => proposal), term: node.term, report });
+      }
+    }
+    this.#appendTogether(submissions, node.term);
+  }
+
+  /** Call when the reducer has appended any batch, including one that this class did not submit. */
+  batchAppended(): void {
+    this.#window.appended();
+  }
+
+  /** Call with newly committed entries, before they are applied. */
+  committed(entries: readonly Entry[]): void {
+    if (this.#parts.settings.tracer !== undefined) this.#appended.committed(entries);
+    this.#settleFromLog(this.#forwarded.committed(entries));
+    if (this.hasQueued && this.#parts.engine.node.role === "leader") this.#parts.engine.wake();
+  }
+
+  /** Call when a snapshot is about to replace entries that this node has not seen. */
+  skipped({ term }: EntryId): void {
+    this.#settleFromLog(this.#forwarded.skipped(term));
+  }
+
+  /** Call after each entry is applied. */
+  applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
+    if (this.#forwarded.size > 0) this.#appended.remember(id, outcome);
+    this.#appended.applied(id, outcome);
+  }
+
+  /** Call after a snapshot that ends at `last` has been restored. */
+  snapshotRestored(last: EntryId): void {
+    this.#appended.snapshotRestored(last);
+  }
+
+  /** Moves proposals that await a retry to the front of the queue. */
+  requeueRetries(): void {
+    if (this.#retrying.length === 0) return;
+    this.#parts.queue.putBack(this.#retrying);
+    this.#retrying = [];
+    this.#parts.engine.wake();
+  }
+
+  /**
+   * Call when a connection to `peer` opens. A batch that was lost with the previous connection would hold up this node's
+   * writes for an election timeout, so it is sent again. The leader ignores a duplicate, and the log reveals the outcome.
+   */
+  reconnected(peer: NodeId): void {
+    this.requeueRetries();
+    this.#forwarded.resendUnanswered(peer, this.#parts.engine.node.term);
+  }
+
+  /** Fails overdue proposals. */
+  expire(now: number): void {
+    this.requeueRetries();
+    const { engine, queue } = this.#parts;
+    const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
+    if (!queue.isEmpty) {
+      const lead = leaderOf(engine.node);
+      // Report `NoLeader` only if the proposals were not simply queued behind another batch.
+      const isReached = O.isSome(lead) && (lead.value === engine.node.id || this.#forwarded.hasBatchFor(lead.value));
+      queue.expire(now, isReached ? "Aborted" : "NoLeader");
+    }
+    this.#appended.expire(now);
+    if (this.#forwarded.size === 0) return;
+    for (const batch of this.#forwarded.batches) {
+      for (const pending of batch) if (late(pending)) pending.waiter.reject({ type: "Timeout" });
+    }
+    this.#settleFromLog(this.#forwarded.abandoned((term, time) => this.#hasOutlived(term, time)));
+  }
+
+  /** Rejects queued proposals, and fails submitted ones with an unknown outcome. */
+  close(message: string): void {
+    this.#closed = true;
+    this.#window.stop();
+    this.requeueRetries();
+    this.#parts.queue.close();
+    for (const { report } of this.#received.splice(0)) report(E.left("SteppedDown"));
+    for (const { waiter } of this.#forwarded.batches.flat()) waiter.reject({ type: "Unknown", message });
+    this.#appended.close(message);
+  }
+
+  /** A new leader appends commands only once it knows the time and has raised the cluster version. */
+  #mayAppendCommands(): boolean {
+    return this.#parts.stamping.knowsTime && !this.#parts.cluster.isVersionDue;
+  }
+
+  /** Whether the leader of `term` still leads well after `time`, which rules out a crash at that time. */
+  #hasOutlived(term: number, time: number): boolean {
+    const { cluster, engine: { node }, settings } = this.#parts;
+    // A leader that has restarted is heard too, but it no longer resets the election timer.
+    return node.term === term && node.electionElapsed <= 1 && O.isSome(node.lead) &&
+      cluster.heardAt(node.lead.value) > time + settings.electionMs;
+  }
+
+  /**
+   * To keep each client's writes in order, the queue waits for pending retries. It also waits for proposals of earlier
+   * terms, which may turn out to need a retry.
+   */
+  #maySubmitQueue(term: number): boolean {
+    return !this.#parts.queue.isEmpty && this.#retrying.length === 0 && !this.#appended.hasUnresolvedBefore(term) &&
+      !this.#forwarded.hasUnresolvedBefore(term);
+  }
+
+  #appendTogether(submissions: readonly Submission[], currentTerm: number): void {
+    // A delayed batch must not be appended after writes that its client has since sent to another leader.
+    for (const { report, term } of submissions) if (term !== currentTerm) report(E.left("SteppedDown"));
+    const current = submissions.filter(({ term }) => term === currentTerm);
+    if (current.length === 0) return;
+    const { disk, engine, stamping } = this.#parts;
+    const all = current.length === 1 ? current[0].entries : current.flatMap(({ entries }) => entries);
+    if (!disk.logFits(all)) {
+      // A leader that others can replace is about to hand over, so its clients only have to wait.
+      for (const { report } of current) report(E.left(disk.isDispensable ? "TransferInProgress" : "DiskFull"));
+      return;
+    }
+    engine.append(stamping.stamp(all), (result) => {
+      if (E.isLeft(result)) stamping.rejected();
+      let offset = 0;
+      for (const { entries, report } of current) {
+        report(E.isLeft(result) ? result : E.right({ index: result.right.index + offset, term: result.right.term }));
+        offset += entries.length;
+      }
+    });
+  }
+
+  /** Takes the next batch to forward. Rejects configuration changes: only the leader that validated one may append it. */
+  #takeForwardable(): Batch<Reply> {
+    const { engine, queue, requests: { rejected } } = this.#parts;
+    const taken = queue.take(engine.node.term, MAX_FORWARDED_BYTES);
+    for (const { proposal, waiter } of taken) if (isConfChange(proposal)) waiter.reject(rejected("SteppedDown"));
+    return taken.filter(({ proposal }) => !isConfChange(proposal));
+  }
+
+  async #forward(leader: NodeId, batch: readonly PendingProposal<Reply>[]): Promise<void> {
+    if (batch.length === 0) return;
+    const { clock, engine, rpc, settings: { tracer }, system } = this.#parts;
+    const entries = batch.map((pending) => pending.proposal);
+    const tagged = supports(system.cluster.version, "forwardTag") ? this.#tag(entries[0].data) : null;
+    if (tagged !== null) entries[0] = proposal(tagged);
+    const [id, request] = [rpc.newId(), { type: "Propose", term: engine.node.term, proposals: entries } as const];
+    const send = () => rpc.ask(leader, request, {}, id);
+    this.#forwarded.add(batch, leader, tagged, send);
+    if (tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
+    const result = await send();
+    if (O.isNone(result)) return this.#settleFromLog(this.#forwarded.unanswered(batch, clock.now()));
+    if (!this.#forwarded.delete(batch)) return; // already settled from the log
+    this.#settle(batch, result);
+    engine.wake();
+  }
+
+  /** Settles batches without a response from their leader. */
+  #settleFromLog(batches: readonly Batch<Reply>[]): void {
+    if (batches.length === 0) return;
+    for (const batch of batches) {
+      const result = this.#forwarded.outcomeOf(batch);
+      this.#forwarded.delete(batch);
+      this.#settle(batch, result);
+    }
+    this.requeueRetries();
+    this.#parts.engine.wake();
+  }
+
+  /** Handles the leader's response to a batch, or the lack of one. */
+  #settle(batch: Batch<Reply>, result: Option<AppendResult>): void {
+    if (O.isNone(result) || E.isRight(result.value)) this.#mayBeAppended(batch[batch.length - 1]);
+    if (O.isNone(result)) {
+      const error: ProposeError = { type: "Unknown", message: "The leader did not answer." };
+      for (const { waiter } of batch) waiter.reject(error);
+    } else if (E.isLeft(result.value)) {
+      this.#scheduleRetry(batch, result.value.left);
+    } else {
+      const { index, term } = result.value.right;
+      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + i, term);
+    }
+    if (this.#forwarded.size === 0) this.#appended.forgetRecent();
+  }
+
+  #mayBeAppended({ order, term }: PendingProposal<Reply>): void {
+    const last = this.#lastAppended;
+    if (term > last.term) this.#lastAppended = { term, order };
+    else if (term === last.term && order > last.order) last.order = order;
+  }
+
+  /** Schedules a retry if the rejection is transient and no later proposal has overtaken the batch. */
+  #scheduleRetry(batch: readonly PendingProposal<Reply>[], reason: WhyRejected): void {
+    const isRetryable = RETRYABLE.has(reason) && !this.#closed;
+    // Later entries of the same term were overwritten too, so they have not overtaken anything.
+    const since = (batch[0]?.term ?? 0) + (reason === "Replaced" ? 1 : 0);
+    const others = [this.#lastAppended, ...this.#forwarded.batches.map(([first]) => first)];
+    const latestInFlight = Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
+    for (const pending of batch) {
+      if (!isRetryable || pending.order < latestInFlight) pending.waiter.reject(this.#parts.requests.rejected(reason));
+      else if (pending.waiter.waits) {
+        pending.term = 0;
+        this.#retrying.push(pending);
+      }
+    }
+    this.#retrying.sort((a, b) => a.order - b.order);
+  }
+}
+
+/** Keeps a forwarded batch well below the transport's message and queue limits. */
+const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
+
+/** Rejections that end with the current election or leadership transfer. */
+const RETRYABLE: ReadonlySet<WhyRejected> = new Set([
+  "NoLeader",
+  "ForwardingDisabled",
+  "TransferInProgress",
+  "SteppedDown",
+  "NotAMember",
+  "Replaced",
+]);
+
+// ---- Batch window ----
+// Decides when a leader starts its next batch. Every batch costs each node an fsync and several messages, so the next
+// one accumulates until the previous one has committed.
+
+/** Batches overlap if a commit takes longer, so that a slow network or disk delays a write by at most this much. */
+const MAX_WAIT_MS = 5;
+
+class BatchWindow {
+  readonly #engine: Pick<Engine, "node" | "wake">;
+  readonly #clock: Pick<Clock, "after" | "now">;
+  /** The last index and the end of the wait for the previous batch. */
+  #previous = { index: 0, until: 0 };
+  #cancelTimer: Cancel | null = null;
+
+  constructor(engine: Pick<Engine, "node" | "wake">, clock: Pick<Clock, "after" | "now">) {
+    this.#engine = engine;
+    this.#clock = clock;
+  }
+
+  /** Call when the leader has appended a batch. */
+  appended(): void {
+    this.stop();
+    this.#previous = { index: this.#engine.node.log.last.index, until: this.#clock.now() + MAX_WAIT_MS };
+  }
+
+  /** Whether the next batch must wait. If so, the engine is woken when the wait times out. */
+  isClosed(): boolean {
+    const { index, until } = this.#previous;
+    const remainingMs = this.#engine.node.commit < index ? until - this.#clock.now() : 0;
+    if (remainingMs <= 0) return false;
+    this.#cancelTimer ??= this.#clock.after(remainingMs, () => {
+      this.#previous.until = 0;
+      this.#engine.wake();
+    });
+    return true;
+  }
+
+  stop(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
+  }
+}
+
+// ---- Forwarded proposals ----
+// Tracks proposals forwarded to a leader that may never answer, because it has crashed, is partitioned or is paused.
+//
+// The log reveals their outcome. A batch starts with a unique tag, so a committed entry with that tag gives the batch's
+// position. Terms never decrease along a log, so once an entry of a later term commits, a batch that has not appeared
+// never will and is safe to retry.
+
+/** Proposals submitted together, in one term. */
+export type Batch<Reply> = readonly PendingProposal<Reply>[];
+
+interface Forward {
+  readonly leader: NodeId;
+  /** The first entry as it was sent, or null while a member cannot read tags. */
+  readonly tagged: Bytes | null;
+  /** When the request ended without a response, or `Infinity`. */
+  failedAt: number;
+  /** Repeats the request with the same id. A rejection of the copy proves nothing about the original. */
+  readonly resend?: () => void;
+}
+
+/** The forwarded batches whose outcome is not known yet. */
+export class ForwardedProposals<Reply> {
+  readonly #forwards = new Map<Batch<Reply>, Forward>();
+  /** The entries committed since the oldest batch was sent. */
+  #committed: (readonly Entry[])[] = [];
+  /** The term of the latest of those entries, or of a snapshot. */
+  #committedTerm = 0;
+  /** Whether a snapshot skipped entries that belong in `#committed`. */
+  #isIncomplete = false;
+
+  get size(): number {
+    return this.#forwards.size;
+  }
+
+  /** The batches in flight, oldest first. */
+  get batches(): readonly Batch<Reply>[] {
+    return [...this.#forwards.keys()];
+  }
+
+  add(batch: Batch<Reply>, leader: NodeId, tagged: Bytes | null, resend?: () => void): void {
+    this.#forwards.set(batch, { leader, tagged, failedAt: Infinity, resend });
+  }
+
+  /** Repeats the awaited requests to the leader of `term` that ended without a response. */
+  resendUnanswered(leader: NodeId, term: number): void {
+    for (const [batch, forward] of this.#forwards) {
+      const isUnanswered = forward.leader === leader && forward.failedAt < Infinity;
+      if (isUnanswered && batch[0].term === term && isAwaited(batch)) forward.resend?.();
+    }
+  }
+
+  /** Stops tracking a batch. Returns false if it was already settled. */
+  delete(batch: Batch<Reply>): boolean {
+    const wasOpen = this.#forwards.delete(batch);
+    if (this.#forwards.size === 0) {
+      this.#committed = [];
+      this.#isIncomplete = false;
+    }
+    return wasOpen;
+  }
+
+  /** Whether a client still waits for a batch sent to `leader`. */
+  hasBatchFor(leader: NodeId): boolean {
+    for (const [batch, forward] of this.#forwards) if (forward.leader === leader && isAwaited(batch)) return true;
+    return false;
+  }
+
+  /** Whether a client still waits for a batch sent before `term`. */
+  hasUnresolvedBefore(term: number): boolean {
+    for (const batch of this.#forwards.keys()) if (batch[0].term < term && isAwaited(batch)) return true;
+    return false;
+  }
+
+  /** Records that no response will arrive. Returns the batches that can be settled now. */
+  unanswered(batch: Batch<Reply>, now: number): readonly Batch<Reply>[] {
+    const forward = this.#forwards.get(batch);
+    if (forward === undefined) return [];
+    forward.failedAt = now;
+    return forward.tagged === null || this.#find(batch, this.#committed) !== undefined ? [batch] : [];
+  }
+
+  /** Records committed entries. Returns the batches that can be settled now. */
+  committed(entries: readonly Entry[]): readonly Batch<Reply>[] {
+    if (this.#forwards.size === 0 || entries.length === 0) return [];
+    this.#committed.push(entries);
+    const term = this.#committedTerm = entries[entries.length - 1].term;
+    return this.#filter((batch, { failedAt }) =>
+      batch[0].term < term || (failedAt < Infinity && this.#find(batch, [entries]) !== undefined)
+    );
+  }
+
+  /** Like `committed`, for a snapshot whose last entry has `term`. */
+  skipped(term: number): readonly Batch<Reply>[] {
+    this.#isIncomplete ||= this.#forwards.size > 0;
+    this.#committedTerm = term;
+    return this.#filter((batch) => batch[0].term < term);
+  }
+
+  /**
+   * The unanswered batches that are no longer worth waiting for: their clients have left, or their leader has outlived
+   * the failed request, so that no later term will settle them.
+   */
+  abandoned(hasOutlived: (term: number, failedAt: number) => boolean): readonly Batch<Reply>[] {
+    return this.#filter((batch, { failedAt }) =>
+      failedAt < Infinity && (!isAwaited(batch) || hasOutlived(batch[0].term, failedAt))
+    );
+  }
+
+  /** What the committed log proves about a batch. None means that it may or may not be appended. */
+  outcomeOf(batch: Batch<Reply>): Option<AppendResult> {
+    const first = this.#find(batch, this.#committed);
+    if (first !== undefined) return O.some(E.right({ index: first.index, term: first.term }));
+    return batch[0].term < this.#committedTerm && !this.#mayBeCommitted(batch) ? O.some(E.left("Replaced")) : O.none;
+  }
+
+  /** The entry among `groups` that carries the batch's tag. */
+  #find(batch: Batch<Reply>, groups: readonly (readonly Entry[])[]): Entry | undefined {
+    const tagged = this.#forwards.get(batch)?.tagged ?? null;
+    if (tagged === null) return undefined;
+    return groups.flat().find(({ data, term }) => term === batch[0].term && containsProposal(data, tagged));
+  }
+
+  /**
+   * Whether the batch may be committed although its tag was not found. There are three cases: a snapshot skipped
+   * entries; the leader replaced an undecodable proposal, and its tag, with an `empty` entry (a leader's no-op has
+   * another type); or the batch had no tag and an entry has the same bytes, which another client may also have sent.
+   */
+  #mayBeCommitted(batch: Batch<Reply>): boolean {
+    const untagged = this.#forwards.get(batch)?.tagged === null ? batch : [];
+    const mayMatch = ({ data, term, type }: Entry): boolean =>
+      term === batch[0].term &&
+      (type === "empty" || untagged.some(({ proposal }) => containsProposal(data, proposal.data)));
+    return this.#isIncomplete || this.#committed.some((entries) => entries.some(mayMatch));
+  }
+
+  #filter(predicate: (batch: Batch<Reply>, forward: Forward) => boolean): readonly Batch<Reply>[] {
+    const found: Batch<Reply>[] = [];
+    for (const [batch, forward] of this.#forwards) if (predicate(batch, forward)) found.push(batch);
+    return found;
+  }
+}
+
+function isAwaited(batch: Batch<unknown>): boolean {
+  return batch.some(({ waiter }) => waiter.waits);
+}
+
+/** A leader may prefix a proposal with a timestamp. */
+function containsProposal(entry: Bytes, proposal: Bytes): boolean {
+  const before = entry.length - proposal.length;
+  return before >= 0 && equalBytes(entry.subarray(before), proposal);
+}
+
+// ---- Appended proposals ----
+// Tracks proposals whose log position is known. If the entry applied at that index has the same term, it is the
+// proposal. If an entry of a later term is applied at or before that index, the proposal was overwritten and is safe to
+// retry.
+
+interface AppendedProposal<Reply> {
+  readonly term: number;
+  readonly pending: PendingProposal<Reply>;
+  /** A proposal appended at the same index in another term. */
+  readonly other: AppendedProposal<Reply> | null;
+}
+
+/** Appended proposals that wait to be applied. */
+export class AppendedProposals<Reply> {
+  readonly #replaced: (pending: readonly PendingProposal<Reply>[]) => void;
+  /** The last entry that was applied. */
+  #last: EntryId = ORIGIN;
+  readonly #byIndex = new Map<number, AppendedProposal<Reply>>();
+  /** Outcomes applied while a batch was being forwarded: the leader's response may arrive after the entries. */
+  readonly #recent = new Map<number, { readonly term: number; readonly outcome: EntryOutcome<Reply> }>();
+
+  /** `replaced` receives overwritten proposals, in order. */
+  constructor(replaced: (pending: readonly PendingProposal<Reply>[]) => void) {
+    this.#replaced = replaced;
+  }
+
+  /**
+   * Whether a client waits for a proposal appended before `term`. Its outcome is known once the first entry of `term`
+   * is applied.
+   */
+  hasUnresolvedBefore(term: number): boolean {
+    if (this.#byIndex.size === 0 || this.#last.term === term) return false;
+    for (const appended of this.#byIndex.values()) if (appended.pending.waiter.waits) return appended.term < term;
+    return false;
+  }
+
+  /** Records the position at which a leader appended a proposal. */
+  add(pending: PendingProposal<Reply>, index: number, term: number): void {
+    pending.trace?.appended(index, term);
+    const recent = this.#recent.get(index);
+    if (recent?.term === term) return pending.waiter.resolve(recent.outcome);
+    if (recent !== undefined || (this.#last.term > term && this.#last.index < index)) return this.#replaced([pending]);
+    this.#byIndex.set(index, { term, pending, other: this.#byIndex.get(index) ?? null });
+  }
+
+  /** Marks the traces of these entries as committed. */
+  committed(entries: readonly Entry[]): void {
+    for (const { index } of entries) {
+      for (const { trace } of this.#at(index)) trace?.committed();
+    }
+  }
+
+  /** Resolves the proposal at `id`, and reports proposals that the entry overwrote. */
+  applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
+    const isFirstOfTerm = id.term !== this.#last.term;
+    this.#last = id;
+    if (this.#byIndex.size === 0) return;
+    const replaced = isFirstOfTerm ? this.#takeReplaced(id) : [];
+    let appended = this.#byIndex.get(id.index) ?? null;
+    if (appended !== null) this.#byIndex.delete(id.index);
+    for (; appended !== null; appended = appended.other) {
+      if (appended.term === id.term) appended.pending.waiter.resolve(outcome);
+      else replaced.push(appended.pending);
+    }
+    if (replaced.length > 0) this.#replaced(replaced);
+  }
+
+  /** Keeps an outcome in case a forwarded proposal turns out to have this position. */
+  remember(id: EntryId, outcome: EntryOutcome<Reply>): void {
+    this.#recent.set(id.index, { term: id.term, outcome });
+  }
+
+  /** Discards the kept outcomes. Call when no forwarded batch is in flight. */
+  forgetRecent(): void {
+    this.#recent.clear();
+  }
+
+  /** Fails the proposals covered by an installed snapshot, since their outcomes are unknown. */
+  snapshotRestored(last: EntryId): void {
+    for (const at of this.#byIndex.keys()) {
+      if (at > last.index) continue;
+      const error: ProposeError = { type: "Unknown", message: "A snapshot took the place of the entry.", index: at };
+      for (const { waiter } of this.#at(at)) waiter.reject(error);
+      this.#byIndex.delete(at);
+    }
+    this.#last = last;
+    const replaced = this.#takeReplaced(last);
+    if (replaced.length > 0) this.#replaced(replaced);
+  }
+
+  /** Times out overdue proposals and drops abandoned ones. */
+  expire(now: number): void {
+    for (const [index, first] of this.#byIndex) {
+      let waits = false;
+      for (let appended: AppendedProposal<Reply> | null = first; appended !== null; appended = appended.other) {
+        const { waiter } = appended.pending;
+        if (waiter.deadline <= now) waiter.reject({ type: "Timeout", index });
+        waits ||= waiter.waits;
+      }
+      if (!waits) this.#byIndex.delete(index);
+    }
+  }
+
+  close(message: string): void {
+    for (const index of this.#byIndex.keys()) {
+      for (const { waiter } of this.#at(index)) waiter.reject({ type: "Unknown", message, index });
+    }
+    this.#byIndex.clear();
+  }
+
+  #at(index: number): readonly PendingProposal<Reply>[] {
+    const all: PendingProposal<Reply>[] = [];
+    for (let appended = this.#byIndex.get(index) ?? null; appended !== null; appended = appended.other) {
+      all.push(appended.pending);
+    }
+    return all;
+  }
+
+  /** Removes proposals of earlier terms at or after `first`, since terms never decrease along a log. */
+  #takeReplaced(first: EntryId): PendingProposal<Reply>[] {
+    const replaced: PendingProposal<Reply>[] = [];
+    for (const [index, chain] of this.#byIndex) {
+      if (index < first.index) continue;
+      let left: AppendedProposal<Reply> | null = null;
+      for (let appended: AppendedProposal<Reply> | null = chain; appended !== null; appended = appended.other) {
+        if (appended.term < first.term) replaced.push(appended.pending);
+        else left = { ...appended, other: left };
+      }
+      if (left === null) this.#byIndex.delete(index);
+      else this.#byIndex.set(index, left);
+    }
+    return replaced;
+  }
+}

@@ -1,0 +1,377 @@
+// The cluster record: the replicated facts about a cluster beyond its Raft configuration. Updates travel in the context
+// of configuration changes, and every snapshot includes the whole record.
+import * as E from "fp-ts/lib/Either.js";
+import * as t from "io-ts";
+import type { Change, ConfChange } from "../../../../core/conf_change.ts";
+import type { ConfigurationIds } from "../../../../core/configuration.ts";
+import type { Bytes, NodeId } from "../../../../core/entry.ts";
+import type { Address, Incarnation } from "../../storage/storage.ts";
+import { readAddresses, writeAddresses } from "../../wire/configuration.ts";
+import { decode, type Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+
+// ---- Versions ----
+// Cluster versions. A cluster uses a feature only after every member supports it, and from then on refuses nodes that
+// do not. This is what makes rolling upgrades safe.
+
+/** The original log format. */
+export const BASE_VERSION = 1;
+
+/**
+ * The cluster version that introduced each gated feature. Anything new in the log or between peers needs a row here,
+ * and its tests in tests/compat/features.
+ */
+export const FEATURE_VERSIONS = {
+  /** Leader timestamps in the log, recorded incarnations, and joining by discovery. */
+  logTime: 2,
+  /** The cluster record, with its cluster id, application version and removed members, and peers' profiles. */
+  record: 3,
+  /** The `force` flag of a forwarded membership change. */
+  forcedChange: 3,
+  /** Peer requests that compare the replicas' digests. */
+  integrityChecks: 3,
+  /** A follower's read request names its term, so that it counts toward the leader's quorum. */
+  readWitness: 3,
+  /** Extended timestamps, which can set the log's time back. */
+  timeReset: 3,
+  /** A tag by which a follower recognizes its forwarded entries in the log. */
+  forwardTag: 3,
+  /** RaftKV's `Run` entries, which hold Redis commands. */
+  kvEngine: 3,
+  /** The commands of `replicate` that hold changes instead of actions, and the fence base of `runOnLeader`. */
+  storeChanges: 4,
+  /** The peer request for entries that replace a damaged part of the log. */
+  entryRepair: 4,
+  /** `Run` entries that store RaftKV's limits. */
+  kvLimits: 4,
+  /** The tickets that keep RaftKV's blocked clients in order across nodes. */
+  kvTickets: 4,
+  /** The arrival time of a command with an idempotency key. */
+  keyArrival: 5,
+  /** The `CommitNotice` message. */
+  commitNotice: 5,
+  /** Objects without a prototype in the state of `replicate`. */
+  bareObjects: 5,
+  /** The fence of `runOnLeader` that survives a restore. */
+  datedFence: 5,
+  /** RaftKV's separate script cache for read-only clients. */
+  kvGuestScripts: 5,
+  /** RaftKV's restricted scripts on a full disk. */
+  kvFullDiskScripts: 5,
+  /** RaftKV's higher default memory limit. */
+  kvMemoryDefault: 5,
+  /** A commit of `replicate` that keeps its writer's place in the queue of turns. */
+  keptTurns: 6,
+  /** Heartbeats that waive the lease, so that followers make no promise. */
+  leaseWaiver: 6,
+  /** The peer requests with which a follower, instead of the leader, checks for expired state before a read. */
+  readPoints: 6,
+  /** The round trips in a probe's report, and the requests with which followers recognize and ignore a slow leader. */
+  linkReports: 6,
+  /** Writes continue while a minority's disks are full, because those voters stop taking entries. */
+  fullMinority: 6,
+  /** The disk allowance of RaftKV's calls. */
+  kvDiskAllowance: 6,
+} as const;
+
+/** Something in the log or between peers that an older release cannot read, or would apply differently. */
+export type Feature = keyof typeof FEATURE_VERSIONS;
+
+/** The highest cluster version that this build supports. */
+export const SUPPORTED_VERSION: number = Math.max(...Object.values(FEATURE_VERSIONS));
+
+/**
+ * Whether `version` includes `feature`. Pass the cluster's version for anything in the log, and the receiver's version
+ * for a message to one peer. An unknown version includes nothing.
+ */
+export function supports(version: number | undefined, feature: Feature): boolean {
+  return version !== undefined && version >= FEATURE_VERSIONS[feature];
+}
+
+/**
+ * The `appVersion` of a tie-breaker, which runs no application. It is never the lowest, so under a leader of any release
+ * a tie-breaker holds back no rollout and is never refused as outdated.
+ */
+export const TIE_BREAKER_APP_VERSION = Number.MAX_SAFE_INTEGER;
+
+// ---- The record ----
+
+/** Identifies one history of a log. Indexes and terms are comparable only within a lineage. */
+export interface Lineage {
+  /** The random cluster id, or null until the first leader has committed one. */
+  readonly id: string | null;
+  /** Identifies the backup or recovery that the history starts from. Empty if it starts from an empty log. */
+  readonly origin: string;
+  /** The first term after the latest restore or recovery, or 0 if there was none. */
+  readonly epoch: number;
+}
+
+/** The record as of one log index. */
+export interface ClusterRecord {
+  readonly lineage: Lineage;
+  /** The cluster version that every member supports. It never decreases. */
+  readonly version: number;
+  /** The application version that every member supports. It never decreases. */
+  readonly appVersion: number;
+  /** The peer address of each member. */
+  readonly addresses: ReadonlyMap<NodeId, Address>;
+  /** The data directory of each member that a leader has seen. */
+  readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
+  /** Learners that any leader promotes once they have caught up. */
+  readonly promised: ReadonlySet<NodeId>;
+  /** Former members. Automatic id assignment skips them. */
+  readonly removed: ReadonlySet<NodeId>;
+}
+
+/** Fields to merge into the record. `promised` applies only to the members listed in `addresses`. */
+export type RecordUpdate = Partial<ClusterRecord>;
+
+/** The record before the first log entry. */
+export const EMPTY_RECORD: ClusterRecord = {
+  lineage: { id: null, origin: "", epoch: 0 },
+  version: BASE_VERSION,
+  appVersion: 0,
+  addresses: new Map(),
+  incarnations: new Map(),
+  promised: new Set(),
+  removed: new Set(),
+};
+
+/** Returns the record after a change that carries `update` and results in `configuration`. */
+export function updateRecord(
+  record: ClusterRecord,
+  { learners, voters, votersOutgoing }: ConfigurationIds,
+  update: RecordUpdate,
+): ClusterRecord {
+  const members = new Set([...voters, ...votersOutgoing, ...learners]);
+  const merge = <A>(old: ReadonlyMap<NodeId, A>, added: Iterable<[NodeId, A]> = []): ReadonlyMap<NodeId, A> =>
+    new Map([...old, ...added].filter(([id]) => members.has(id)));
+  const version = Math.max(record.version, update.version ?? 0);
+  // Older nodes do not track removals, so tracking them before the upgrade would make replicas differ.
+  const known = !supports(version, "record")
+    ? []
+    : [...record.removed, ...update.removed ?? [], ...record.addresses.keys()];
+  const { lineage = record.lineage } = update;
+  const isFixed = record.lineage.id !== null && lineage.origin === record.lineage.origin;
+  return {
+    lineage: isFixed ? record.lineage : lineage,
+    version,
+    appVersion: Math.max(record.appVersion, update.appVersion ?? 0),
+    addresses: merge(record.addresses, update.addresses),
+    incarnations: merge(record.incarnations, update.incarnations),
+    promised: new Set(learners.filter((id) => (update.addresses?.has(id) ? update : record).promised?.has(id))),
+    removed: new Set(known.filter((id) => !members.has(id))),
+  };
+}
+
+/** A date before this means that the clock is not set. */
+const EARLIEST_DATE = Date.UTC(2020, 0);
+
+/**
+ * The term at which a restored or recovered cluster resumes. Terms are fencing tokens, so it must exceed every term of
+ * the lost history, including earlier restores of the same backup. Only the date can provide that: no cluster holds an
+ * election every millisecond. If the clock is evidently wrong, a wide margin is used instead.
+ */
+export function firstTermOfEpoch(lastKnownTerm: number, date: number): number {
+  return date > Math.max(lastKnownTerm, EARLIEST_DATE) ? date : lastKnownTerm + 1e9;
+}
+
+// ---- Updates ----
+// Pure policy for keeping the cluster record current: when a leader assigns the cluster id, raises the versions and
+// records incarnations.
+
+/** A member whose incarnation the leader knows. Its versions are those it last reported to this node, or 0. */
+export interface SeenMember {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  readonly version: number;
+  readonly appVersion: number;
+}
+
+/**
+ * Returns the update that the leader should propose, or null if the record is current.
+ *
+ * `members` omits members that have never connected. They hold no data yet, and waiting for them would leave a new
+ * cluster without its features. If one turns out to be too old, it is refused until it is upgraded.
+ */
+export function planUpdate(
+  record: ClusterRecord,
+  members: readonly SeenMember[],
+  newLineage: () => Lineage,
+  joiningAppVersions: readonly number[] = [],
+): RecordUpdate | null {
+  const version = commonVersion(record, members);
+  const appVersion = Math.min(...members.map((member) => member.appVersion), ...joiningAppVersions);
+  const hasApplication = members.some((member) => member.appVersion !== TIE_BREAKER_APP_VERSION);
+  const unrecorded = members.filter(({ id }) => !record.incarnations.has(id));
+  const hasRecord = supports(version, "record");
+  const update: RecordUpdate = {
+    ...hasRecord && record.lineage.id === null ? { lineage: newLineage() } : {},
+    ...raisesVersion(record, members) ? { version } : {},
+    ...hasRecord && hasApplication && appVersion > record.appVersion ? { appVersion } : {},
+    ...supports(version, "logTime") && unrecorded.length > 0
+      ? { incarnations: new Map(unrecorded.map(({ id, incarnation }) => [id, incarnation])) }
+      : {},
+  };
+  return Object.keys(update).length === 0 ? null : update;
+}
+
+/** Whether the next update raises the cluster version. */
+export function raisesVersion(record: ClusterRecord, members: readonly SeenMember[]): boolean {
+  const version = commonVersion(record, members);
+  return supports(version, "record") && version > record.version;
+}
+
+function commonVersion(record: ClusterRecord, members: readonly SeenMember[]): number {
+  return Math.max(record.version, Math.min(...members.map((member) => member.version)));
+}
+
+// ---- Encoding ----
+// Encodes the cluster record and its updates.
+//
+// ```text
+// update   legacy list (legacy.ts)       before cluster version 3
+//          empty legacy list · JSON      from cluster version 3 on
+// ```
+
+/** A non-negative safe integer. */
+export const NATURAL: t.Type<number> = t.refinement(t.number, (n) => Number.isSafeInteger(n) && n >= 0);
+
+/** The JSON form of a lineage. */
+export const LINEAGE: t.Type<Lineage> = t.type({ id: t.union([t.string, t.null]), origin: t.string, epoch: NATURAL });
+
+/** A map keyed by node id, as a JSON array of pairs. */
+export function byNode<A>(value: t.Type<A, unknown>): t.Type<ReadonlyMap<number, A>, unknown> {
+  const pairs = t.array(t.tuple([NATURAL, value]));
+  return new t.Type<ReadonlyMap<number, A>, unknown>(
+    "map",
+    (input): input is ReadonlyMap<number, A> => input instanceof Map,
+    (input, context) => E.map((entries: [number, A][]) => new Map(entries))(pairs.validate(input, context)),
+    (map) => pairs.encode([...map]),
+  );
+}
+
+const NODE_SET = new t.Type<ReadonlySet<number>, unknown>(
+  "set",
+  (input): input is ReadonlySet<number> => input instanceof Set,
+  (input, context) => E.map((ids: number[]) => new Set(ids))(t.array(NATURAL).validate(input, context)),
+  (set) => [...set],
+);
+
+const UPDATE: t.Type<RecordUpdate, unknown> = t.partial({
+  lineage: LINEAGE,
+  version: NATURAL,
+  appVersion: NATURAL,
+  addresses: byNode(t.string),
+  incarnations: byNode(t.string),
+  promised: NODE_SET,
+  removed: NODE_SET,
+});
+
+/** Parses and validates JSON; undefined if it is malformed. Unknown fields are allowed, for later versions. */
+export function parseJson<A>(type: t.Type<A, unknown>, json: string): A | undefined {
+  const parsed = E.flatMap(E.tryCatch((): unknown => JSON.parse(json), String), type.decode);
+  return E.isRight(parsed) ? parsed.right : undefined;
+}
+
+/** Writes `update` in the form that every member of a cluster at `version` can read. */
+export function writeUpdate(writer: Writer, update: RecordUpdate, version: number): void {
+  if (!supports(version, "record")) return writeLegacyUpdate(writer, update);
+  writeLegacyUpdate(writer, {});
+  writer.string(JSON.stringify(UPDATE.encode(update)));
+}
+
+/** Reads an update in either form. */
+export function readUpdate(reader: Reader): RecordUpdate {
+  const legacy = readLegacyUpdate(reader);
+  if (reader.rest === 0) return legacy;
+  const update = parseJson(UPDATE, reader.string());
+  if (update === undefined) throw reader.failure("malformed cluster record");
+  return update;
+}
+
+/** Builds a configuration change that carries `update`, encoded for a cluster at `version`. */
+export function memberChange(changes: readonly Change[], update: RecordUpdate, version: number): ConfChange {
+  const writer = new Writer();
+  writeUpdate(writer, update, version);
+  return { transition: "auto", changes, context: writer.copy() };
+}
+
+/** The record update in the context of a configuration change. Empty if the context holds something else. */
+export function recordUpdateIn(context: Bytes): RecordUpdate {
+  const update = decode(context, readUpdate);
+  return E.isRight(update) ? update.right : {};
+}
+
+// ---- Encodings of older releases ----
+// The encodings that preceded the cluster record, which packed extra facts into node ids and session names. They are
+// needed only to open old data and to talk to old nodes during a rolling upgrade.
+
+// Offsets added to a node id in a replicated address list.
+const PROMISED = 2 ** 40;
+const INCARNATION = 2 ** 41;
+
+// Keys in the storage's peer table. The last two are offsets added to a node id.
+const CLUSTER_NAME = 0;
+const SESSION = 2 ** 40;
+const STOPPED_AT = 2 ** 41;
+
+/** Writes the fields that old nodes know, as one address list. */
+export function writeLegacyUpdate(writer: Writer, { addresses, incarnations, promised }: RecordUpdate): void {
+  writeAddresses(
+    writer,
+    new Map([
+      ...addresses ?? [],
+      ...[...promised ?? []].map((id) => [PROMISED + id, ""] as const),
+      ...[...incarnations ?? []].map(([id, incarnation]) => [INCARNATION + id, incarnation] as const),
+    ]),
+  );
+}
+
+/** Reads an address list. A real id can exceed the offsets, so the form of the value decides what it means. */
+export function readLegacyUpdate(reader: Reader): RecordUpdate {
+  const [addresses, incarnations] = [new Map<NodeId, string>(), new Map<NodeId, string>()];
+  const promised = new Set<NodeId>();
+  for (const [key, value] of readAddresses(reader)) {
+    if (key > PROMISED && value === "") promised.add(key - PROMISED);
+    else if (key > INCARNATION && /^[0-9a-f]+$/.test(value)) incarnations.set(key - INCARNATION, value);
+    else addresses.set(key, value);
+  }
+  return { addresses, promised, incarnations };
+}
+
+/** The start count in an old node's session name (seven zeros, five hex digits, four others), or 0 if it has none. */
+export function legacyStartCount(session: string): number {
+  return session.startsWith("0000000") ? parseInt(session.slice(7, -4), 16) : 0;
+}
+
+/** Old versions replaced the second half of the cluster name on recovery. Returns whether the first halves match. */
+export function isRelatedName(a: string, b: string): boolean {
+  return a.slice(0, 8) === b.slice(0, 8);
+}
+
+/** The contents of an old peer table. */
+export interface LegacyMetadata {
+  readonly name: string | null;
+  readonly starts: number;
+  readonly crashes: readonly number[];
+  readonly stoppedAt: number | null;
+  readonly peers: readonly { readonly id: NodeId; readonly incarnation: string; readonly session: string }[];
+}
+
+/** Unpacks the peer table of node `self`. */
+export function readLegacyMetadata(table: ReadonlyMap<NodeId, string>, self: NodeId): LegacyMetadata {
+  const own = table.get(SESSION + self) ?? "";
+  const starts = legacyStartCount(own);
+  const crashBits = starts === 0 ? 0 : parseInt(own.slice(-4), 16);
+  const stoppedAt = table.get(STOPPED_AT + self);
+  return {
+    name: table.get(CLUSTER_NAME) ?? null,
+    starts,
+    crashes: Array.from({ length: 16 }, (_, i) => 15 - i).filter((i) => (crashBits >> i) & 1).map((i) => starts - i),
+    stoppedAt: stoppedAt === undefined ? null : parseInt(stoppedAt, 16),
+    peers: [...table]
+      .filter(([key, value]) => key !== CLUSTER_NAME && (key < SESSION || !value.startsWith("00000")))
+      .map(([id, incarnation]) => ({ id, incarnation, session: table.get(SESSION + id) ?? "" })),
+  };
+}

@@ -1,0 +1,364 @@
+// A node's durable, unreplicated knowledge of itself and its peers. Admission depends on it before the log has been
+// replayed, so it is stored beside the log, as one JSON row in the storage's peer table.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import * as t from "io-ts";
+import { createHash } from "node:crypto";
+import type { NodeId } from "../../../../core/entry.ts";
+import { Problem } from "../../problem.ts";
+import { type Random, randomName } from "../../random/random.ts";
+import type { Address, Found, Identity, Incarnation, OpenStorage } from "../../storage/storage.ts";
+import type { PeerIdentity } from "../../transport/transport.ts";
+import {
+  BASE_VERSION,
+  byNode,
+  type ClusterRecord,
+  EMPTY_RECORD,
+  FEATURE_VERSIONS,
+  legacyStartCount,
+  LINEAGE,
+  type Lineage,
+  NATURAL,
+  parseJson,
+  readLegacyMetadata,
+  supports,
+} from "./cluster_record.ts";
+
+/** What a node last saw of a member's data directory. */
+export interface KnownPeer {
+  readonly incarnation: Incarnation;
+  /** A log index at which the member had this incarnation. Replaying earlier records must not replace it. */
+  readonly asOf: number;
+  /** The session name of the last admitted process, or empty if there was none. */
+  readonly session: string;
+  /** The start count of that process. */
+  readonly starts: number;
+  /** The start token of that process. Empty for versions without start tokens. */
+  readonly startToken: string;
+  /** The cluster version that the process supported, or 0 if there was none. */
+  readonly version: number;
+  /** The application version of that process. */
+  readonly appVersion: number;
+  /** The highest index known to be committed and durable on the member. */
+  readonly durableIndex: number;
+  /** Whether the member was refused for a rollback and has not been admitted since. */
+  readonly rolledBack: boolean;
+}
+
+/** The metadata of one data directory. */
+export interface NodeMetadata {
+  /** The incarnation announced during discovery, before the node has an id. */
+  readonly incarnation: Incarnation | null;
+  /** The cluster name for handshakes, if an older version changed it during a recovery. */
+  readonly name: string | null;
+  readonly lineage: Lineage;
+  /** Every node of this lineage that has applied this index knows the cluster id. */
+  readonly identifiedAt: number;
+  /** The highest cluster version applied so far. */
+  readonly version: number;
+  /** The highest application version applied so far. */
+  readonly appVersion: number;
+  /** Whether a peer answered for an existing cluster while this node's log was empty. */
+  readonly sawCluster: boolean;
+  /** Whether this data directory is known to have lost acknowledged writes. */
+  readonly rolledBack: boolean;
+  /**
+   * The index of the last snapshot that the node took from a peer, or 0 if its state has been confirmed since (see
+   * `integrity.ts`). Undefined if an older release has run, which did not record that.
+   */
+  readonly copiedAt?: number;
+  /** How often the node has started. */
+  readonly starts: number;
+  /** One random token per recent start, newest first. An old copy of the directory lacks the later ones. */
+  readonly startTokens: readonly string[];
+  /** The numbers of the recent starts that followed a crash. */
+  readonly crashes: readonly number[];
+  /** The time of the last graceful shutdown, in Unix milliseconds. */
+  readonly stoppedAt: number | null;
+  /** The longest election timeout, in milliseconds, for which the node may still owe a leader not to vote. */
+  readonly electionMs: number;
+  /** The number of a start during which no leader can rely on a promise of this node. Later starts make it meaningless. */
+  readonly unpromisedStart?: number;
+  readonly peers: ReadonlyMap<NodeId, KnownPeer>;
+  /** The earliest first start of any member, in Unix milliseconds. Absent in data of older releases, which is older. */
+  readonly foundedAt?: number;
+  /**
+   * Set once the cluster `clusterId` has given way to another one. The node does not start in that cluster again. The
+   * field `superseded` of older releases is ignored, because they also stopped clusters that held writes.
+   */
+  readonly gaveWay?: GaveWay;
+}
+
+/** The node's decision to give way, while it is in force. A recovery gives the cluster a new id, which lifts it. */
+export function gaveWayIn({ gaveWay, lineage }: NodeMetadata): GaveWay | undefined {
+  return gaveWay?.clusterId === (lineage.id ?? "") ? gaveWay : undefined;
+}
+
+/** The decision to give way to another cluster. Release 0.4.0 stored neither of the optional fields. */
+export interface GaveWay {
+  /** Empty if the node had not learned an id yet. */
+  readonly clusterId: string;
+  readonly message: string;
+  /** Whether the original cluster began with fewer members than this node lists. */
+  readonly isGrowth?: boolean;
+  /** Whether the premature cluster held an election, and so may have issued a fence. */
+  readonly hadTerms?: boolean;
+}
+
+const METADATA_KEY = Number.MAX_SAFE_INTEGER;
+const MAX_RECENT_STARTS = 16;
+
+const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
+  t.type({
+    incarnation: t.union([t.string, t.null]),
+    name: t.union([t.string, t.null]),
+    lineage: LINEAGE,
+    identifiedAt: NATURAL,
+    version: NATURAL,
+    appVersion: NATURAL,
+    sawCluster: t.boolean,
+    rolledBack: t.boolean,
+    starts: NATURAL,
+    startTokens: t.readonlyArray(t.string),
+    crashes: t.readonlyArray(t.number),
+    stoppedAt: t.union([t.number, t.null]),
+    electionMs: t.number,
+    peers: byNode<KnownPeer>(t.type({
+      incarnation: t.string,
+      asOf: NATURAL,
+      session: t.string,
+      starts: NATURAL,
+      startToken: t.string,
+      version: NATURAL,
+      appVersion: NATURAL,
+      durableIndex: NATURAL,
+      rolledBack: t.boolean,
+    })),
+  }),
+  t.partial({
+    copiedAt: NATURAL,
+    unpromisedStart: NATURAL,
+    foundedAt: t.number,
+    gaveWay: t.intersection([
+      t.type({ clusterId: t.string, message: t.string }),
+      t.partial({ isGrowth: t.boolean, hadTerms: t.boolean }),
+    ]),
+  }),
+]);
+
+/** A member of which only the incarnation is known. */
+export function knownPeer(incarnation: Incarnation, asOf: number): KnownPeer {
+  return {
+    incarnation,
+    asOf,
+    session: "",
+    starts: 0,
+    startToken: "",
+    version: 0,
+    appVersion: 0,
+    durableIndex: 0,
+    rolledBack: false,
+  };
+}
+
+/** Reads the metadata, or derives it for a directory that is new or was written by an older version. */
+export function loadMetadata(found: Pick<Found, "hardState" | "identity" | "peers">): NodeMetadata {
+  const legacy = readLegacyMetadata(found.peers, O.toUndefined(found.identity)?.id ?? 0);
+  const json = found.peers.get(METADATA_KEY);
+  if (json !== undefined) {
+    const stored = parseJson(METADATA, json);
+    if (stored === undefined) throw new Problem("The node metadata in the data directory is malformed.");
+    if (legacy.starts <= stored.starts) return stored;
+    // An older release has run since, and peers saw its start count. Peers find tokens by position, hence the padding.
+    const padding = new Array<string>(Math.min(legacy.starts - stored.starts, MAX_RECENT_STARTS)).fill("");
+    return { ...stored, starts: legacy.starts, startTokens: [...padding, ...stored.startTokens] };
+  }
+  const commit = O.toUndefined(found.hardState)?.commit ?? 0;
+  return {
+    ...legacy,
+    incarnation: null,
+    lineage: EMPTY_RECORD.lineage,
+    identifiedAt: 0,
+    version: EMPTY_RECORD.version,
+    appVersion: EMPTY_RECORD.appVersion,
+    sawCluster: false,
+    rolledBack: false,
+    copiedAt: commit === 0 ? 0 : undefined,
+    startTokens: [],
+    electionMs: 0,
+    peers: new Map(legacy.peers.map(({ id, incarnation, session }) => [
+      id,
+      { ...knownPeer(incarnation, commit), session, starts: legacyStartCount(session) },
+    ])),
+  };
+}
+
+/** The stored form of the metadata. */
+export function encodeMetadata(metadata: NodeMetadata): string {
+  return JSON.stringify(METADATA.encode(metadata));
+}
+
+/** Writes the metadata. It is durable after the next sync. */
+export function saveMetadata(storage: Pick<OpenStorage, "rememberPeer">, metadata: NodeMetadata): void {
+  storage.rememberPeer(METADATA_KEY, O.some(encodeMetadata(metadata)));
+}
+
+/** Records a start. The result must be durable before any handshake, or a crash would look like a rollback. */
+export function withStart(metadata: NodeMetadata, token: string, wasClosed: boolean): NodeMetadata {
+  const starts = metadata.starts + 1;
+  return {
+    ...metadata,
+    starts,
+    startTokens: [token, ...metadata.startTokens].slice(0, MAX_RECENT_STARTS),
+    crashes: [...metadata.crashes, ...wasClosed ? [] : [starts]].filter((start) => start > starts - MAX_RECENT_STARTS),
+    stoppedAt: wasClosed ? metadata.stoppedAt : null,
+  };
+}
+
+/** Replaces what is known of one member. */
+export function withPeer(metadata: NodeMetadata, id: NodeId, peer: KnownPeer): NodeMetadata {
+  return { ...metadata, peers: new Map(metadata.peers).set(id, peer) };
+}
+
+/**
+ * Merges in the cluster record as of index `applied`. A node that replays its log passes through outdated records, so
+ * those must not undo newer knowledge.
+ */
+export function withRecord(metadata: NodeMetadata, record: ClusterRecord, applied: number): NodeMetadata {
+  const isCurrent = ([id, { asOf, incarnation }]: [NodeId, KnownPeer]): boolean =>
+    asOf >= applied || (record.addresses.has(id) && (record.incarnations.get(id) ?? incarnation) === incarnation);
+  const peers = new Map([...metadata.peers].filter(isCurrent));
+  for (const [id, incarnation] of record.incarnations) {
+    if (!peers.has(id)) peers.set(id, knownPeer(incarnation, applied));
+  }
+  const { lineage } = record;
+  const isNewId = lineage.id !== null && lineage.id !== metadata.lineage.id &&
+    lineage.origin === metadata.lineage.origin;
+  return {
+    ...metadata,
+    ...isNewId ? { lineage, identifiedAt: applied } : {},
+    version: Math.max(metadata.version, record.version),
+    appVersion: Math.max(metadata.appVersion, record.appVersion),
+    peers,
+  };
+}
+
+// ---- Profiles ----
+// The profile: the state that a node reports to a peer in each handshake, and again when it changes. It travels as JSON,
+// so transports need not understand it and later versions can add fields.
+
+/** A node's report about itself. Fields without a comment mirror `NodeMetadata`. */
+export interface Profile {
+  /** The highest cluster version that the node supports. */
+  readonly version: number;
+  /** The application version that the node runs. */
+  readonly appVersion: number;
+  readonly lineage: Lineage;
+  readonly identifiedAt: number;
+  /** The index of the last applied entry. */
+  readonly applied: number;
+  /** Whether the node has never had a log entry or a snapshot. */
+  readonly isEmpty: boolean;
+  /** Whether the node's cluster record lists the node's current incarnation. */
+  readonly isRecorded: boolean;
+  readonly rolledBack: boolean;
+  readonly starts: number;
+  readonly startTokens: readonly string[];
+  /** The recipient's start token, if the node has refused that process for a rollback. */
+  readonly refusedToken: string | null;
+  /** Whether the node's cluster record lists the recipient as removed. */
+  readonly recipientRemoved: boolean;
+  /** Older releases do not send it. */
+  readonly foundedAt?: number;
+  /** The cluster name, which differs from the recipient's only in a refusal. Older releases do not send it. */
+  readonly cluster?: string;
+}
+
+/** A peer's handshake in decoded form. Older versions send no profile. */
+export interface Peer extends Omit<PeerIdentity, "profile"> {
+  readonly profile?: Profile;
+}
+
+const PROFILE: t.Type<Profile, unknown> = t.intersection([
+  t.type({
+    version: NATURAL,
+    appVersion: NATURAL,
+    lineage: LINEAGE,
+    identifiedAt: NATURAL,
+    applied: NATURAL,
+    isEmpty: t.boolean,
+    isRecorded: t.boolean,
+    rolledBack: t.boolean,
+    starts: NATURAL,
+    startTokens: t.readonlyArray(t.string),
+    refusedToken: t.union([t.string, t.null]),
+    recipientRemoved: t.boolean,
+  }),
+  t.partial({ foundedAt: t.number, cluster: t.string }),
+]);
+
+/** The cluster version implied by each minor version of the handshake. */
+const VERSION_BY_MINOR = [BASE_VERSION, FEATURE_VERSIONS.logTime, FEATURE_VERSIONS.logTime];
+
+/** Decodes a peer's profile. Returns undefined if it is malformed. */
+export function decodePeer({ profile: json, ...peer }: PeerIdentity): Peer | undefined {
+  if (json === undefined || !supports(versionOf(peer), "record")) return peer;
+  const profile = parseJson(PROFILE, json);
+  return profile && { ...peer, profile };
+}
+
+/** The highest cluster version that a peer supports. */
+export function versionOf({ minor = 0, profile }: Peer): number {
+  return profile?.version ?? VERSION_BY_MINOR[minor] ?? FEATURE_VERSIONS.record;
+}
+
+/** How often a peer has started, or 0 if it does not report that. */
+export function startsOf({ profile, session = "" }: Peer): number {
+  return profile?.starts ?? legacyStartCount(session);
+}
+
+// ---- Identity ----
+// Creates a node's identity, or checks its settings against the stored one.
+
+/** The identity that a node's settings claim. */
+export interface Claim {
+  readonly id: NodeId;
+  /** The initial members of the cluster. */
+  readonly members: ReadonlyMap<NodeId, Address>;
+  /** Whether the node joins later instead of being an initial member. */
+  readonly join: boolean;
+}
+
+/** The cluster name: a hash of the initial members, as 16 hex digits. The unique id is in the cluster record. */
+export function clusterOf(members: ReadonlyMap<NodeId, Address>): string {
+  const list = [...members].sort(([a], [b]) => a - b).map(([id, address]) => `${id}=${address}`).join(",");
+  return createHash("sha256").update(`raftfold cluster ${list}`).digest("hex").slice(0, 16);
+}
+
+/** Returns the stored identity, a new one for an empty data directory, or an error message on the left. */
+export function identify(claim: Claim, found: Found, random: Random): Either<string, Identity> {
+  const { id, join, members } = claim;
+  if (members.size === 0) return E.left("Cannot start: `cluster` must list at least one initial member.");
+  if (O.isSome(found.identity)) return checkStored(claim, found.identity.value);
+  if (join && members.has(id)) {
+    return E.left(`Cannot join as node ${id}: it is an initial member. Start it without join.`);
+  }
+  if (!join && !members.has(id)) {
+    return E.left(
+      `Cannot start node ${id}: it is not an initial member. Start it with join, and add it to the cluster.`,
+    );
+  }
+  return E.right({ cluster: clusterOf(members), id, incarnation: randomName(random), members });
+}
+
+/** After the first start, the settings must match the stored identity. */
+function checkStored({ id, members }: Claim, stored: Identity): Either<string, Identity> {
+  if (stored.id !== id) return E.left(`Cannot start node ${id}: the data directory belongs to node ${stored.id}.`);
+  if (stored.cluster === clusterOf(members)) return E.right(stored);
+  const list = [...stored.members].map(([id, address]) => `${id}=${address}`).join(",");
+  return E.left(
+    `Cannot start node ${id}: the data directory belongs to the cluster that began with ${list}. ` +
+      "Pass these initial members as the cluster. Later membership and address changes are stored in the log.",
+  );
+}

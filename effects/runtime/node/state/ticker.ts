@@ -1,0 +1,120 @@
+// Delivers ticks at a steady rate from a monotonic clock.
+//
+// Ticks missed in a short pause are delivered late, but before any message that is received later: otherwise they would
+// count against an election timer that the message has just reset. The ticks of a long pause are dropped. A follower
+// must get the chance to hear from a live leader before it campaigns, and a leader must not reset its followers'
+// election timers with a burst of heartbeats just before stepping down.
+import type { Tick } from "../../../../core/message.ts";
+import type { Cancel, Clock } from "../../clock/clock.ts";
+import type { Random } from "../../random/random.ts";
+import type { Engine, NodeContext } from "./engine.ts";
+
+export interface TickerParts {
+  readonly engine: Pick<Engine, "node">;
+  /** Puts a tick into the inbox. The turn is left to `onTick` and to the caller of `catchUp`. */
+  readonly deliver: (tick: Tick) => void;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly tickMs: number;
+  /** Called each time the timer fires, after the ticks are delivered. */
+  readonly onTick: () => void;
+}
+
+/** Absorbs floating-point error, so that a punctual timer always finds its tick due. */
+const TICK_EPSILON = 1e-6;
+
+export class Ticker {
+  readonly #parts: TickerParts;
+  #cancel: Cancel = () => {};
+  #last: number;
+
+  constructor(parts: TickerParts) {
+    this.#parts = parts;
+    this.#last = parts.clock.now();
+    this.#schedule(this.#last);
+  }
+
+  /** Delivers the missed ticks. The latest tick that is due is left to the timer. */
+  catchUp(now: number = this.#parts.clock.now()): void {
+    const { engine, tickMs } = this.#parts;
+    const due = this.#due(now);
+    if (due <= 1) return;
+    this.#last += (due - 1) * tickMs;
+    const { electionTick, heartbeatTick } = engine.node.options;
+    for (let count = due > electionTick / 2 ? heartbeatTick : due; count > 1; count--) this.#deliver();
+  }
+
+  stop(): void {
+    this.#cancel();
+  }
+
+  #due(now: number): number {
+    return Math.floor((now - this.#last) / this.#parts.tickMs + TICK_EPSILON);
+  }
+
+  #deliver(): void {
+    this.#parts.deliver({ type: "Tick", random: this.#parts.random.next() });
+  }
+
+  #schedule(from: number): void {
+    const { clock, onTick, tickMs } = this.#parts;
+    const due = Math.max(0, this.#last + tickMs - from);
+    this.#cancel = clock.after(due, () => {
+      const now = clock.now();
+      this.catchUp(now);
+      if (this.#due(now) > 0) {
+        this.#last += tickMs;
+        this.#deliver();
+      }
+      this.#schedule(now);
+      onTick();
+    });
+  }
+}
+
+// ---- Pauses ----
+// Detects process pauses (SIGSTOP, a suspended VM, a blocked thread), so that they are logged and not blamed on the
+// disk.
+
+/** A process pauses repeatedly if it has this many pauses within this time, as one with a CPU limit does. */
+const [REPEATED_PAUSES, RECENT_MS] = [3, 5_000];
+
+export class PauseDetector {
+  readonly #parts: NodeContext;
+  #lastSampleAt = Infinity;
+  #pausedMs = 0;
+  /** The durations and ends of the pauses in the last `RECENT_MS`, oldest first. */
+  readonly #recent: { readonly ms: number; readonly at: number }[] = [];
+  /** Whether the node was leader before the pause. Afterwards, a message may depose it before the next tick. */
+  #wasLeader = false;
+
+  constructor(parts: NodeContext) {
+    this.#parts = parts;
+  }
+
+  /** Monotonic time excluding pauses. Must be called on every tick, since a gap between calls counts as a pause. */
+  awakeMs(): number {
+    const { clock, engine, journal, settings: { electionMs, tickMs } } = this.#parts;
+    const now = clock.now();
+    const ms = now - this.#lastSampleAt;
+    this.#lastSampleAt = now;
+    if (ms > Math.max(electionMs / 2, 2 * tickMs)) {
+      this.#pausedMs += ms;
+      this.#recent.push({ ms, at: now });
+      journal.add({ type: "StoodStill", leader: this.#wasLeader }, ms);
+    }
+    while (this.#recent.length > 0 && this.#recent[0].at < now - RECENT_MS) this.#recent.shift();
+    this.#wasLeader = engine.node.role === "leader";
+    return now - this.#pausedMs;
+  }
+
+  /** The longest recent pause in milliseconds, or 0. */
+  get longestMs(): number {
+    return Math.max(0, ...this.#recent.map(({ ms }) => ms));
+  }
+
+  /** The shortest recent pause in milliseconds if the process pauses repeatedly, and otherwise 0. */
+  get repeatedMs(): number {
+    return this.#recent.length < REPEATED_PAUSES ? 0 : Math.min(...this.#recent.map(({ ms }) => ms));
+  }
+}

@@ -1,0 +1,43 @@
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { NO_BYTES } from "../../../../core/entry.ts";
+import { decodeResponse, encodeRequest } from "../../../../effects/runtime/node/peers/peer_rpc.ts";
+import type { TransportHandler } from "../../../../effects/runtime/transport/transport.ts";
+import { right } from "../../../either.ts";
+import { ledByNode1 } from "../faults.ts";
+
+describe("a probe response", () => {
+  it("does not claim uncommitted entries as permanent", async () => {
+    const handlers = new Map<number, TransportHandler>();
+    const cluster = await ledByNode1((id, { network }) => ({
+      transport: {
+        open(local, handler) {
+          handlers.set(id, handler);
+          return network.transport(`node-${id}`).open(local, handler);
+        },
+      },
+    }));
+    cluster.isolate(1);
+    await cluster.waitFor(cluster.node(1).propose(1, { timeoutMs: 100 }));
+    const { commit, stable } = cluster.node(1).status();
+    assertGreater(stable, commit);
+    for (const type of ["Date", "Probe"] as const) {
+      const response = await handlers.get(1)?.request(2, encodeRequest({ run: type, counter: 1 }, { type }));
+      assertEquals(right(right(decodeResponse("Date", response ?? NO_BYTES))).durableIndex, commit);
+    }
+    await cluster.close();
+  });
+
+  it("gives followers each other's applied index and last contact", async () => {
+    const cluster = await ledByNode1();
+    await cluster.clock.advance(1_100);
+    const { applied } = cluster.node(3).status();
+    await cluster.stop(3);
+    await cluster.clock.advance(2_000);
+    const [first, self, third] = cluster.node(2).status().members;
+    assertEquals([self.lastContactMs, third.applied], [undefined, applied]);
+    assertLess(first.lastContactMs ?? Infinity, 110);
+    assertGreater(third.lastContactMs ?? 0, 1_999);
+    await cluster.close();
+  });
+});

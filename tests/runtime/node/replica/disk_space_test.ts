@@ -1,0 +1,396 @@
+import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
+import { afterEach, describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
+import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { DISK_USE, DISK_USES } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
+import type { Restored } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import { spaceOf } from "../../../../effects/runtime/platform/volume.ts";
+import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
+import { left, right } from "../../../either.ts";
+import { alarmsOf, Cluster } from "../cluster.ts";
+import { Counter } from "../counter.ts";
+
+const CAPACITY = 1_000_000;
+const PIECE = 50_000;
+
+/** A durable counter whose state takes one piece of its disk per unit. Negative commands free space. */
+class StoredCounter extends Counter {
+  readonly durability = { index: 0, records: [], durable: () => this.#index, sync: () => Promise.resolve(this.#index) };
+  openSnapshots = 0;
+  #index = 0;
+
+  constructor(readonly disk: MemoryDisk) {
+    super();
+  }
+
+  mayGrow(command: number): boolean {
+    return command > 0;
+  }
+
+  override apply(batch: { readonly commands: readonly number[]; readonly index?: number }) {
+    const replies = super.apply(batch);
+    this.#store(this.value);
+    this.#index = batch.index ?? 0;
+    return replies;
+  }
+
+  override async *snapshot(): AsyncGenerator<Uint8Array> {
+    this.openSnapshots++;
+    try {
+      for (let left = this.value; left > 0; left--) yield new Uint8Array(PIECE).fill(left);
+    } finally {
+      this.openSnapshots--;
+    }
+  }
+
+  override async restore(chunks: AsyncIterable<Uint8Array>, at?: Restored): Promise<void> {
+    this.value = 0;
+    for await (const _ of chunks) this.#store(++this.value);
+    this.#index = at?.index ?? 0;
+  }
+
+  #store(pieces: number): void {
+    const file = this.disk.open("state", { create: true });
+    const size = file.size();
+    if (size > pieces * PIECE) file.truncate(pieces * PIECE);
+    else file.write(new Uint8Array(pieces * PIECE - size), size);
+  }
+}
+
+describe("a cluster on small disks", () => {
+  let cluster: Cluster;
+  let disks: MemoryDisk[];
+  let machines: StoredCounter[];
+  afterEach(() => cluster.close());
+
+  async function start(id: number, capacity = CAPACITY): Promise<void> {
+    const disk = disks[id] ??= memoryDisk({ capacity });
+    const stateMachine = machines[id] = new StoredCounter(disk);
+    const storage = fileStorage("data", { disk, clock: cluster.clock, segmentBytes: 2048 });
+    await cluster.start(id, { storage, stateMachine, compaction: { keep: 0 }, join: id > cluster.members.size });
+    cluster.counters.set(id, stateMachine);
+  }
+
+  async function setUp(...capacities: readonly number[]): Promise<void> {
+    [cluster, disks, machines] = [new Cluster(capacities.length), [], []];
+    for (const [i, capacity] of capacities.entries()) await start(i + 1, capacity);
+    right(await add(0));
+    await cluster.waitFor(cluster.node(1).transferLeadership(1));
+  }
+
+  async function setUpLarge(freeBytes: () => number): Promise<void> {
+    const disk = { ...memoryDisk(), space: () => ({ freeBytes: freeBytes(), totalBytes: 2 ** 38 }) };
+    [cluster, disks, machines] = [new Cluster(1), [disk, disk], []];
+    await start(1);
+    right(await add(0));
+  }
+
+  const add = (by: number, id = 1) => cluster.waitFor(cluster.node(id).propose(by));
+  const files = (id: number) => disks[id].list("data").filter((name) => /snap|part/.test(name));
+
+  const fill = (id: number, share: number) => disks[id].open("other", { create: true }).truncate(share * CAPACITY);
+
+  async function addLearner(capacity: number): Promise<void> {
+    await cluster.waitFor(cluster.node(1).compact());
+    await start(2, capacity);
+    right(await cluster.waitFor(cluster.node(1).changeMembers({ learners: new Map([[2, "node-2"]]) })));
+  }
+
+  it("rejects growing writes on every node before the smallest disk is full, and recovers by itself", async () => {
+    await setUp(1.05 * CAPACITY, 1.05 * CAPACITY, CAPACITY);
+    while (E.isRight(await add(1, 2))) await cluster.clock.advance(1500);
+    const { value } = machines[1];
+    assertEquals([value, cluster.node(1).status().diskFull], [18, [3]]);
+    assertMatch(JSON.stringify(left(await add(1))), /"DiskFull".*Node 3 has only 0.1 MiB/);
+    const session = right(await cluster.waitFor(cluster.node(1).openSession()));
+    assertMatch(JSON.stringify(left(await cluster.waitFor(session.propose(1)))), /DiskFull/);
+    await cluster.stop(1);
+    assertEquals(await cluster.waitFor(cluster.node(3).read(null)), E.right(value));
+    right(await add(-2, 3));
+    await cluster.clock.advance(1500);
+    assertEquals([await add(1, 2), cluster.node(2).status().diskFull], [E.right(value - 1), undefined]);
+  });
+
+  it("accepts writes again once the voter with the full disk is down", async () => {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    for (const [id, share] of [[1, 0.82], [2, 0.82], [3, 0.92]]) fill(id, share);
+    await cluster.clock.advance(1500);
+    left(await add(1));
+    await cluster.stop(3);
+    await cluster.clock.advance(6000);
+    right(await add(1));
+  });
+
+  for (const [role, id] of [["follower", 3], ["leader", 1]] as const) {
+    it(`a ${role} whose disk another program fills falls behind with an alarm, and catches up later`, async () => {
+      await setUp(CAPACITY, CAPACITY, CAPACITY);
+      fill(id, 0.98);
+      await cluster.clock.advance(3_000);
+      for (let i = 0; i < 5; i++) right(await add(1, 2));
+      const { diskFull } = cluster.node(2).status();
+      assertEquals([diskFull, machines[id].value, alarmsOf(cluster.node(2))], [undefined, 0, ["DiskFull"]]);
+      assertMatch(JSON.stringify(left(await add(1, id))), /"DiskFull".*Use another node/);
+      disks[id].remove("other");
+      await cluster.counts(id, 5);
+      await cluster.clock.advance(3_000);
+      assertEquals([await add(1, id), alarmsOf(cluster.node(2))], [E.right(6), []]);
+    });
+  }
+
+  it("a voter that has no room for a large entry rejects writes instead of losing their results", async () => {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    fill(3, 0.92); // More than a quarter of the reserve is left.
+    await cluster.clock.advance(3_000);
+    right(await add(0, 3));
+    machines[1].codec.command.encode = (command) => new TextEncoder().encode(`${command}`.padEnd(PIECE));
+    right(await add(0));
+    await cluster.clock.advance(200);
+    assertMatch(JSON.stringify(left(await add(1, 3))), /"DiskFull".*Use another node/);
+    disks[3].remove("other");
+    await cluster.clock.advance(3_000);
+    assertEquals(await add(1, 3), E.right(1));
+  });
+
+  it("no node writes an entry that its log has no room for", async () => {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    machines[2].codec.command.encode = (command) => new TextEncoder().encode(`${command}`.padEnd(PIECE));
+    fill(1, 0.98); // The write reaches the leader before anyone has measured that.
+    right(await add(0, 2));
+    await cluster.stop(3);
+    await cluster.clock.advance(7_000);
+    left(await add(0, 2));
+    assertEquals(await Promise.race([cluster.node(1).stopped, "runs"]), "runs");
+  });
+
+  for (const pieces of [6, 7]) {
+    it(`a full voter that the majority needs survives a backlog that leaves ${pieces - 4} pieces free`, async () => {
+      [cluster, disks] = [new Cluster(3), []];
+      for (const id of [1, 2, 3]) {
+        const disk = disks[id] = memoryDisk({ capacity: 20 * CAPACITY });
+        const stateMachine = new Counter();
+        stateMachine.codec.command.encode = (command) => new TextEncoder().encode(`${command}`.padEnd(PIECE / 2));
+        await cluster.start(id, { storage: fileStorage("data", { disk, clock: cluster.clock }), stateMachine });
+      }
+      await cluster.leader();
+      await cluster.waitFor(cluster.node(1).transferLeadership(1));
+      fill(2, (disks[2].space!("data")!.freeBytes - pieces * PIECE) / CAPACITY);
+      await cluster.clock.advance(3_000);
+      for (let i = 0; i < 8; i++) right(await add(1));
+      await cluster.stop(3);
+      for (let i = 0; i < 8; i++) {
+        cluster.node(1).propose(1);
+        await cluster.clock.advance(1_000);
+      }
+      assertEquals(await Promise.race([cluster.node(2).stopped, "runs"]), "runs");
+      disks[2].remove("other");
+      await cluster.clock.advance(3_000);
+      right(await add(1));
+    });
+  }
+
+  it("a full voter that the majority needs blocks writes, and takes deletes", async () => {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    right(await add(2));
+    await cluster.stop(2);
+    fill(3, 0.88);
+    await cluster.clock.advance(7_000);
+    assertMatch(JSON.stringify(left(await add(1))), /"DiskFull".*Node 3 has only/);
+    right(await add(-2));
+    await cluster.counts(3, 0);
+  });
+
+  it("when the majority fills up too, deletes unblock it although one voter has fallen behind", async () => {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    fill(3, 0.98);
+    await cluster.clock.advance(3_000);
+    while (E.isRight(await add(1))) await cluster.clock.advance(1_500);
+    assertEquals([machines[1].value, cluster.node(1).status().diskFull], [18, [1, 2]]);
+    right(await add(-2));
+    await cluster.clock.advance(1_500);
+    right(await add(1));
+  });
+
+  it("accepts commands further into the reserve the less they need", async () => {
+    let freeBytes = 2 ** 36;
+    await setUpLarge(() => freeBytes);
+    // A command names its use by its value, and its size by its sign.
+    Object.assign(machines[1], {
+      mayGrow: () => false,
+      apply: ({ commands }: { commands: readonly number[] }) => commands,
+      [DISK_USE]: (command: number) => DISK_USES[Math.abs(command) - 1],
+    });
+    machines[1].codec.command.encode = (command) =>
+      new TextEncoder().encode(`${command}`.padEnd(command < 0 ? 4e4 : 0));
+    const accepted = async (mib: number): Promise<readonly number[]> => {
+      freeBytes = mib * 2 ** 20;
+      await cluster.clock.advance(6_000);
+      const commands = [3, 2, -2, -1];
+      const results = await Array.fromAsync(commands, (command) => add(command));
+      return commands.filter((_, i) => E.isRight(results[i]));
+    };
+    assertEquals([await accepted(20), await accepted(9), await accepted(0.1)], [[3, 2, -2, -1], [2, -2, -1], [2, -1]]);
+  });
+
+  it("a voter without room to catch up waits for space, and blocks no writes", async () => {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    await cluster.stop(3);
+    right(await add(3));
+    await cluster.clock.advance(200);
+    fill(3, 0.98);
+    await start(3);
+    await cluster.clock.advance(4000);
+    assertEquals([await add(1), machines[3].value], [E.right(4), 0]);
+    disks[3].remove("other");
+    await cluster.counts(3, 4);
+  });
+
+  it("rejects a burst that would use up the reserve before the next measurement", async () => {
+    await setUp(CAPACITY);
+    right(await add(17));
+    await cluster.clock.advance(200);
+    machines[1].codec.command.encode = () => new TextEncoder().encode("1".padEnd(PIECE / 2));
+    const results = await cluster.waitFor(Promise.all(Array.from({ length: 5 }, () => cluster.node(1).propose(1))));
+    assertEquals(results.map(E.isRight), [true, false, false, false, false]);
+  });
+
+  it("compacts the log while it is full, so that deletes can continue", async () => {
+    await setUp(CAPACITY / 10);
+    disks[1].open("other", { create: true }).truncate(0.087 * CAPACITY);
+    for (let i = 0; i < 400; i++) {
+      right(await add(0));
+      await cluster.clock.advance(20);
+    }
+    assertGreater(cluster.node(1).status().first, 300);
+  });
+
+  it("streams a backup for which the disk has no room", async () => {
+    await setUp(CAPACITY);
+    right(await add(16));
+    const file = right(await cluster.waitFor(cluster.node(1).backup()));
+    right(await add(-1));
+    const elsewhere = memoryDisk();
+    const [copy, buffer] = [elsewhere.open("copy", { create: true }), new Uint8Array(30_000)];
+    for (let at = 0; at < file.size; at = copy.size()) {
+      await file.prefetch?.(at);
+      copy.write(buffer.subarray(0, file.read(buffer, at)), at);
+    }
+    file.close();
+    const chunks = await Array.fromAsync(right(openBackup(elsewhere, "copy", cluster.clock)).chunks());
+    assertEquals([chunks.filter(({ length }) => length === PIECE).length, files(1), machines[1].openSnapshots], [
+      16,
+      [],
+      0,
+    ]);
+  });
+
+  it("writes a backup file whenever it fits, so that a program can read it without prefetch", async () => {
+    await setUp(CAPACITY);
+    right(await add(9));
+    const file = right(await cluster.waitFor(cluster.node(1).backup()));
+    await cluster.clock.advance(500);
+    assertEquals([file.read(new Uint8Array(10), file.size - 10), file.read(new Uint8Array(10), 0)], [10, 10]);
+    file.close();
+  });
+
+  it("sizes the reserve by the state, so that a small program works with 100 MiB free on a large volume", async () => {
+    await setUpLarge(() => 100 << 20);
+    right(await add(1));
+    assertEquals(cluster.node(1).status().disk?.reserveBytes, 40 << 20);
+    Object.assign(machines[1].durability, { size: () => 400 << 20 });
+    await cluster.clock.advance(500);
+    assertEquals([cluster.node(1).status().disk?.reserveBytes, E.isLeft(await add(1))], [140 << 20, true]);
+  });
+
+  it("sizes the reserve of a state in memory by its latest snapshot", async () => {
+    const disk = { ...memoryDisk(), space: () => ({ freeBytes: 2 ** 36, totalBytes: 2 ** 38 }) };
+    cluster = new Cluster(1);
+    const stateMachine = Object.assign(new Counter(), {
+      async *snapshot(): AsyncGenerator<Uint8Array> {
+        yield new Uint8Array(4 << 20);
+      },
+    });
+    const node = await cluster.start(1, { storage: fileStorage("data", { disk, clock: cluster.clock }), stateMachine });
+    const reserveMib = async (): Promise<number> => {
+      right(await add(1));
+      await cluster.clock.advance(500);
+      return Math.round(node.status().disk!.reserveBytes / 2 ** 20);
+    };
+    assertEquals(await reserveMib(), 40);
+    await cluster.waitFor(node.compact());
+    assertEquals(await reserveMib(), 41);
+  });
+
+  it("rarely measures an idle volume, but does so after each write", async () => {
+    let [measurements, freeBytes] = [0, 2 ** 36];
+    await setUpLarge(() => (measurements++, freeBytes));
+    await cluster.clock.advance(500);
+    measurements = 0;
+    await cluster.clock.advance(10_500);
+    assertEquals(measurements, 2);
+    freeBytes = 1 << 20;
+    right(await add(0));
+    await cluster.clock.advance(200);
+    assertEquals(cluster.node(1).status().diskFull, [1]);
+  });
+
+  it("closes a stream that nobody reads", async () => {
+    await setUp(CAPACITY);
+    right(await add(16));
+    const file = right(await cluster.waitFor(cluster.node(1).backup()));
+    await cluster.clock.advance(61_000);
+    assertEquals(machines[1].openSnapshots, 0);
+    await assertRejects(() => Array.fromAsync(file.chunks()), Error, "closed");
+  });
+
+  it("deletes a snapshot file when its space is needed", async () => {
+    await setUp(CAPACITY);
+    right(await add(5));
+    right(await cluster.waitFor(cluster.node(1).backup())).close();
+    await cluster.clock.advance(500);
+    assertEquals(files(1).length, 1);
+    right(await add(7));
+    await cluster.clock.advance(500);
+    assertEquals(files(1), []);
+  });
+
+  it("sends a snapshot that fills 80 % of both disks", async () => {
+    await setUp(10 * CAPACITY);
+    right(await add(160));
+    await addLearner(10 * CAPACITY);
+    await cluster.counts(2, 160);
+    await cluster.clock.advance(500);
+    assertEquals([files(1), files(2), machines[1].openSnapshots], [[], [], 0]);
+  });
+
+  it("fetches the snapshot again after a crash while its file was being consumed", async () => {
+    await setUp(10 * CAPACITY);
+    right(await add(110));
+    await addLearner(10 * CAPACITY);
+    await cluster.clock.runUntil(() => machines[2].value > 0, 20_000);
+    disks[2] = disks[2].crash(seededRandom(1));
+    await cluster.stop(2);
+    await start(2);
+    await cluster.counts(2, 110);
+  });
+
+  it("declines a snapshot until it fits, and keeps running", async () => {
+    await setUp(CAPACITY);
+    right(await add(16));
+    await addLearner(CAPACITY / 2);
+    await cluster.clock.advance(8000);
+    assertEquals([machines[2].value, disks[2].used() < 10_000], [0, true]);
+    disks[2].resize(3 * CAPACITY);
+    await cluster.counts(2, 16);
+  });
+});
+
+Deno.test("statfs figures are counted in blocks, and ignored if they are impossible", () => {
+  const virtiofs = { type: 0x65735546, blocks: 100, bavail: 10, bsize: 1 << 20, frsize: 1 << 20 };
+  const real = { freeBytes: 40_960, totalBytes: 409_600 };
+  assertEquals([spaceOf({ ...virtiofs, type: 1, frsize: 4_096 }), spaceOf(virtiofs)], [real, real]);
+  assertEquals(spaceOf({ ...virtiofs, type: 0x6969 })?.freeBytes, 10 << 20);
+  assertEquals(spaceOf({ ...virtiofs, bavail: 2 ** 64 - 4_096 })?.freeBytes, 0);
+  assertEquals([spaceOf({ ...virtiofs, bavail: 101 }), spaceOf({ ...virtiofs, blocks: 0, bavail: 0 })], [null, null]);
+});
