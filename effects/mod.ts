@@ -17,7 +17,7 @@ export {
 export type { MonitorOptions } from "./runtime/monitor/options.ts";
 export { digestOf } from "./runtime/node/replica/digest.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/forming/discovery.ts";
-export * from "./runtime/quickstart/mod.ts";
+export * from "./runtime/replicate/mod.ts";
 export * from "./runtime/node/contract/state_machine.ts";
 export { jsonCodec } from "./runtime/node/contract/json_codec.ts";
 export * from "./runtime/node/contract/raft_node.ts";

@@ -10,7 +10,7 @@ import { connect, jsonCodec } from "../../runtime/client/mod.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import { startNode } from "../../runtime/node/start_node.ts";
 import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
-import { replicate } from "../../runtime/quickstart/replicate.ts";
+import { replicate } from "../../runtime/replicate/replicate.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { tcpTransport } from "../../runtime/transport/mod.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";

@@ -11,8 +11,8 @@ import {
   type ReplicatedStore,
   runOnLeader,
   StoreError,
-} from "../../runtime/quickstart/mod.ts";
-import { startTieBreaker } from "../../runtime/quickstart/tie_breaker.ts";
+} from "../../runtime/replicate/mod.ts";
+import { startTieBreaker } from "../../runtime/replicate/tie_breaker.ts";
 import { type Random, seededRandom } from "../../runtime/random/random.ts";
 import { memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
 import { allChecks } from "../invariants/mod.ts";

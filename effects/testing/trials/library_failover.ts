@@ -3,7 +3,7 @@
 import { systemClock, wait } from "../../runtime/clock/clock.ts";
 import { silentLogger } from "../../runtime/logging/logger.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
-import { type ClusterMember, replicate, runOnLeader } from "../../runtime/quickstart/mod.ts";
+import { type ClusterMember, replicate, runOnLeader } from "../../runtime/replicate/mod.ts";
 import { reserveAddresses } from "../processes/ports.ts";
 
 export interface LibraryFailoverOptions {

@@ -8,7 +8,7 @@ import { recover, type RecoverParts } from "../../../effects/cli/cluster/recover
 import { recoverCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { replicate } from "../../../effects/runtime/quickstart/mod.ts";
+import { replicate } from "../../../effects/runtime/replicate/mod.ts";
 import { longTest } from "../../long.ts";
 import { freeAddresses } from "../../ports.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";

@@ -7,7 +7,7 @@ import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.t
 import type { DiskSpace } from "../../../effects/runtime/disk/disk.ts";
 import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
-import type { MemberOptions } from "../../../effects/runtime/quickstart/mod.ts";
+import type { MemberOptions } from "../../../effects/runtime/replicate/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import type { Transport, TransportHandler } from "../../../effects/runtime/transport/transport.ts";

@@ -1,8 +1,8 @@
 // Earlier releases from the Git history run beside the current code, with each of them leading.
 import { assertEquals } from "@std/assert";
 import { type Feature, FEATURE_VERSIONS, supports } from "../../../effects/runtime/node/state/cluster_record.ts";
-import type { ClusterMember } from "../../../effects/runtime/quickstart/mod.ts";
-import { startTieBreaker } from "../../../effects/runtime/quickstart/tie_breaker.ts";
+import type { ClusterMember } from "../../../effects/runtime/replicate/mod.ts";
+import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
 import { right } from "../../either.ts";
 import { longTest } from "../../long.ts";
 import { freeAddresses } from "../../ports.ts";

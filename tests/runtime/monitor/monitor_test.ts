@@ -15,7 +15,7 @@ import { isGranted } from "../../permissions.ts";
 import { freeAddresses } from "../../ports.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { whileAdvancing } from "../../time.ts";
-import { simulatedWorld } from "../quickstart/world.ts";
+import { simulatedWorld } from "../replicate/world.ts";
 import { makeAuthority, makeCertificate } from "../transport/certificates.ts";
 
 const add = (sum: number, by: number): number => sum + by;

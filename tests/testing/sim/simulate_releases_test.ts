@@ -1,7 +1,7 @@
 import { assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { stub } from "@std/testing/mock";
-import { Turns } from "../../../effects/runtime/quickstart/turns.ts";
+import { Turns } from "../../../effects/runtime/replicate/turns.ts";
 import { type JobRelease, simulateReleases, type StoreRelease } from "../../../effects/testing/sim/mod.ts";
 import { simulateCluster } from "../../../effects/testing/sim/simulate_releases.ts";
 import { longTest } from "../../long.ts";

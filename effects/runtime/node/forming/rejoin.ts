@@ -2,7 +2,7 @@
 // moves its data aside and joins the original cluster as an empty node.
 //
 // The premature cluster may have run a job, whose fence counts from a later date than the original's. A term that is a
-// date outranks it (`quickstart/fence.ts`), so both sides raise their term to the date, as a restore does.
+// date outranks it (`replicate/fence.ts`), so both sides raise their term to the date, as a restore does.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";

@@ -66,7 +66,7 @@ export const DISCOVERY: readonly Mutant[] = [
     find: "if (isOriginal && this.#hasChanges() === false)",
     replace: "if (false)",
     description: "Processes that start before the original one never join it.",
-    detector: { by: "tests", file: "tests/runtime/quickstart/growth_test.ts", filter: "in one deploy" },
+    detector: { by: "tests", file: "tests/runtime/replicate/growth_test.ts", filter: "in one deploy" },
     expected: ["a job grows in one deploy if the original process starts last"],
   },
   {

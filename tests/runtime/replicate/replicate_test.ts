@@ -3,8 +3,8 @@ import { describe, it } from "@std/testing/bdd";
 import { spy } from "@std/testing/mock";
 import { discoverCluster, StartFailure } from "../../../effects/mod.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { replicate, type ReplicateOptions, StoreError } from "../../../effects/runtime/quickstart/mod.ts";
-import { StoreMachine } from "../../../effects/runtime/quickstart/store_machine.ts";
+import { replicate, type ReplicateOptions, StoreError } from "../../../effects/runtime/replicate/mod.ts";
+import { StoreMachine } from "../../../effects/runtime/replicate/store_machine.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { asVersion, simulatedWorld } from "./world.ts";
 

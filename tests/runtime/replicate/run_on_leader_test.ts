@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { knownConfiguration, planRecovery, runRecovery } from "../../../effects/kv/operations/recover.ts";
 import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
-import { type LeaderJob, type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";
+import { type LeaderJob, type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/replicate/mod.ts";
 import { right } from "../../either.ts";
 import { asVersion, simulatedWorld } from "./world.ts";
 

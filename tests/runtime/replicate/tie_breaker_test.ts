@@ -10,8 +10,8 @@ import {
   type MemberOptions,
   replicate,
   runOnLeader,
-} from "../../../effects/runtime/quickstart/mod.ts";
-import { startTieBreaker } from "../../../effects/runtime/quickstart/tie_breaker.ts";
+} from "../../../effects/runtime/replicate/mod.ts";
+import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
 import { left, right } from "../../either.ts";
 import { times } from "../../times.ts";
 import { simulatedWorld } from "./world.ts";

@@ -1,7 +1,7 @@
 // Growing in one deploy, and which of two clusters gives way.
 import { assertEquals, assertGreater, assertRejects, assertStringIncludes } from "@std/assert";
 import * as raft from "../../../mod.ts";
-import { isProgramChange } from "../../../effects/runtime/quickstart/own_commands.ts";
+import { isProgramChange } from "../../../effects/runtime/replicate/own_commands.ts";
 import { addressOf, IDS, range, right, World } from "../../compat/manual/ec0f4964/world.ts";
 import { longTest } from "../../long.ts";
 

@@ -3,7 +3,7 @@ import { describe, it } from "@std/testing/bdd";
 import { runInNewContext } from "node:vm";
 import { seededRandom, SimulatedClock } from "../../../effects/mod.ts";
 import { TimeSlice } from "../../../effects/runtime/clock/clock.ts";
-import { FrozenJson, NotJson, serialize } from "../../../effects/runtime/quickstart/frozen_json.ts";
+import { FrozenJson, NotJson, serialize } from "../../../effects/runtime/replicate/frozen_json.ts";
 import { times } from "../../times.ts";
 
 /** Equal for two values exactly if their contents, key order and shared objects are. */

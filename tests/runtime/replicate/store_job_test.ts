@@ -9,7 +9,7 @@ import {
   type ReplicatedStore,
   type StoreError,
   type StoreJob,
-} from "../../../effects/runtime/quickstart/mod.ts";
+} from "../../../effects/runtime/replicate/mod.ts";
 import { right } from "../../either.ts";
 import { simulatedWorld } from "./world.ts";
 

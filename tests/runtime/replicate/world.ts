@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { Buffer } from "node:buffer";
 import { memoryNetwork, memoryStorage, seededRandom, SimulatedClock } from "../../../effects/mod.ts";
-import type { MemberOptions } from "../../../effects/runtime/quickstart/mod.ts";
+import type { MemberOptions } from "../../../effects/runtime/replicate/mod.ts";
 
 export function simulatedWorld(size: number, seed = 1) {
   const [clock, random] = [new SimulatedClock(), seededRandom(seed)];

@@ -4,9 +4,9 @@ import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
-import { replicate, type ReplicatedStore } from "../../../effects/runtime/quickstart/mod.ts";
-import type { StoreNode } from "../../../effects/runtime/quickstart/store_machine.ts";
-import { Turns } from "../../../effects/runtime/quickstart/turns.ts";
+import { replicate, type ReplicatedStore } from "../../../effects/runtime/replicate/mod.ts";
+import type { StoreNode } from "../../../effects/runtime/replicate/store_machine.ts";
+import { Turns } from "../../../effects/runtime/replicate/turns.ts";
 import { simulatedWorld } from "./world.ts";
 
 type Counter = ReplicatedStore<number, number>;

@@ -1,7 +1,7 @@
 import { assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
-import { type MemberOptions, replicate, type ReplicateOptions } from "../../../effects/runtime/quickstart/mod.ts";
+import { type MemberOptions, replicate, type ReplicateOptions } from "../../../effects/runtime/replicate/mod.ts";
 import { simulatedWorld } from "./world.ts";
 
 const add = (sum: number, by: number): number => sum + by;

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { certificateName, memoryStorage, silentLogger, StartFailure, tcpTransport } from "../../../effects/mod.ts";
-import { type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";
+import { type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/replicate/mod.ts";
 import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { freeAddresses } from "../../ports.ts";
