@@ -6,7 +6,7 @@
 
 // Nodes and their configuration.
 export { StartFailure, type WhyNotStarted } from "./runtime/node/contract/failures.ts";
-export { startNode } from "./runtime/node/start_node.ts";
+export { startNode } from "./runtime/start_node.ts";
 export {
   COMPACTION_LIMITS,
   type CompactionLimits,
@@ -14,7 +14,7 @@ export {
   type NodeSettings,
   type Recorder,
 } from "./runtime/node/contract/settings.ts";
-export type { MonitorOptions } from "./runtime/monitor/options.ts";
+export type { MonitorOptions } from "./runtime/node/contract/monitor_options.ts";
 export { digestOf } from "./runtime/node/replica/digest.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/forming/discovery.ts";
 export * from "./runtime/replicate/mod.ts";

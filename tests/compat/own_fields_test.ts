@@ -9,7 +9,7 @@ import { addressOf, counter, IDS, range, right, World } from "./manual/ec0f4964/
 
 /**
  * The members of each interface that users implement: those of the first release, and the later ones that
- * effects/runtime/later_members.ts guards. Do not add to these lists. A new member must have a symbol as its key.
+ * effects/runtime/node/contract/later_members.ts guards. Do not add to these lists. A new member must have a symbol as its key.
  */
 const MEMBERS = {
   StateMachine: [["codec", "apply", "query", "snapshot", "restore", "durability"], [

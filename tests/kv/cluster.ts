@@ -5,7 +5,7 @@ import { kvStateMachine, memoryStore } from "../../effects/kv/mod.ts";
 import { systemClock } from "../../effects/runtime/clock/clock.ts";
 import { silentLogger } from "../../effects/runtime/logging/logger.ts";
 import type { RaftNode } from "../../effects/runtime/node/contract/raft_node.ts";
-import { startNode } from "../../effects/runtime/node/start_node.ts";
+import { startNode } from "../../effects/runtime/start_node.ts";
 import { systemRandom } from "../../effects/runtime/random/random.ts";
 import { memoryStorage } from "../../effects/runtime/storage/memory_storage.ts";
 import { memoryNetwork } from "../../effects/runtime/transport/memory/memory_network.ts";

@@ -19,7 +19,7 @@ import {
 import { type NodeReport, removedIn, tieBreakersIn } from "../../runtime/diagnosis/node_report.ts";
 import { describeFinding } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
-import { readAtMost } from "../../runtime/http/read_at_most.ts";
+import { readAtMost } from "../../runtime/input/read_at_most.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { escapeControls } from "../../runtime/logging/writers.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";

@@ -7,7 +7,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { refused } from "../../runtime/input/bad_input.ts";
 import { createDataDir } from "../../runtime/input/data_dir.ts";
 import { jsonLogger, textLogger } from "../../runtime/logging/writers.ts";
-import type { MonitorOptions } from "../../runtime/monitor/options.ts";
+import type { MonitorOptions } from "../../runtime/node/contract/monitor_options.ts";
 import { attempt, type Problem, reasonOf } from "../../runtime/problem.ts";
 import type { ClusterMember, DiscoveringMemberOptions, MemberOptions } from "../../runtime/replicate/member.ts";
 import { startTieBreaker } from "../../runtime/replicate/tie_breaker.ts";

@@ -4,7 +4,7 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
-import { holdSpareFiles } from "../../runtime/disk/spare_files.ts";
+import { holdSpareFiles } from "../../runtime/platform/spare_files.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 

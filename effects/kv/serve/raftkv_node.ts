@@ -22,8 +22,8 @@ import type { ClientAddresses, RaftNode } from "../../runtime/node/contract/raft
 import type { Meters, NodeSettings, Recorder } from "../../runtime/node/contract/settings.ts";
 import type { GaveWay } from "../../runtime/node/state/metadata.ts";
 import { GivenWayFailure, hasGrown, startOver } from "../../runtime/node/forming/rejoin.ts";
-import { startNodeHandle } from "../../runtime/node/start_node.ts";
-import { volumeSpace } from "../../runtime/platform/volume.ts";
+import { startNodeHandle } from "../../runtime/start_node.ts";
+import { volumeSpace } from "../../runtime/disk/volume.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { ASIDE_SUFFIX, isResettable } from "../../runtime/storage/set_aside.ts";

@@ -8,7 +8,7 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
 import type { Clock } from "../clock/clock.ts";
 import { clueInWords } from "../findings/clue.ts";
-import { readAtMost } from "../http/read_at_most.ts";
+import { readAtMost } from "../input/read_at_most.ts";
 import type { WhyRejected } from "../node/contract/raft_node.ts";
 import { reasonOf } from "../problem.ts";
 import { ACCEPTS_HEADER, readHints, type RoutingHints } from "./routing_hints.ts";

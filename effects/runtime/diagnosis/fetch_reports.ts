@@ -8,7 +8,7 @@ import type { Finding } from "../findings/finding.ts";
 import { nextSteps } from "../findings/next_steps.ts";
 import { diagnoseReports, type NoReportReason, votersIn } from "./report_evidence.ts";
 import { decodeReport, isSameCluster, type NodeReport, removedIn } from "./node_report.ts";
-import { readAtMost } from "../http/read_at_most.ts";
+import { readAtMost } from "../input/read_at_most.ts";
 import { reasonOf } from "../problem.ts";
 import type { Address } from "../storage/storage.ts";
 

@@ -6,8 +6,8 @@ import { describeFileError } from "../input/file_error.ts";
 import { type Disk, DiskError, type DiskFile } from "./disk.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
-import { volumeSpace } from "../platform/volume.ts";
-import { withSpareFiles } from "./spare_files.ts";
+import { volumeSpace } from "./volume.ts";
+import { withSpareFiles } from "../platform/spare_files.ts";
 
 // The files hold client data, so only their owner may read them.
 const OWNER_FOLDER = 0o700;

@@ -6,7 +6,7 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Cancel, Clock } from "../clock/clock.ts";
 import { type Awaitable, badRequest, type HttpProblem, problem, RETRY_AFTER } from "./http_problem.ts";
 import type { RequestLimits } from "./limits.ts";
-import { readAtMost } from "./read_at_most.ts";
+import { readAtMost } from "../input/read_at_most.ts";
 import { bytesReply, streamReply, textReply } from "./reply.ts";
 
 /** Responses up to this size are sent in one piece and do not count towards the limit. */

@@ -19,7 +19,7 @@ import type { Address } from "../storage/storage.ts";
 import { isLoopback, parseAddress, parseReachable } from "../transport/address.ts";
 import { expiryGauge, NodeHistograms } from "./node_metrics.ts";
 import { nodeServer, type Routes } from "./node_server.ts";
-import type { MonitorOptions } from "./options.ts";
+import type { MonitorOptions } from "../node/contract/monitor_options.ts";
 import { endpoint, MONITORING_ENDPOINTS } from "./routes.ts";
 import type { MonitoredNode, NodeService } from "./service.ts";
 import { getMembers } from "./status.ts";

@@ -13,7 +13,7 @@ import { type HttpProblem, problem } from "../http/http_problem.ts";
 import { parseQuery } from "../http/query_string.ts";
 import { jsonReply, textReply } from "../http/reply.ts";
 import type { MemberStatus, StopReason } from "../node/contract/raft_node.ts";
-import { volumeSpace } from "../platform/volume.ts";
+import { volumeSpace } from "../disk/volume.ts";
 import type { ClusterStatus } from "../status/cluster_status.ts";
 import { statusPage } from "../status/page.ts";
 import { summarize } from "../status/summarize.ts";

@@ -1,7 +1,7 @@
 // Makes changes to files durable by path, on every operating system: fsync and rename.
 import fs from "node:fs";
 import process from "node:process";
-import { withSpareFiles } from "../disk/spare_files.ts";
+import { withSpareFiles } from "./spare_files.ts";
 
 /** Makes SQLite flush the drive's cache on macOS, which a plain fsync does not do. Other systems ignore the pragmas. */
 export const SQLITE_FULL_FSYNC = "PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON";

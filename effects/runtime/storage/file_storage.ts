@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Clock, systemClock } from "../clock/clock.ts";
 import { systemDisk } from "../disk/system_disk.ts";
 import type { Disk } from "../disk/disk.ts";
-import { adaptDisk } from "../later_members.ts";
+import { adaptDisk } from "../node/contract/later_members.ts";
 import { Folder } from "./folder.ts";
 import { openFolder } from "./open_folder.ts";
 import { type ResettableStorage, SET_ASIDE, setFolderAside } from "./set_aside.ts";

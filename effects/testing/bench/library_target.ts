@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers";
 import { type ClientHandler, clientHandler } from "../../runtime/client/client_handler.ts";
 import { connect, jsonCodec } from "../../runtime/client/mod.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
-import { startNode } from "../../runtime/node/start_node.ts";
+import { startNode } from "../../runtime/start_node.ts";
 import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
 import { replicate } from "../../runtime/replicate/replicate.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";

@@ -3,7 +3,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { getHeapStatistics } from "node:v8";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
-import { startNode } from "../../runtime/node/start_node.ts";
+import { startNode } from "../../runtime/start_node.ts";
 import { Problem } from "../../runtime/problem.ts";
 import { seededRandom } from "../../runtime/random/random.ts";
 import { memoryStorage } from "../../runtime/storage/memory_storage.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertThrows } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { ClientLimit } from "../../../effects/kv/serve/client_limit.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { holdSpareFiles, withSpareFiles } from "../../../effects/runtime/disk/spare_files.ts";
+import { holdSpareFiles, withSpareFiles } from "../../../effects/runtime/platform/spare_files.ts";
 import type { Logger } from "../../../effects/runtime/logging/logger.ts";
 import { freeAddresses } from "../../ports.ts";
 import { runsLongTests } from "../../long.ts";

@@ -5,7 +5,7 @@ import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.t
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
 import type { NodeSettings } from "../../../effects/runtime/node/contract/settings.ts";
-import { startNode } from "../../../effects/runtime/node/start_node.ts";
+import { startNode } from "../../../effects/runtime/start_node.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";
 import type { Storage } from "../../../effects/runtime/storage/storage.ts";

@@ -8,7 +8,7 @@ import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.t
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
-import { startNode } from "../../../effects/runtime/node/start_node.ts";
+import { startNode } from "../../../effects/runtime/start_node.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";

@@ -5,7 +5,7 @@ import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
-import { startNode } from "../../../effects/runtime/node/start_node.ts";
+import { startNode } from "../../../effects/runtime/start_node.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Parcel } from "../../../effects/runtime/transport/memory/network_conditions.ts";

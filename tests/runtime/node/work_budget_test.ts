@@ -5,7 +5,7 @@ import { describe, it } from "@std/testing/bdd";
 import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import type { NodeSettings } from "../../../effects/runtime/node/contract/settings.ts";
-import { startNode } from "../../../effects/runtime/node/start_node.ts";
+import { startNode } from "../../../effects/runtime/start_node.ts";
 import { replicate, type ReplicatedStore } from "../../../effects/runtime/replicate/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";

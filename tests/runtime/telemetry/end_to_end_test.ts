@@ -4,7 +4,7 @@ import { BasicTracerProvider, type ReadableSpan } from "@opentelemetry/sdk-trace
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { httpServer } from "../../../effects/kv/http/mod.ts";
 import { kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
-import { startNode } from "../../../effects/runtime/node/start_node.ts";
+import { startNode } from "../../../effects/runtime/start_node.ts";
 import { systemRandom } from "../../../effects/runtime/random/random.ts";
 import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";
 import { openTelemetryTracer } from "../../../effects/runtime/telemetry/open_telemetry.ts";

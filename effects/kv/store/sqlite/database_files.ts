@@ -4,7 +4,7 @@
 // crash leaves several databases, the highest number wins.
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import process from "node:process";
-import { withSpareFiles } from "../../../runtime/disk/spare_files.ts";
+import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 
 const QUARANTINED = "corrupt.db";

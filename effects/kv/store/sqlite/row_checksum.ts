@@ -4,7 +4,7 @@
 // table, the key and the value's length, and can be verified without reading a large value.
 import type { Bytes } from "../../../../core/entry.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
-import { volumeSpace } from "../../../runtime/platform/volume.ts";
+import { volumeSpace } from "../../../runtime/disk/volume.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";

@@ -5,10 +5,10 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
-import { withSpareFiles } from "../../../runtime/disk/spare_files.ts";
+import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
-import { volumeSpace } from "../../../runtime/platform/volume.ts";
+import { volumeSpace } from "../../../runtime/disk/volume.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { StoreFailure } from "../store.ts";
 import { PairReader } from "./pair_reader.ts";

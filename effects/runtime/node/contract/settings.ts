@@ -9,7 +9,7 @@ import type { Outbox } from "../../../../core/outbox.ts";
 import { type Clock, systemClock } from "../../clock/clock.ts";
 import { errorLogger } from "../../logging/writers.ts";
 import type { Logger } from "../../logging/logger.ts";
-import type { MonitorOptions } from "../../monitor/options.ts";
+import type { MonitorOptions } from "./monitor_options.ts";
 import { type Random, systemRandom } from "../../random/random.ts";
 import type { SessionLimits } from "../../session/sessions.ts";
 import type { Address, Storage } from "../../storage/storage.ts";

@@ -9,7 +9,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { type Clock, dateOf, systemClock, wait } from "../../clock/clock.ts";
 import { groupBy } from "../../group_by.ts";
-import { adaptOpenTransport, adaptStorage } from "../../later_members.ts";
+import { adaptOpenTransport, adaptStorage } from "../contract/later_members.ts";
 import { errorLogger } from "../../logging/writers.ts";
 import { type Logger, silentLogger } from "../../logging/logger.ts";
 import { type Random, randomName, systemRandom } from "../../random/random.ts";

@@ -8,7 +8,7 @@ import { claimId, discoverCluster } from "../../../runtime/node/forming/discover
 import { jsonCodec } from "../../../runtime/node/contract/json_codec.ts";
 import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";
 import { startOver } from "../../../runtime/node/forming/rejoin.ts";
-import { startNode, startNodeHandle } from "../../../runtime/node/start_node.ts";
+import { startNode, startNodeHandle } from "../../../runtime/start_node.ts";
 import { isResettable } from "../../../runtime/storage/set_aside.ts";
 import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
 import { reasonOf } from "../../../runtime/problem.ts";

@@ -5,7 +5,7 @@ import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_cloc
 import { silentLogger } from "../../../../effects/runtime/logging/logger.ts";
 import { discoverCluster, type DiscoveryOptions } from "../../../../effects/runtime/node/forming/discovery.ts";
 import { StartFailure } from "../../../../effects/runtime/node/contract/failures.ts";
-import { startNode } from "../../../../effects/runtime/node/start_node.ts";
+import { startNode } from "../../../../effects/runtime/start_node.ts";
 import { type Random, seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { memoryStorage } from "../../../../effects/runtime/storage/memory_storage.ts";
 import type { Storage } from "../../../../effects/runtime/storage/storage.ts";

@@ -6,7 +6,7 @@ import { wait } from "../../../../effects/runtime/clock/clock.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { silentLogger } from "../../../../effects/runtime/logging/logger.ts";
 import type { NodeSettings } from "../../../../effects/runtime/node/contract/settings.ts";
-import { startNode } from "../../../../effects/runtime/node/start_node.ts";
+import { startNode } from "../../../../effects/runtime/start_node.ts";
 import { replicate } from "../../../../effects/runtime/replicate/replicate.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";

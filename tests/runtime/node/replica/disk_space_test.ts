@@ -5,7 +5,7 @@ import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { DISK_USE, DISK_USES } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
 import type { Restored } from "../../../../effects/runtime/node/contract/state_machine.ts";
-import { spaceOf } from "../../../../effects/runtime/platform/volume.ts";
+import { spaceOf } from "../../../../effects/runtime/disk/volume.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../../either.ts";

@@ -5,7 +5,7 @@ import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_cloc
 import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { jsonCodec } from "../../../../effects/runtime/node/contract/json_codec.ts";
 import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";
-import { startNode } from "../../../../effects/runtime/node/start_node.ts";
+import { startNode } from "../../../../effects/runtime/start_node.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { memoryNetwork } from "../../../../effects/runtime/transport/memory/memory_network.ts";

@@ -92,7 +92,7 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "restart-announces-an-old-address",
     area: "shell",
-    file: "effects/runtime/node/start_node.ts",
+    file: "effects/runtime/start_node.ts",
     find: "discovery.address ?? formerAddress",
     replace: "settings.address ?? formerAddress",
     description: "A member that goes by its IP address keeps announcing the one that it had before a restart.",

@@ -164,7 +164,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "applies-again-after-a-restart",
     area: "shell",
-    file: "effects/runtime/node/start_node.ts",
+    file: "effects/runtime/start_node.ts",
     find: "    return E.right(durability.index);",
     replace: "    return E.right(Math.max(log.snapshot.index, durability.index - 3));",
     description: "After a restart, a durable state machine receives entries that it has already applied.",

@@ -207,7 +207,7 @@ export const ELECTIONS: readonly Mutant[] = [
       `return ackWhenDurable(node, { type: "RequestPreVoteResponse", from: id, to: message.from, term, granted: false });`,
     replace: "return noEffects(node);",
     preconditions: [{
-      file: "effects/runtime/node/start_node.ts",
+      file: "effects/runtime/start_node.ts",
       find: "    start({ id, options }, {",
       replace: "    start({ id, options: { ...options, preVote: O.isSome(hardState) } }, {",
     }],

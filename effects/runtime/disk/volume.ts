@@ -1,6 +1,6 @@
 // The size and free space of a file system.
 import { statfsSync } from "node:fs";
-import type { DiskSpace } from "../disk/disk.ts";
+import type { DiskSpace } from "./disk.ts";
 
 const FUSE_TYPE = 0x65735546;
 /** virtiofs (Docker Desktop, Colima, Lima) reports the transfer size of its macOS host, but counts in 4 KiB blocks. */

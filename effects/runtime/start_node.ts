@@ -5,17 +5,23 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { NO_MEMBERS } from "../../../core/configuration.ts";
-import type { NodeId } from "../../../core/entry.ts";
-import type { Options } from "../../../core/options.ts";
-import type { Outbox } from "../../../core/outbox.ts";
-import { start, type StartError } from "../../../core/start.ts";
-import type { Step } from "../../../core/step.ts";
-import { type Clock, dateOf } from "../clock/clock.ts";
-import { adaptClock, adaptMachine, adaptOpenStorage, adaptOpenTransport, adaptOptions } from "../later_members.ts";
-import type { Monitor, MonitorSettings } from "../monitor/monitor.ts";
-import { orThrow, reasonOf } from "../problem.ts";
-import { type Random, randomName } from "../random/random.ts";
+import { NO_MEMBERS } from "../../core/configuration.ts";
+import type { NodeId } from "../../core/entry.ts";
+import type { Options } from "../../core/options.ts";
+import type { Outbox } from "../../core/outbox.ts";
+import { start, type StartError } from "../../core/start.ts";
+import type { Step } from "../../core/step.ts";
+import { type Clock, dateOf } from "./clock/clock.ts";
+import {
+  adaptClock,
+  adaptMachine,
+  adaptOpenStorage,
+  adaptOpenTransport,
+  adaptOptions,
+} from "./node/contract/later_members.ts";
+import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
+import { orThrow, reasonOf } from "./problem.ts";
+import { type Random, randomName } from "./random/random.ts";
 import {
   type Found,
   type Identity,
@@ -23,12 +29,12 @@ import {
   type RepairOptions,
   type Storage,
   StorageFailure,
-} from "../storage/storage.ts";
-import type { LocalNode } from "../transport/transport.ts";
-import { NodeHandle } from "./api.ts";
-import { SUPPORTED_VERSION } from "./state/cluster_record.ts";
-import type { IsChange } from "./forming/discovery_server.ts";
-import { REPLACE_NODE_ADVICE, StartFailure } from "./contract/failures.ts";
+} from "./storage/storage.ts";
+import type { LocalNode } from "./transport/transport.ts";
+import { NodeHandle } from "./node/api.ts";
+import { SUPPORTED_VERSION } from "./node/state/cluster_record.ts";
+import type { IsChange } from "./node/forming/discovery_server.ts";
+import { REPLACE_NODE_ADVICE, StartFailure } from "./node/contract/failures.ts";
 import {
   gaveWayIn,
   identify,
@@ -37,10 +43,10 @@ import {
   saveMetadata,
   withRecord,
   withStart,
-} from "./state/metadata.ts";
-import { type RecoveredNode, RunningNode } from "./node.ts";
-import type { RaftNode } from "./contract/raft_node.ts";
-import { GivenWayFailure, mayHaveRival, raiseTerm } from "./forming/rejoin.ts";
+} from "./node/state/metadata.ts";
+import { type RecoveredNode, RunningNode } from "./node/node.ts";
+import type { RaftNode } from "./node/contract/raft_node.ts";
+import { GivenWayFailure, mayHaveRival, raiseTerm } from "./node/forming/rejoin.ts";
 import {
   checkSettings,
   type CompleteSettings,
@@ -48,10 +54,10 @@ import {
   missingSetting,
   type NodeSettings,
   reducerOptions,
-} from "./contract/settings.ts";
-import type { Durability, StateMachine } from "./contract/state_machine.ts";
-import { restoreMachine, SystemState } from "./state/system_state.ts";
-import { openToRestore } from "./contract/disk_reserve.ts";
+} from "./node/contract/settings.ts";
+import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
+import { restoreMachine, SystemState } from "./node/state/system_state.ts";
+import { openToRestore } from "./node/contract/disk_reserve.ts";
 
 /**
  * Starts a node that replicates your state machine. Rejects with a {@linkcode StartFailure} if it cannot start.
@@ -123,7 +129,7 @@ export async function startNodeHandle<Command, Reply, Query, Answer>(
 
 /** Loads the code of the `monitor` option. Rejects with a `StartFailure` if the option is invalid. */
 export async function loadMonitor(settings: MonitorSettings): Promise<Monitor> {
-  const { Monitor } = await import("../monitor/monitor.ts");
+  const { Monitor } = await import("./monitor/monitor.ts");
   return new Monitor(settings);
 }
 

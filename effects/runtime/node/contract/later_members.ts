@@ -3,13 +3,13 @@
 // An object that was written for an earlier release may have a field of its own with such a name, as a table that
 // counts its rows has a `size`. Such objects enter through the functions below, which hide a field that has another
 // type than the member. A user's method of the same name looks like ours, so new members use symbols as keys.
-import type { Clock } from "./clock/clock.ts";
-import type { Disk } from "./disk/disk.ts";
-import type { Logger } from "./logging/logger.ts";
-import { errorLogger } from "./logging/writers.ts";
-import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
-import type { OpenStorage, Storage } from "./storage/storage.ts";
-import type { OpenTransport } from "./transport/transport.ts";
+import type { Clock } from "../../clock/clock.ts";
+import type { Disk } from "../../disk/disk.ts";
+import type { Logger } from "../../logging/logger.ts";
+import { errorLogger } from "../../logging/writers.ts";
+import type { Durability, StateMachine } from "./state_machine.ts";
+import type { OpenStorage, Storage } from "../../storage/storage.ts";
+import type { OpenTransport } from "../../transport/transport.ts";
 
 /** Returns the value to use for a member, or undefined if the value is the user's own field. */
 type MemberFilter = (value: unknown) => unknown;

@@ -1,7 +1,7 @@
 // The `monitor` option of a node.
-import type { TokenSource } from "../http/token.ts";
-import type { Address } from "../storage/storage.ts";
-import type { TlsFiles } from "../transport/tls/tls_tcp.ts";
+import type { TokenSource } from "../../http/token.ts";
+import type { Address } from "../../storage/storage.ts";
+import type { TlsFiles } from "../../transport/tls/tls_tcp.ts";
 
 /**
  * Configures the HTTP server for a node's probes, metrics and status page, and for the commands `status`, `doctor` and
