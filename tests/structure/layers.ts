@@ -4,7 +4,47 @@ import { importsOf, listFiles } from "./cycles.ts";
 /** A layer may import only itself and the layers before it. See docs/guides/architecture.md. */
 const LAYERS = ["core/", "effects/runtime/", "effects/kv/", "effects/replay/", "effects/testing/", "effects/cli/"];
 
-/** The same rule inside `effects/replay/`. A file belongs to the longest entry that its path starts with. */
+/** The same rule inside `effects/runtime/`. A file belongs to the longest entry that its path starts with. */
+const RUNTIME_LAYERS = [
+  "abortable.ts",
+  "bytes.ts",
+  "group_by.ts",
+  "own_fields.ts",
+  "problem.ts",
+  "version.ts",
+  "words.ts",
+  "clock/",
+  "random/",
+  "logging/",
+  "telemetry/",
+  "input/",
+  "wire/",
+  "host/",
+  "platform/",
+  "disk/",
+  "session/",
+  "storage/",
+  "transport/",
+  "findings/",
+  "diagnosis/",
+  "node/contract/",
+  "node/state/",
+  "node/peers/",
+  "node/replica/",
+  "node/requests/",
+  "node/leadership/",
+  "node/forming/",
+  "node/",
+  "backup/",
+  "http/",
+  "client/",
+  "status/",
+  "monitor/",
+  "start_node.ts",
+  "replicate/",
+];
+
+/** The same rule inside `effects/replay/`. */
 const REPLAY_LAYERS = [
   "common/",
   "recording/",
@@ -38,6 +78,7 @@ export async function findWrongImports(root: URL): Promise<string[]> {
       for (const url of importsOf(await Deno.readTextFile(new URL(file)), file)) {
         const imported = url.slice(root.href.length);
         const why = whyForbidden(path, imported, "", LAYERS) ??
+          whyForbidden(path, imported, "effects/runtime/", RUNTIME_LAYERS) ??
           whyForbidden(path, imported, "effects/replay/", REPLAY_LAYERS);
         if (why !== null) problems.push(`Cannot import ${imported} in ${path}: ${why}`);
       }

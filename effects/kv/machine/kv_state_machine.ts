@@ -1,7 +1,8 @@
 // RaftKV as a replicated state machine.
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
-import { adaptDurability, method, objectWith, withoutCollisions } from "../../runtime/node/contract/later_members.ts";
+import { method, objectWith, withoutCollisions } from "../../runtime/own_fields.ts";
+import { adaptDurability } from "../../runtime/node/contract/later_members.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
 import { DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
 import type {

@@ -6,7 +6,6 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Journal } from "./journal.ts";
-import type { ClientAddresses } from "../node/contract/raft_node.ts";
 import type { Address } from "../storage/storage.ts";
 import type { Observation } from "./observation.ts";
 
@@ -171,6 +170,6 @@ function isObservation(value: unknown): value is Observation {
 }
 
 /** Where a member serves its report: at its `monitor` option, or on RaftKV's HTTP port. */
-export function monitorAddressOf(clients: ClientAddresses | undefined): Address | undefined {
+export function monitorAddressOf(clients: Readonly<Record<string, Address>> | undefined): Address | undefined {
   return clients?.["monitor"] ?? clients?.["http"];
 }

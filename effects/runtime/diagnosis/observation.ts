@@ -1,6 +1,6 @@
 // A node's observations of its process, disk, clients and peers.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Cause } from "../findings/finding.ts";
+import type { AlertCode, Cause } from "../findings/finding.ts";
 import type { CertificateValidity } from "../transport/transport.ts";
 
 /** The kinds of observation. */
@@ -56,9 +56,6 @@ export interface Unwitnessed {
   /** Set if the condition has held ever since the node restarted. */
   readonly isStartUnknown?: boolean;
 }
-
-/** The codes of alerts. Reports carry them as plain strings, so that later releases can add more. */
-export type AlertCode = "OtherCluster" | "CertificateExpiry" | "DeadVoter" | "DiskFull";
 
 /** An alert that is logged as soon as it begins, and has a metric and a next step. */
 export type Alarm = Extract<Noticed, { type: "Alert" }> & { readonly code: AlertCode };

@@ -130,3 +130,6 @@ export type Consequence =
   | { readonly type: "RequestsFailed"; readonly refused: number; readonly undecided: number }
   /** Uncommitted writes were overwritten by a new leader. */
   | { readonly type: "WritesReplaced"; readonly count: number };
+
+/** The codes of alerts. Reports carry them as plain strings, so that later releases can add more. */
+export type AlertCode = "OtherCluster" | "CertificateExpiry" | "DeadVoter" | "DiskFull";

@@ -1,9 +1,8 @@
 // Advises the operator on the problems that are still ongoing.
 import type { NodeId } from "../../../core/entry.ts";
-import type { AlertCode } from "../diagnosis/observation.ts";
 import { nodesInWords } from "../words.ts";
 import { nodesOf } from "./affected_nodes.ts";
-import type { Cause, Finding } from "./finding.ts";
+import type { AlertCode, Cause, Finding } from "./finding.ts";
 
 /** What the advice depends on besides the findings. */
 export interface Situation {

@@ -12,7 +12,8 @@ import type { Problem } from "../problem.ts";
 import { CredentialSource, readCredentials, type TlsFiles } from "../transport/tls/tls_tcp.ts";
 import type { CertificateValidity } from "../transport/transport.ts";
 import type { ServerCertificate } from "./server_certificate.ts";
-import { loadToken, type Tokens, type TokenSource } from "./token.ts";
+import type { TokenSource } from "../node/contract/monitor_options.ts";
+import { loadToken, type Tokens } from "./token.ts";
 
 /** As for peer certificates. */
 const RELOAD_MS = 10_000;

@@ -8,6 +8,7 @@ import { timingSafeEqual } from "node:crypto";
 import { statSync } from "node:fs";
 import process from "node:process";
 import type { Clock } from "../clock/clock.ts";
+import type { TokenSource } from "../node/contract/monitor_options.ts";
 import { BadInput } from "../input/bad_input.ts";
 import { describeFileError } from "../input/file_error.ts";
 import { readText } from "../input/text_file.ts";
@@ -149,9 +150,6 @@ function modificationTime(path: string): Either<BadInput, number> {
     (error) => new BadInput(`Cannot read the token file ${path}: ${describeFileError(error)}.`),
   );
 }
-
-/** A token, a file whose first line is the token (reloaded when it changes), or an environment variable. */
-export type TokenSource = string | { readonly file: string } | { readonly env: string };
 
 /** Returns a getter for the token, or a `Left` if it is missing or empty. `option` names it in that error. */
 export function loadToken(

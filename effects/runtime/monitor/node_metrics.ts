@@ -1,7 +1,8 @@
 // Converts a node's status and latencies to metrics. docs/reference/metrics.md lists them.
 import * as O from "fp-ts/lib/Option.js";
 import type { RoleName } from "../../../core/outbox.ts";
-import type { AlertCode, Observation } from "../diagnosis/observation.ts";
+import type { Observation } from "../diagnosis/observation.ts";
+import type { AlertCode } from "../findings/finding.ts";
 import type { IntegrityStatus, MemberStatus, Status } from "../node/contract/raft_node.ts";
 import type { Meters } from "../node/contract/settings.ts";
 import { Histogram, type Metric, type Sample } from "../telemetry/metric.ts";

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Clock, systemClock } from "../clock/clock.ts";
 import { systemDisk } from "../disk/system_disk.ts";
 import type { Disk } from "../disk/disk.ts";
-import { adaptDisk } from "../node/contract/later_members.ts";
+import { method, withoutCollisions } from "../own_fields.ts";
 import { Folder } from "./folder.ts";
 import { openFolder } from "./open_folder.ts";
 import { type ResettableStorage, SET_ASIDE, setFolderAside } from "./set_aside.ts";
@@ -59,4 +59,9 @@ export function fileStorage(folder: string, options: FileStorageOptions = {}): S
     [SET_ASIDE]: (label) => setFolderAside(place, label),
   };
   return storage;
+}
+
+/** `space` was added after users could implement a disk, so it may be a field of their own. */
+function adaptDisk(disk: Disk): Disk {
+  return withoutCollisions(disk, { space: method });
 }

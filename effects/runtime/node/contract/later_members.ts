@@ -4,22 +4,12 @@
 // counts its rows has a `size`. Such objects enter through the functions below, which hide a field that has another
 // type than the member. A user's method of the same name looks like ours, so new members use symbols as keys.
 import type { Clock } from "../../clock/clock.ts";
-import type { Disk } from "../../disk/disk.ts";
 import type { Logger } from "../../logging/logger.ts";
 import { errorLogger } from "../../logging/writers.ts";
+import { type MemberFilter, method, objectWith, withoutCollisions } from "../../own_fields.ts";
 import type { Durability, StateMachine } from "./state_machine.ts";
 import type { OpenStorage, Storage } from "../../storage/storage.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
-
-/** Returns the value to use for a member, or undefined if the value is the user's own field. */
-type MemberFilter = (value: unknown) => unknown;
-
-export const method: MemberFilter = (value) => typeof value === "function" ? value : undefined;
-
-/** Accepts an object that has the method `name`. */
-export function objectWith(name: string): MemberFilter {
-  return (value) => method(Object(value)[name]) && value;
-}
 
 /** What each option of a node that came after 0.4.0 must look like. Programs pass their own settings along with ours. */
 const LATER_OPTIONS: Readonly<Record<string, readonly [requirement: string, isOurs: (value: unknown) => boolean]>> = {
@@ -81,29 +71,6 @@ export function adaptOpenTransport(transport: OpenTransport): OpenTransport {
   return withoutCollisions(transport, { probe: method, resolve: method, certificate: method });
 }
 
-export function adaptDisk(disk: Disk): Disk {
-  return withoutCollisions(disk, { space: method });
-}
-
 export function adaptClock(clock: Clock): Clock {
   return withoutCollisions(clock, { date: method });
-}
-
-/** Returns `object` itself if no member collides, and otherwise a live view of it without the colliding fields. */
-export function withoutCollisions<A extends object>(object: A, filters: Readonly<Record<string, MemberFilter>>): A {
-  const isInstance = Object.getPrototypeOf(object) !== Object.prototype;
-  const collides = ([name, filter]: [string, MemberFilter]): boolean => {
-    const value = Reflect.get(object, name);
-    // A class declares its fields before it assigns them.
-    return value === undefined ? isInstance && name in object : filter(value) !== value;
-  };
-  if (!Object.entries(filters).some(collides)) return object;
-  // The target is empty, because a proxy must report the true fields of a frozen target.
-  return new Proxy({} as A, {
-    get(_, name) {
-      const own = Reflect.get(object, name);
-      const value = typeof name === "string" && Object.hasOwn(filters, name) ? filters[name](own) : own;
-      return typeof value === "function" ? value.bind(object) : value;
-    },
-  });
 }

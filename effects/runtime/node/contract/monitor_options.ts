@@ -1,7 +1,9 @@
 // The `monitor` option of a node.
-import type { TokenSource } from "../../http/token.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { TlsFiles } from "../../transport/tls/tls_tcp.ts";
+
+/** A token, a file whose first line is the token (reloaded when it changes), or an environment variable. */
+export type TokenSource = string | { readonly file: string } | { readonly env: string };
 
 /**
  * Configures the HTTP server for a node's probes, metrics and status page, and for the commands `status`, `doctor` and

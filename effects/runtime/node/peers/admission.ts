@@ -10,7 +10,6 @@ import { randomName } from "../../random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { encodeRefusal, type Refusal } from "../../transport/refusal.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
-import type { ApplyProgress } from "../replica/apply.ts";
 import {
   FEATURE_VERSIONS,
   isRelatedName,
@@ -530,7 +529,7 @@ export interface Start {
 
 interface LocalStateParts extends NodeContext {
   readonly start: Start;
-  readonly applier: ApplyProgress;
+  readonly applier: { readonly index: number };
   readonly persistence: Persistence;
 }
 
