@@ -1,7 +1,7 @@
 /**
  * Three nodes elect a leader and replicate an entry using only `step`.
  *
- * This is a minimal host: every `Persist` completes immediately, and a queue is the network.
+ * It shows that the reducer runs in every runtime. docs/reference/reducer.md has a complete host.
  *
  * @module
  */
