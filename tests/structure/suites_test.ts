@@ -14,8 +14,9 @@ const UPDATE = isGranted("write", "env") && Deno.env.get("UPDATE") === "1";
 /** The directories that have a suite of their own. */
 const AREAS = ["cli", "core", "kv", "replay", "runtime", "testing"];
 
-/** Files with only long tests, whose npm packages a quick run should neither download nor type-check. */
+/** Files with only long tests, which a quick run should not load or type-check, nor download their npm packages. */
 const LONG_ONLY = [
+  /^compat\/manual/,
   /^deploy\//,
   /^kv\/apps\//,
   /^kv\/redis\/clients_test/,
