@@ -11,6 +11,7 @@
 // supports only a rival that outranks it. At first a node needs the support of every connected voter, so the best one
 // wins alone and the vote does not split. After that, a majority is enough, in case a connected voter is silent.
 import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "./configuration.ts";
 import { idOrNone, type NodeId, sameId } from "./entry.ts";
 import { isPromised } from "./lease.ts";
@@ -19,7 +20,10 @@ import type { ElectionState, Follower, Node, PreCandidate, Votes } from "./node.
 import type { Options } from "./options.ts";
 import { claimedPriority } from "./priority.ts";
 
-type Early = ElectionState["early"];
+type EarlyElection = NonNullable<ElectionState["early"]>;
+
+/** What the host has reported about its connection to a peer. */
+type Connection = "open" | "closed" | "unreported";
 
 /** The first tick may follow the news at once, so the first round ends with the second. */
 const FIRST_ROUND_TICKS = 2;
@@ -27,18 +31,25 @@ const FIRST_ROUND_TICKS = 2;
 /** Begins or ends an early election according to the host's reports. `before` is the node before the latest report. */
 export function reviewEarlyElection(before: Node, node: Node): Node {
   if (!toleratesWrongReports(node.options)) return node;
-  const { election: { early, status }, lead, term } = node;
-  if (O.isSome(lead)) {
-    return node.role === "follower" && connectionTo(node, lead.value) === false
-      ? withEarly({ ...node, lead: O.none }, { term, ticks: 0, isAtStart: false })
-      : withEarly(node, undefined);
+  if (O.isNone(node.lead)) return withEarly(node, earlyWithoutLeader(before, node));
+  return node.role === "follower" && connectionTo(node, node.lead.value) === "closed"
+    ? withEarly({ ...node, lead: O.none }, afterLoss(node))
+    : withEarly(node, O.none);
+}
+
+/** The early election that a node without a leader continues or begins, if any. */
+function earlyWithoutLeader(before: Node, node: Node): Option<EarlyElection> {
+  const current = currentEarly(node);
+  if (O.isSome(current)) return current;
+  if (reportsConnections(node) && !reportsConnections(before) && !leavesStartToOthers(node)) {
+    return O.some({ term: node.term, ticks: 0, isAtStart: true });
   }
-  if (status.connected === true && before.election.status.connected !== true && !leavesStartToOthers(node)) {
-    return withEarly(node, early?.term === term ? early : { term, ticks: 0, isAtStart: true });
-  }
-  if (early?.term === term) return node;
-  const isCandidateGone = O.isSome(node.vote) && hasJustClosed(before, node, node.vote.value);
-  return withEarly(node, isCandidateGone ? { term, ticks: 0, isAtStart: false } : undefined);
+  return O.isSome(node.vote) && hasJustClosed(before, node, node.vote.value) ? afterLoss(node) : O.none;
+}
+
+/** A new early election after the loss of a leader or candidate. */
+function afterLoss({ term }: Node): Option<EarlyElection> {
+  return O.some({ term, ticks: 0, isAtStart: false });
 }
 
 /**
@@ -48,7 +59,7 @@ export function reviewEarlyElection(before: Node, node: Node): Node {
  */
 export function reviewDeposal(before: Node, node: Follower): Follower {
   const isUnplanned = before.role === "leader" && O.isNone(before.own.transfer) && O.isNone(node.lead);
-  return isUnplanned && isWatching(node) ? withEarly(node, { term: node.term, ticks: 0, isAtStart: false }) : node;
+  return isUnplanned && isWatching(node) ? withEarly(node, afterLoss(node)) : node;
 }
 
 /** Whether the node's own leader asks for a vote in a later term, which proves that it no longer leads. */
@@ -64,23 +75,25 @@ export function hasLostVoter(before: Node, node: Node): boolean {
 
 /** Whether the node may campaign now, although its election timer has not expired. */
 export function isInEarlyElection(node: Node): boolean {
-  const { configuration: { members }, election: { early, status }, id, lead, term } = node;
-  if (early?.term !== term || O.isSome(lead) || status.stalled || isPromised(node)) return false;
+  const { configuration: { members }, election: { status }, id, lead } = node;
+  const early = currentEarly(node);
+  if (O.isNone(early) || O.isSome(lead) || status.stalled || isPromised(node)) return false;
   // A missing member may hold the data of an existing cluster, so it gets as much time to appear as ever.
-  return !early.isAtStart || members.every((member) => member === id || connectionTo(node, member) === true);
+  return !early.value.isAtStart || members.every((member) => member === id || connectionTo(node, member) === "open");
 }
 
 /** Counts a tick of an early election. After one election timeout, the election timer alone remains. */
 export function tickEarlyElection<N extends Node>(node: N): N {
-  const { early } = node.election;
-  if (early === undefined) return node;
-  const ticks = early.ticks + 1;
-  return withEarly(node, ticks < node.options.electionTick ? { ...early, ticks } : undefined);
+  const early = O.fromNullable(node.election.early);
+  if (O.isNone(early)) return node;
+  const ticks = early.value.ticks + 1;
+  return withEarly(node, ticks < node.options.electionTick ? O.some({ ...early.value, ticks }) : O.none);
 }
 
 /** Whether the node is in the first round of an early election. Requests are repeated on every tick after it. */
 export function isFirstRound(node: Node): boolean {
-  return isInEarlyElection(node) && (node.election.early?.ticks ?? 0) < FIRST_ROUND_TICKS;
+  const early = currentEarly(node);
+  return O.isSome(early) && early.value.ticks < FIRST_ROUND_TICKS && isInEarlyElection(node);
 }
 
 /** Whether the node and the sender of `request` compete in an early election. */
@@ -102,7 +115,7 @@ export function outranks(node: Node, { from, last }: RequestPreVote): boolean {
 /** Whether a pre-candidate that has a majority still waits for the support of a connected voter. */
 export function awaitsSupport(node: Node, votes: Votes): boolean {
   const isAwaited = (id: NodeId): boolean =>
-    isVoter(node.configuration, id) && connectionTo(node, id) === true &&
+    isVoter(node.configuration, id) && connectionTo(node, id) === "open" &&
     !votes.some(({ from, granted }) => from === id && granted);
   return node.role === "preCandidate" && isFirstRound(node) && node.configuration.members.some(isAwaited);
 }
@@ -112,8 +125,8 @@ function toleratesWrongReports({ checkQuorum, preVote, readOnlyOption }: Options
 }
 
 /** Whether the host reports its connections. With any other host, elections follow the timer alone. */
-function isWatching({ election, options }: Node): boolean {
-  return election.status.connected === true && toleratesWrongReports(options);
+function isWatching(node: Node): boolean {
+  return reportsConnections(node) && toleratesWrongReports(node.options);
 }
 
 /**
@@ -124,16 +137,28 @@ function leavesStartToOthers({ configuration, id, vote }: Node): boolean {
   return O.isSome(vote) && vote.value === id && configuration.voters.length > 2;
 }
 
-function connectionTo({ election }: Node, id: NodeId): boolean | undefined {
-  return election.peers.find(({ peer }) => peer === id)?.connected;
+function reportsConnections({ election }: Node): boolean {
+  return election.status.connected === true;
 }
 
 function hasJustClosed(before: Node, node: Node, id: NodeId): boolean {
-  return connectionTo(node, id) === false && connectionTo(before, id) !== false;
+  return connectionTo(node, id) === "closed" && connectionTo(before, id) !== "closed";
 }
 
-function withEarly<N extends Node>(node: N, early: Early): N {
-  if (early === node.election.early) return node;
+// `connected` and `early` are optional fields of released types. The functions below convert them.
+
+function connectionTo({ election }: Node, id: NodeId): Connection {
+  const connected = election.peers.find(({ peer }) => peer === id)?.connected;
+  return connected === undefined ? "unreported" : connected ? "open" : "closed";
+}
+
+/** The early election of the node's term, if any. */
+function currentEarly({ election: { early }, term }: Node): Option<EarlyElection> {
+  return early?.term === term ? O.some(early) : O.none;
+}
+
+function withEarly<N extends Node>(node: N, next: Option<EarlyElection>): N {
+  if (O.toUndefined(next) === node.election.early) return node;
   const { early: _, ...others } = node.election;
-  return { ...node, election: early === undefined ? others : { ...others, early } };
+  return { ...node, election: O.isSome(next) ? { ...others, early: next.value } : others };
 }

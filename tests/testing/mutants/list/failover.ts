@@ -15,9 +15,9 @@ export const FAILOVER: readonly Mutant[] = [
     name: "closed-connection-ends-the-promise",
     area: "protocol",
     file: "core/early_election.ts",
-    find: "withEarly({ ...node, lead: O.none }, {",
+    find: "withEarly({ ...node, lead: O.none },",
     replace:
-      "withEarly({ ...node, lead: O.none, election: { ...node.election, promisedMs: 0, isPromiseRenewed: false } }, {",
+      "withEarly({ ...node, lead: O.none, election: { ...node.election, promisedMs: 0, isPromiseRenewed: false } },",
     description: "A follower takes a closed connection for proof that the lease has ended.",
     detector: { by: "model checker", bounds: PRESETS.failover.bounds, limit: 500_000 },
     expected: ["At most one lease at a time", "Reads are linearizable"],
