@@ -100,3 +100,8 @@ export class FenceMachine implements StateMachine<number, null, never, void> {
     }
   }
 }
+
+/** Whether a snapshot that begins with `opening` was written by a `FenceMachine`. */
+export function isFenceSnapshot(opening: string): boolean {
+  return /^(fence base |$)/.test(opening);
+}

@@ -37,8 +37,8 @@ const ABORT_GRACE_MS = 5_000;
  * How long `leaderPriority` is suspended after a failure. Each further failure doubles the time, so that a process where
  * the job never works seldom interrupts it. A run that lasts for the minimum resets it.
  */
-const MIN_PROBATION_MS = 60_000;
-const MAX_PROBATION_MS = 16 * 60_000;
+const MIN_SUSPENSION_MS = 60_000;
+const MAX_SUSPENSION_MS = 16 * 60_000;
 
 export class JobRunner {
   readonly #node: JobNode;
@@ -53,9 +53,9 @@ export class JobRunner {
   /** The term of the latest run, and the last log index when it ended. */
   #previous = { term: 0, last: 0 };
   #isStuck = false;
-  #nextProbationMs = MIN_PROBATION_MS;
-  /** Null unless the process is on probation. */
-  #cancelProbation: Cancel | null = null;
+  #nextSuspensionMs = MIN_SUSPENSION_MS;
+  /** Null unless the priority is suspended. */
+  #cancelSuspension: Cancel | null = null;
 
   constructor(node: JobNode, job: Job, { clock = systemClock, logger = errorLogger }: Omit<MemberOptions, "id">) {
     this.#node = node;
@@ -65,7 +65,7 @@ export class JobRunner {
     this.#updatePriority();
     void node.stopped.then(() => {
       this.#closing.abort();
-      this.#cancelProbation?.();
+      this.#cancelSuspension?.();
     });
     void this.#runWhileLeader();
   }
@@ -94,10 +94,10 @@ export class JobRunner {
     const startedAt = this.#clock.now();
     const failure = await this.#run(fence, leading);
     this.#previous = { term, last: this.#node.status().last };
-    if (this.#clock.now() - startedAt >= MIN_PROBATION_MS) this.#nextProbationMs = MIN_PROBATION_MS;
+    if (this.#clock.now() - startedAt >= MIN_SUSPENSION_MS) this.#nextSuspensionMs = MIN_SUSPENSION_MS;
     if (failure === null || this.#closing.signal.aborted) return;
     this.#logger.log("error", "The leader job failed and will be restarted.", { error: failure });
-    this.#beginProbation(); // or leadership, and with it the job, would come straight back
+    this.#suspendPriority(); // or leadership, and with it the job, would come straight back
     await wait(RESTART_DELAY_MS, this.#clock, leading);
     // The cause may be local to this process. If the transfer fails, the job restarts here.
     if (!leading.aborted) await this.#stepAside();
@@ -154,18 +154,18 @@ export class JobRunner {
     await this.#node.transferLeadership(undefined, { signal: this.#closing.signal });
   }
 
-  #beginProbation(): void {
-    this.#cancelProbation?.();
-    this.#cancelProbation = this.#clock.after(this.#nextProbationMs, () => {
-      this.#cancelProbation = null;
+  #suspendPriority(): void {
+    this.#cancelSuspension?.();
+    this.#cancelSuspension = this.#clock.after(this.#nextSuspensionMs, () => {
+      this.#cancelSuspension = null;
       this.#updatePriority();
     });
-    this.#nextProbationMs = Math.min(2 * this.#nextProbationMs, MAX_PROBATION_MS);
+    this.#nextSuspensionMs = Math.min(2 * this.#nextSuspensionMs, MAX_SUSPENSION_MS);
     this.#updatePriority();
   }
 
   #updatePriority(): void {
-    const isSuspended = this.#isStuck || this.#cancelProbation !== null;
+    const isSuspended = this.#isStuck || this.#cancelSuspension !== null;
     this.#node.adjustPriority({ bonus: this.#isStuck ? 0 : this.#job.priorityBonus, isSuspended });
   }
 }

@@ -318,3 +318,8 @@ const COMMAND_CODEC: Codec<StoreCommand> = {
 };
 
 const REPLY_CODEC = jsonCodec(t.union([t.null, t.type({ reason: t.string, message: t.string })])) as Codec<StoreReply>;
+
+/** Whether a snapshot that begins with `opening` was written by a `StoreMachine`. */
+export function isStoreSnapshot(opening: string): boolean {
+  return /^\[\{("root":|"store":|\})/.test(opening);
+}

@@ -9,7 +9,7 @@ import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { TIE_BREAKER_APP_VERSION } from "../node/state/cluster_record.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { Batch, StateMachine } from "../node/contract/state_machine.ts";
-import { FenceMachine } from "./fence.ts";
+import { FenceMachine, isFenceSnapshot } from "./fence.ts";
 import {
   type ClusterMember,
   type DiscoveringMemberOptions,
@@ -20,7 +20,13 @@ import {
   startMember,
 } from "./member.ts";
 import { Rejoining } from "./rejoining.ts";
-import { ENTRIES_PER_SNAPSHOT, type StoreCommand, StoreMachine, type StoreReply } from "./store_machine.ts";
+import {
+  ENTRIES_PER_SNAPSHOT,
+  isStoreSnapshot,
+  type StoreCommand,
+  StoreMachine,
+  type StoreReply,
+} from "./store_machine.ts";
 
 /** Starts a tie-breaker. Rejects with a `StartFailure` if its node cannot start. */
 export async function startTieBreaker(options: MemberOptions | DiscoveringMemberOptions): Promise<ClusterMember> {
@@ -133,14 +139,10 @@ class TieBreakerMachine implements StateMachine<Command, StoreReply, null, void>
       yield* { [Symbol.asyncIterator]: () => rest };
     };
     const opening = first.done ? "" : new TextDecoder().decode(first.value.subarray(0, 16));
-    this.#isStore = STORE_SNAPSHOT.test(opening);
-    if (!this.#isStore && !JOB_SNAPSHOT.test(opening)) throw new Error(FOREIGN_DATA);
+    this.#isStore = isStoreSnapshot(opening);
+    if (!this.#isStore && !isFenceSnapshot(opening)) throw new Error(FOREIGN_DATA);
     await (this.#isStore ? this.#store : this.#job).restore(all());
   }
 }
 
 const MIXED_DATA = "The cluster has processes of both `replicate` and `runOnLeader`. Give each its own `cluster`.";
-
-/** How each kind of snapshot begins. */
-const STORE_SNAPSHOT = /^\[\{("root":|"store":|\})/;
-const JOB_SNAPSHOT = /^(fence base |$)/;

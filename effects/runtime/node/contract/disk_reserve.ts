@@ -64,6 +64,14 @@ export function usableRoom(disk: DiskStatus | undefined): number {
   return disk === undefined ? Infinity : disk.freeBytes - disk.reserveBytes / 4;
 }
 
+/** Ample room, in reserves. Below it every node compacts its log, so volumes with the same data differ by less. */
+const AMPLE_RESERVES = 2;
+
+/** The room beyond what an ample disk keeps free. It is negative unless the disk is ample. */
+export function spareRoom(disk: DiskStatus | undefined): number {
+  return disk === undefined ? Infinity : disk.freeBytes - AMPLE_RESERVES * disk.reserveBytes;
+}
+
 /** Opens a snapshot to restore it. If a durable state machine's copy would not fit beside it, reading deletes it. */
 export function openToRestore(storage: OpenStorage, at: EntryId, isDurable: boolean): Option<SnapshotFile> {
   const file = storage.openSnapshot(at);

@@ -44,7 +44,7 @@ export class Membership<Reply> {
   /** Whether a change is queued or in the log. The reducer does not know of queued ones. */
   #isProposing = false;
   /** This leader's recent commit indexes, oldest first. */
-  #commits: readonly { readonly at: number; readonly index: number }[] = [];
+  #commitsForPromotion: readonly { readonly at: number; readonly index: number }[] = [];
 
   constructor(parts: MembershipParts<Reply>) {
     this.#parts = parts;
@@ -74,9 +74,9 @@ export class Membership<Reply> {
   /** Call on every tick. Promotes the promised learners that have caught up. */
   async promoteLearners(at: number): Promise<void> {
     const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
-    this.#commits = node.role !== "leader" || node.configuration.learners.length === 0
+    this.#commitsForPromotion = node.role !== "leader" || node.configuration.learners.length === 0
       ? []
-      : [...this.#commits.filter((old) => at - old.at <= MAX_PROMOTION_LAG.ms), { at, index: node.commit }];
+      : [...this.#commitsForPromotion.filter((old) => at - old.at <= MAX_PROMOTION_LAG.ms), { at, index: node.commit }];
     if (promised.size === 0 || this.#running > 0 || node.role !== "leader") return;
     const promote = [...promised].filter((id) => this.#mayPromote(node, id, { promote: [id] }));
     if (promote.length > 0) await this.change({ promote }, {});
@@ -253,7 +253,7 @@ export class Membership<Reply> {
     // A voter that receives nothing may still send, so it must also have acknowledged a recent entry.
     const isUnhealthy = (voter: NodeId): boolean =>
       election.peers.some(({ healthy, peer }) => peer === voter && !healthy) ||
-      own.progress[positionOf(configuration, voter)].match < (this.#commits.at(0)?.index ?? commit);
+      own.progress[positionOf(configuration, voter)].match < (this.#commitsForPromotion.at(0)?.index ?? commit);
     const unhealthy = voters.filter((voter) => isVoter(configuration, voter) && isUnhealthy(voter)).length;
     const isLoading = (this.#parts.probes.reportOf(id)?.applied ?? Infinity) < log.snapshot.index;
     return isLoading && unhealthy > 0 && voters.length - 1 - unhealthy < majority(voters.length);
@@ -264,7 +264,8 @@ export class Membership<Reply> {
     const position = positionOf(configuration, id);
     if (position < 0) return false;
     const { match } = own.progress[position];
-    return match > 0 && match >= Math.min(commit - MAX_PROMOTION_LAG.entries, this.#commits.at(0)?.index ?? commit);
+    return match > 0 &&
+      match >= Math.min(commit - MAX_PROMOTION_LAG.entries, this.#commitsForPromotion.at(0)?.index ?? commit);
   }
 }
 

@@ -50,7 +50,7 @@ export class SelfWatch {
   /** When the applied index last advanced, or no proposal was pending. */
   #progress: { readonly applied: number; readonly at: number };
   /** The commit index in each of the last seconds, oldest first. */
-  #commits: readonly number[] = [];
+  #commitPerSecond: readonly number[] = [];
   #secondAt = 0;
   readonly #tickMs: number;
   /** One entry whose latency is being measured, and when it was seen in the log. */
@@ -126,8 +126,10 @@ export class SelfWatch {
     this.#checkPeers(instant);
     if (now - this.#secondAt < 1_000) return;
     this.#secondAt = now;
-    this.#commits = node.role === "leader" ? [...this.#commits, node.commit].slice(-MAX_LAG_SECONDS) : [];
-    if (node.role === "leader" && this.#commits.length === MAX_LAG_SECONDS) this.#checkLaggards(node, now);
+    this.#commitPerSecond = node.role === "leader"
+      ? [...this.#commitPerSecond, node.commit].slice(-MAX_LAG_SECONDS)
+      : [];
+    if (node.role === "leader" && this.#commitPerSecond.length === MAX_LAG_SECONDS) this.#checkLaggards(node, now);
   }
 
   get #unwitnessed(): Unwitnessed {
@@ -232,7 +234,7 @@ export class SelfWatch {
     configuration.members.forEach((peer, position) => {
       const { match } = own.progress[position];
       const isNew = now - (this.#memberSince.get(peer) ?? now) < THRESHOLDS.lagMs;
-      if (peer === id || isNew || match >= this.#commits[0] || !this.#heard.has(peer)) return;
+      if (peer === id || isNew || match >= this.#commitPerSecond[0] || !this.#heard.has(peer)) return;
       this.#parts.journal.recordOngoing({ type: "Behind", peer, entries: commit - match });
     });
   }

@@ -60,7 +60,7 @@ const SUSPICION_MS = 3_000;
 const MEMORY_MS = 60_000;
 
 /** If a new leader is not slow within this time, the load did not follow it, so its predecessors are forgotten. */
-const PROBATION_MS = 10_000;
+const SUCCESSOR_WATCH_MS = 10_000;
 
 /** The sizes of a speed test's first probe and of its largest. */
 const TEST_BYTES = { first: 4 << 10, max: 4 << 20 };
@@ -127,7 +127,7 @@ export class SlowLeader {
     if (this.#suspect !== null && this.#suspect.term !== node.term) {
       this.#suspect = null;
       this.#replaced++;
-      this.#forgetAt = now + PROBATION_MS;
+      this.#forgetAt = now + SUCCESSOR_WATCH_MS;
     }
     if (now > this.#forgetAt) this.#replaced = 0;
     const leader = node.role === "follower" && isVoter(node.configuration, node.id) ? O.toNullable(node.lead) : null;

@@ -60,7 +60,7 @@ export class PeerProbes {
   readonly lateMs: number;
   #probeCount = 0;
   /** The date minus the monotonic time, at the last tick. */
-  #dateOffset = 0;
+  #offsetOfSamples = 0;
   #ledTerm = 0;
 
   constructor(parts: PeerProbesParts) {
@@ -245,8 +245,8 @@ export class PeerProbes {
     const { configuration: { members }, id: self, lead, role, term } = engine.node;
     // If the date jumped because the machine was suspended, every sample is now wrong.
     const dateOffset = date - now;
-    const hasJumped = Math.abs(dateOffset - this.#dateOffset) > PROBE_INTERVAL_MS;
-    this.#dateOffset = dateOffset;
+    const hasJumped = Math.abs(dateOffset - this.#offsetOfSamples) > PROBE_INTERVAL_MS;
+    this.#offsetOfSamples = dateOffset;
     // The previous leader may have lowered its priority just before it left.
     const isNewLeader = role === "leader" && term !== this.#ledTerm;
     if (isNewLeader) this.#ledTerm = term;

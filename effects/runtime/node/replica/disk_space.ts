@@ -13,7 +13,7 @@ import type { DiskSpace } from "../../disk/disk.ts";
 import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { supports } from "../state/cluster_record.ts";
-import { diskOf, type DiskUse, usableRoom, withReserve } from "../contract/disk_reserve.ts";
+import { diskOf, type DiskUse, spareRoom, usableRoom, withReserve } from "../contract/disk_reserve.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { ProbeReport } from "../peers/peer_rpc.ts";
@@ -32,9 +32,6 @@ const METADATA_AMPLIFICATION = 16;
 
 /** The log is preallocated, so it takes this much between two measurements even if the volume is full. */
 const MIN_LOG_BYTES = 64 << 10;
-
-/** Ample room, in reserves. Below it every node compacts its log, so volumes with the same data differ by less. */
-const AMPLE_RESERVES = 2;
 
 /** Another program may have filled the volume, so a node measures it before appending this much beyond its headroom. */
 const MAX_UNMEASURED_BYTES = 16 << 10;
@@ -292,7 +289,7 @@ export class DiskWatch {
     if (space === before?.space) return before;
     const disk = withReserve(space, this.#stateBytes);
     const isFull = disk.freeBytes < disk.reserveBytes * (before?.isFull ? RESUME_FACTOR : 1);
-    const isAmple = disk.freeBytes >= AMPLE_RESERVES * disk.reserveBytes;
+    const isAmple = spareRoom(disk) >= 0;
     const writtenBytes = this.#writtenBytes;
     const burstLimit = writtenBytes + (disk.freeBytes - disk.reserveBytes / 2) / AMPLIFICATION;
     const { commit } = this.#parts.engine.node;

@@ -28,7 +28,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { reasonOf } from "../../problem.ts";
 import { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
-import { usableRoom } from "../contract/disk_reserve.ts";
+import { spareRoom, usableRoom } from "../contract/disk_reserve.ts";
 import { type DiskWatch, formatMib } from "./disk_space.ts";
 
 interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
@@ -167,7 +167,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     }
     if (latest === null || this.isMaking || applier.isRestoring || this.#sending.size > 0) return;
     // The file is a second copy of the state, but it can be restored only while the log continues from it.
-    const isWanted = latest.index >= node.log.snapshot.index && freeBytes >= 2 * reserveBytes;
+    const isWanted = latest.index >= node.log.snapshot.index && spareRoom(disk.own) >= 0;
     if (isWanted && this.#storedBytes(latest) > 0 || applier.corruption !== null) return;
     this.#latest = O.none;
     this.compactedTo(node.log.snapshot.index);
@@ -450,7 +450,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (disk === undefined) return;
     // A large file that the node can do without must stay clear of the reserve, or it would block writes.
     const isOptional = this.#isFileOptional && size > disk.reserveBytes / 16;
-    if (bytes <= (isOptional ? disk.freeBytes - 2 * disk.reserveBytes : usableRoom(disk))) return;
+    if (bytes <= (isOptional ? spareRoom(disk) : usableRoom(disk))) return;
     throw new StorageFailure({ type: "DiskFull", path: "", message: "The disk has no room for the snapshot." });
   }
 
@@ -572,8 +572,7 @@ export class Compaction<Command, Reply, Query, Answer> {
   /** A snapshot transfer can postpone compaction, and the disk can fill up, without any entry being applied. */
   tick(): void {
     this.#compactIfDue();
-    const { freeBytes = 0, reserveBytes = 0 } = this.#parts.disk.own ?? {};
-    if (freeBytes >= 2 * reserveBytes || this.#isFreeingSpace) return;
+    if (spareRoom(this.#parts.disk.own) >= 0 || this.#isFreeingSpace) return;
     this.#isFreeingSpace = true;
     this.#freeSpace().catch((error) => this.#parts.snapshots.failed(error)).finally(() => this.#isFreeingSpace = false);
   }

@@ -26,7 +26,7 @@ export class LeaseClock {
   /** The forward jumps of the date since the last report. */
   #suspendedMs = 0;
   /** The date minus the monotonic time, at the last reading. */
-  #dateOffset = Infinity;
+  #offsetAtReading = Infinity;
   #cancelTimer: Cancel | null = null;
 
   constructor(parts: LeaseClockParts) {
@@ -82,8 +82,8 @@ export class LeaseClock {
     const { clock } = this.#parts;
     const now = clock.now();
     const offset = (clock.date?.() ?? now) - now;
-    if (offset - this.#dateOffset > SUSPEND_THRESHOLD_MS) this.#suspendedMs += offset - this.#dateOffset;
-    this.#dateOffset = offset;
+    if (offset - this.#offsetAtReading > SUSPEND_THRESHOLD_MS) this.#suspendedMs += offset - this.#offsetAtReading;
+    this.#offsetAtReading = offset;
     return now;
   }
 }

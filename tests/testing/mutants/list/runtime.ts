@@ -156,8 +156,8 @@ export const RUNTIME: readonly Mutant[] = [
     replace: 'if (fits("nothing") || ',
     also: [{
       file: "effects/runtime/node/replica/snapshots.ts",
-      find: "if (freeBytes >= 2 * reserveBytes || ",
-      replace: "if (freeBytes >= 0 * reserveBytes || ",
+      find: "if (spareRoom(this.#parts.disk.own) >= 0 || ",
+      replace: "if (true || ",
     }, {
       file: "effects/runtime/node/requests/writes.ts",
       find: "if (!disk.logFits(all))",
