@@ -98,9 +98,9 @@ export class Connections implements ConnectionWatcher {
     if (engine.node.role === "leader" && !signal.aborted) engine.runNow(() => engine.deliver({ type: "Beat" }));
   }
 
-  /** With `acceptJoins`, a node has looked for its cluster in its list of addresses before it started. */
+  /** A founder that accepts joins on port 0 is exempt, because no earlier member could dial it. */
   #isSoleFounder(id: NodeId): boolean {
     const { identity: { members }, settings: { acceptJoins } } = this.#parts;
-    return members.size === 1 && members.has(id) && !acceptJoins;
+    return members.size === 1 && members.has(id) && !(acceptJoins && members.get(id)?.endsWith(":0"));
   }
 }

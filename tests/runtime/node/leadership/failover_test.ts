@@ -290,8 +290,8 @@ describe("at the start", () => {
     assertGreaterOrEqual(await cluster.timeWrite(1), 1_000);
   });
 
-  it("a sole voter serves at once after a crash, and on its first start if it has a list of addresses", async () => {
-    await using cluster = await new Cluster(1, { acceptJoins: true }).start();
+  it("a sole voter serves at once after a crash, and on its first start if nobody can dial it", async () => {
+    await using cluster = await new Cluster(1, { acceptJoins: true, cluster: { 1: "node-1:0" } }).start();
     assertLess(await cluster.timeWrite(1), 5);
     cluster.kill(1);
     await cluster.clock.advance(10);
@@ -311,7 +311,7 @@ describe("at the start", () => {
         for await (const event of node.events()) if (event.type === "RoleChanged") roles.push(event.to);
       });
       const store = await clock.waitFor(starting);
-      await clock.advance(100);
+      await clock.advance(run === 0 ? 400 : 100);
       assertEquals(roles.at(-1), "leader", `run ${run}`);
       for (let i = 0; i < 50; i++) await clock.waitFor(store.dispatch(null));
       await clock.waitFor(Promise.all([store.close(), listening]));
@@ -319,8 +319,9 @@ describe("at the start", () => {
   });
 
   it("a founder that has lost its data hears from its cluster before it would found another", async () => {
-    for (const downMs of [10, 7_000, 7_070, 7_140]) {
-      await using cluster = await new Cluster(1).start();
+    // `replicate`, `runOnLeader`, the tie-breaker and `serve --discover` accept joins.
+    for (const [acceptJoins, downMs] of [10, 7_000, 7_070, 7_140].flatMap((ms) => [[false, ms], [true, ms]] as const)) {
+      await using cluster = await new Cluster(1, { acceptJoins }).start();
       assertLess(await cluster.timeWrite(1), 410);
       await cluster.start([2], { join: true });
       await cluster.time(cluster.node(1).changeMembers({ add: new Map([[2, "node-2:1"]]) }));
