@@ -83,7 +83,7 @@ export const DISCOVERY: readonly Mutant[] = [
     name: "distant-learner-is-never-promoted",
     area: "shell",
     file: "effects/runtime/node/forming/membership.ts",
-    find: "MAX_PROMOTION_LAG.entries, this.#commits.at(0)?.index ?? commit",
+    find: "MAX_PROMOTION_LAG.entries, this.#commitsForPromotion.at(0)?.index ?? commit",
     replace: "MAX_PROMOTION_LAG.entries, commit",
     description: "Under load, a distant learner never comes within a fixed number of entries.",
     detector: DEPLOYMENTS,
