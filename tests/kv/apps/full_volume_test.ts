@@ -4,7 +4,7 @@ import type { Redis } from "ioredis";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
-import { right, some } from "../../either.ts";
+import { left, right, some } from "../../either.ts";
 import { longTest, runsLongTests } from "../../long.ts";
 import { times } from "../../times.ts";
 import { randomWrites } from "../machine/random_writes.ts";
@@ -149,6 +149,14 @@ test("a node that was killed while a transaction filled its volume starts again"
       assertEquals([await client.redis.get("kept"), await client.redis.set("new", "value")], ["value", "OK"]);
     }
     await wait(2_500, systemClock);
+  }));
+
+test("a node that starts on a volume without a free byte says that the disk is full", () =>
+  withSmallVolumes(1, 32, async ({ cluster, shell }) => {
+    await cluster.stop(1);
+    await shell(1, "cat /dev/zero >filler");
+    left(await cluster.start(1));
+    assertMatch(await shell(1, "cat ../node-1.log"), /Cannot open the store in .*: the disk is full/);
   }));
 
 test("a leader whose volume another program fills is replaced, and catches up when it has room", () =>
