@@ -1,17 +1,30 @@
 // `raftfold restore` always writes the log into `raft` below its `--data`, as RaftKV expects. The `dataDir` of
 // `replicate` and `runOnLeader` is normally the log itself, so for a program's backup a note points them there.
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { systemDisk } from "../disk/system_disk.ts";
 
 const NOTE = "RESTORED";
+const NOTE_TEXT = "Written by `raftfold restore`. Keep this file: it tells the program that its data is in ./raft.\n";
 
 export function markRestored(dataDir: string): void {
-  const text = "Written by `raftfold restore`. Keep this file: it tells the program that its data is in ./raft.\n";
-  writeFileSync(`${dataDir}/${NOTE}`, text, { flush: true });
+  writeFileSync(`${dataDir}/${NOTE}`, NOTE_TEXT, { flush: true });
   systemDisk(dataDir).syncFolder("");
 }
 
-/** The directory that holds the log of a program with this `dataDir`. */
+/**
+ * The directory that holds the log of a program with this `dataDir`. An operator may keep a file with the note's name,
+ * or edit the note, so a file with another text counts only if `raft` holds a log.
+ */
 export function logDirectory(dataDir: string): string {
-  return existsSync(`${dataDir}/${NOTE}`) ? `${dataDir}/raft` : dataDir;
+  const [note, nested] = [`${dataDir}/${NOTE}`, `${dataDir}/raft`];
+  return existsSync(note) && (holdsLog(nested) || isOurNote(note)) ? nested : dataDir;
+}
+
+function holdsLog(path: string): boolean {
+  return existsSync(path) && statSync(path).isDirectory() && readdirSync(path).some((name) => name.endsWith(".seg"));
+}
+
+function isOurNote(path: string): boolean {
+  const file = statSync(path);
+  return file.isFile() && file.size === NOTE_TEXT.length && readFileSync(path, "utf8") === NOTE_TEXT;
 }
