@@ -28,3 +28,19 @@ export function withoutCollisions<A extends object>(object: A, filters: Readonly
     },
   });
 }
+
+/** The name of every option in `Options`. The compiler reports a missing one. */
+export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
+
+/**
+ * Copies `options` into a plain object, which can be spread. A spread alone would drop the getters of a class and whatever
+ * else is inherited. Only inherited fields among `names` are read, because a user's own getter may throw.
+ */
+export function plainOptions<Options extends object>(options: Options, names: Readonly<Record<string, true>>): Options {
+  const plain = { ...options };
+  for (const name of Object.keys(names)) {
+    const value = Object.hasOwn(plain, name) ? undefined : Object(options)[name];
+    if (value !== undefined) Reflect.set(plain, name, typeof value === "function" ? value.bind(options) : value);
+  }
+  return plain;
+}

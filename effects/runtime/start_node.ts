@@ -20,6 +20,7 @@ import {
   adaptOptions,
 } from "./node/contract/later_members.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
+import { plainOptions } from "./own_fields.ts";
 import { orThrow, reasonOf } from "./problem.ts";
 import { type Random, randomName } from "./random/random.ts";
 import {
@@ -52,6 +53,7 @@ import {
   type CompleteSettings,
   completeSettings,
   missingSetting,
+  NODE_SETTINGS,
   type NodeSettings,
   reducerOptions,
 } from "./node/contract/settings.ts";
@@ -98,7 +100,7 @@ export async function startNodeHandle<Command, Reply, Query, Answer>(
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const missing = missingSetting(given);
   if (missing !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${missing}` });
-  const settings = adaptOptions(given);
+  const settings = adaptOptions(plainOptions(given, NODE_SETTINGS));
   const monitor = settings.monitor === undefined ? undefined : await loadMonitor(settings);
   const adapted = {
     stateMachine: adaptMachine(settings.stateMachine),

@@ -5,6 +5,7 @@ import "../compat/first_release_test.ts";
 import "../compat/former_names_test.ts";
 import "../compat/names_test.ts";
 import "../compat/own_fields_test.ts";
+import "../compat/program_habits_test.ts";
 import "../compat/programs_test.ts";
 import "../compat/stored_kv_test.ts";
 import "../compat/stored_library_test.ts";

@@ -6,6 +6,7 @@ import type { HttpServer } from "../../runtime/http/server.ts";
 import type { ServerCertificate } from "../../runtime/http/server_certificate.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { nodeServer } from "../../runtime/monitor/node_server.ts";
+import { type OptionNames, plainOptions } from "../../runtime/own_fields.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
@@ -55,9 +56,26 @@ export interface HttpServerOptions {
   readonly tls?: ServerCertificate | (() => ServerCertificate);
 }
 
+const OPTION_NAMES: OptionNames<HttpServerOptions> = {
+  listen: true,
+  node: true,
+  clock: true,
+  token: true,
+  readToken: true,
+  adminToken: true,
+  origins: true,
+  hosts: true,
+  dataDir: true,
+  logger: true,
+  tracer: true,
+  limits: true,
+  metrics: true,
+  tls: true,
+};
+
 /** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound. */
 export function httpServer(options: HttpServerOptions): Either<Problem, HttpServer> {
-  return limitedHttpServer(options, () => true);
+  return limitedHttpServer(plainOptions(options, OPTION_NAMES), () => true);
 }
 
 /** Like `httpServer`, but refuses new watches while `hasRoom` returns false. */

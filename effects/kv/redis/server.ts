@@ -14,6 +14,7 @@ import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import { errorLogger } from "../../runtime/logging/writers.ts";
 import { containerMemory } from "../../runtime/node/contract/memory_budget.ts";
+import { type OptionNames, plainOptions } from "../../runtime/own_fields.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
@@ -33,6 +34,24 @@ import type { RespServer, RespServerOptions } from "./options.ts";
 import { closeGracefully, type Socket, writeAll } from "./socket.ts";
 import { Subscriptions } from "./subscriptions.ts";
 
+const OPTION_NAMES: OptionNames<RespServerOptions> = {
+  listen: true,
+  node: true,
+  password: true,
+  readPassword: true,
+  adminPassword: true,
+  tls: true,
+  readOnlyDefault: true,
+  clientAddress: true,
+  info: true,
+  memoryBytes: true,
+  limits: true,
+  hasRoom: true,
+  logger: true,
+  clock: true,
+  random: true,
+};
+
 /**
  * Starts a Redis protocol server for a node. The requests of a connection are answered in order, and each sees the
  * effects of earlier ones.
@@ -43,7 +62,12 @@ export function respServer(options: RespServerOptions): Either<Problem, RespServ
   if (E.isLeft(at)) return cannotListen(listen, at.left);
   try {
     const listener = new NodeListener(at.right, tls, "Deno" in globalThis && tls === undefined);
-    return E.right(new Acceptor(listener, { ...options, memoryBytes: options.memoryBytes ?? containerMemory() }));
+    return E.right(
+      new Acceptor(listener, {
+        ...plainOptions(options, OPTION_NAMES),
+        memoryBytes: options.memoryBytes ?? containerMemory(),
+      }),
+    );
   } catch (cause) {
     return cannotListen(listen, cause);
   }

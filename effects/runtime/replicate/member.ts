@@ -23,9 +23,10 @@ import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import { describeStop, StartFailure } from "../node/contract/failures.ts";
 import type { RaftNode, Status } from "../node/contract/raft_node.ts";
 import { GivenWayFailure, hasGrown, startOver } from "../node/forming/rejoin.ts";
-import type { NodeSettings } from "../node/contract/settings.ts";
+import { NODE_SETTINGS, type NodeSettings } from "../node/contract/settings.ts";
 import { loadMonitor, startNodeHandle } from "../start_node.ts";
 import type { StateMachine } from "../node/contract/state_machine.ts";
+import type { OptionNames } from "../own_fields.ts";
 import { Problem } from "../problem.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import { isResettable } from "../storage/set_aside.ts";
@@ -81,6 +82,16 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
   /** The initial cluster size. Default: the length of `cluster`, or 3 for one DNS name. */
   readonly expect?: number;
 }
+
+export const MEMBER_OPTIONS: OptionNames<DiscoveringMemberOptions> = {
+  ...NODE_SETTINGS,
+  closeOnSignal: true,
+  dataDir: true,
+  expect: true,
+  insecure: true,
+  listen: true,
+  tls: true,
+};
 
 /**
  * This process's membership in a cluster. Declare it with `await using`, or call `close`.

@@ -3,12 +3,15 @@
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { NodeHandle } from "../node/api.ts";
+import { plainOptions } from "../own_fields.ts";
 import { reasonOf } from "../problem.ts";
 import { isResettable } from "../storage/set_aside.ts";
 import type { ClusterMember, MemberOptions, Restart } from "./member.ts";
 import { DEFAULT_TIMEOUT_MS, StoreError, type StoreRequestOptions } from "./store_request.ts";
 
 type Start<Handle> = (restart?: Restart) => Promise<Handle>;
+
+const REQUEST_OPTIONS = { idempotencyKey: true, result: true, signal: true } as const;
 
 export class Rejoining<Handle extends ClusterMember> {
   /** Called with each member after the first, before it has applied anything. */
@@ -48,9 +51,14 @@ export class Rejoining<Handle extends ClusterMember> {
       await current().close();
       await this.#stopped.catch(() => {});
     };
+    let stub: ClusterMember["node"] | undefined;
     const member: ClusterMember = {
       get node() {
-        return current().node;
+        return stub ?? current().node;
+      },
+      // Programs' tests assign a stub, and later the real node again.
+      set node(node) {
+        stub = node === current().node ? undefined : node;
       },
       get isLeader() {
         return current().isLeader;
@@ -74,7 +82,7 @@ export class Rejoining<Handle extends ClusterMember> {
       const remainingMs = (): number => startedAt + timeoutMs - this.#clock.now();
       await wait(remainingMs(), this.#clock, AbortSignal.any([ended, signal ?? ended]));
       if (this.#current !== member && remainingMs() > 0) {
-        return await this.request({ ...options, timeoutMs: remainingMs() }, send);
+        return await this.request({ ...plainOptions(options, REQUEST_OPTIONS), timeoutMs: remainingMs() }, send);
       }
       throw ended.aborted || signal?.aborted ? error : new StoreError("NoLeader", STILL_JOINING);
     });

@@ -1,9 +1,10 @@
 // Replicates a `(state, action) => state` reducer, without codec or snapshot code.
 import * as E from "fp-ts/lib/Either.js";
 import { errorLogger } from "../logging/writers.ts";
+import { plainOptions } from "../own_fields.ts";
 import { attemptNow } from "../problem.ts";
 import { JobRunner } from "./job.ts";
-import { type ClusterMember, invalidSetting, Member, type Restart, startMember } from "./member.ts";
+import { type ClusterMember, invalidSetting, Member, MEMBER_OPTIONS, type Restart, startMember } from "./member.ts";
 import { Rejoining } from "./rejoining.ts";
 import { type DispatchOptions, type ReplicateOptions, Store } from "./store.ts";
 import { ENTRIES_PER_SNAPSHOT } from "./store_machine.ts";
@@ -88,6 +89,7 @@ export async function replicate<State, Action>(
   if (job !== undefined && typeof job !== "function") {
     throw invalidSetting(`job must be a function, got ${typeof job}.`);
   }
+  options = plainOptions(options, { ...MEMBER_OPTIONS, migrate: true });
   const { migrate } = options;
   if (migrate !== undefined && (typeof migrate !== "function" || !options.appVersion)) {
     throw invalidSetting("migrate must be a function, and needs an appVersion of at least 1.");
@@ -150,7 +152,8 @@ async function startStore<State, Action>(
       },
       dispatch: (action: Action, options: DispatchOptions = {}) =>
         store.dispatch(action, options, leading) as Promise<State>,
-      read: (options = {}) => store.read({ ...options, signal: options.signal ?? leading }) as Promise<State>,
+      read: ({ signal, timeoutMs } = {}) =>
+        store.read({ signal: signal ?? leading, timeoutMs }, leading) as Promise<State>,
       subscribe: (listener: (state: State) => unknown) => store.subscribe(listener, leading),
     });
   }

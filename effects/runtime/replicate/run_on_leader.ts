@@ -1,4 +1,5 @@
 // Leader election for a job: runs it in one process of a cluster.
+import { plainOptions } from "../own_fields.ts";
 import { FenceMachine } from "./fence.ts";
 import { JobRunner } from "./job.ts";
 import {
@@ -6,6 +7,7 @@ import {
   type DiscoveringMemberOptions,
   invalidSetting,
   Member,
+  MEMBER_OPTIONS,
   type MemberOptions,
   type Restart,
   startMember,
@@ -45,6 +47,7 @@ export async function runOnLeader(
   job: LeaderJob,
 ): Promise<ClusterMember> {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);
+  options = plainOptions(options, MEMBER_OPTIONS);
   return (await Rejoining.start(options, (restart) => startJob(options, job, restart))).handle({});
 }
 

@@ -109,6 +109,12 @@ const INITIAL_POLL_MS = 5;
 /** A running cluster confirms a resumed state well within this time. */
 const MAX_RESUME_WAIT_MS = 500;
 
+/**
+ * For this many election timeouts after a restart, a new subscriber still gets the current state. Without early
+ * elections, the announcement can take as long, and programs rely on that time for their own set-up.
+ */
+const SET_UP_TIMEOUTS = 2;
+
 interface Subscription {
   readonly listener: (state: never) => unknown;
   /** If a run of the job subscribed, aborts when that run stops leading. */
@@ -152,6 +158,8 @@ export class Store {
   /** The rejection of the last commit, if a disk was nearly full. It applies to the next batch only. */
   #diskFull: ProposeError | null = null;
   #loggedFailure = "";
+  /** Notifies a subscriber that has missed the resumed state. Null once a request has returned a state to the program. */
+  #announceLate: ((subscription: Subscription) => void) | null = null;
   /** The last result of `migrate`. */
   #migrated: { readonly from: unknown; readonly version: number; readonly to: unknown } | null = null;
 
@@ -232,21 +240,31 @@ export class Store {
    * or after a short wait if there is no quorum.
    */
   async announceResumedState(): Promise<void> {
-    const { state, version } = this.machine;
+    const { state } = this.machine;
     const { signal } = this.#stopped;
     const isDue = (): boolean => state !== undefined && this.machine.state === state && !signal.aborted;
     const notified = new Set<Subscription>();
-    const announce = (): void => {
-      if (!isDue()) return;
-      const waiting = [...this.#subscriptions].filter((subscription) => !notified.has(subscription));
+    const notify = (subscriptions: Iterable<Subscription>): void => {
+      const waiting = [...subscriptions].filter((subscription) => !notified.has(subscription));
       for (const subscription of waiting) notified.add(subscription);
-      if (waiting.length > 0) this.#notifyUnlessInitial(state, version, waiting);
+      if (waiting.length > 0) this.#notifyUnlessInitial(this.machine.state, this.machine.version, waiting);
+    };
+    let isAnnounced = false;
+    const announce = (): void => {
+      isAnnounced = true;
+      if (isDue()) notify(this.#subscriptions);
     };
     if (!isDue()) return;
+    const setUpEnd = this.#clock.now() + SET_UP_TIMEOUTS * (this.#options.electionMs ?? 1_000);
+    this.#announceLate = (subscription) => {
+      if ((isAnnounced || !isDue()) && !signal.aborted && this.#clock.now() <= setUpEnd) notify([subscription]);
+    };
     const cancel = this.#clock.after(MAX_RESUME_WAIT_MS, announce);
     while (isDue() && E.isLeft(await this.#node.barrier())) await wait(RETRY_DELAY_MS, this.#clock, signal);
     cancel();
     announce();
+    await wait(Math.max(0, setUpEnd - this.#clock.now()), this.#clock, signal);
+    this.#announceLate = null;
   }
 
   /** The replica's state, in the shape of this `appVersion`. */
@@ -255,7 +273,8 @@ export class Store {
     return state === undefined ? this.#initial : this.#inOwnShape(state, version);
   }
 
-  async read(options: StoreRequestOptions): Promise<unknown> {
+  /** `leading` identifies the run of the job that reads, if any. */
+  async read(options: StoreRequestOptions, leading?: AbortSignal): Promise<unknown> {
     await withRetries(this.#retries, "read", options, async (attempt) => {
       const deadline = this.#clock.now() + (attempt.timeoutMs ?? 0);
       const result = await this.#node.read(null, attempt);
@@ -268,6 +287,7 @@ export class Store {
       }
       return result;
     });
+    if (leading === undefined) this.#announceLate = null;
     return this.state;
   }
 
@@ -275,6 +295,7 @@ export class Store {
   subscribe(listener: (state: never) => unknown, leading?: AbortSignal): () => void {
     const subscription = { listener, leading };
     if (!leading?.aborted) this.#subscriptions.add(subscription);
+    if (leading === undefined) this.#announceLate?.(subscription);
     return () => void this.#subscriptions.delete(subscription);
   }
 
@@ -299,6 +320,7 @@ export class Store {
         this.#requests.delete(request);
         cancel?.();
         signal?.removeEventListener("abort", abort);
+        if (E.isRight(outcome) && leading === undefined) this.#announceLate = null;
         if (E.isRight(outcome)) resolve(outcome.right);
         else reject(outcome.left);
       };

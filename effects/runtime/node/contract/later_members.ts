@@ -15,7 +15,7 @@ import type { OpenTransport } from "../../transport/transport.ts";
 const LATER_OPTIONS: Readonly<Record<string, readonly [requirement: string, isOurs: (value: unknown) => boolean]>> = {
   monitor: [
     'a "host:port" such as "127.0.0.1:9001", or an object with one as `listen`',
-    (value) => /:\d+$/.test(typeof value === "string" ? value : String(Object(value).listen)),
+    (value) => /^[^\s/@]*:\d+$/.test(typeof value === "string" ? value : String(Object(value).listen)),
   ],
   onLeaderChange: ["a function", (value) => typeof value === "function"],
   fastFailover: ["true or false", (value) => typeof value === "boolean"],

@@ -9,6 +9,7 @@ import type { Outbox } from "../../../../core/outbox.ts";
 import { type Clock, systemClock } from "../../clock/clock.ts";
 import { errorLogger } from "../../logging/writers.ts";
 import type { Logger } from "../../logging/logger.ts";
+import type { OptionNames } from "../../own_fields.ts";
 import type { MonitorOptions } from "./monitor_options.ts";
 import { type Random, systemRandom } from "../../random/random.ts";
 import type { SessionLimits } from "../../session/sessions.ts";
@@ -136,6 +137,44 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   /** @deprecated Use `maxCommandBytes`. */
   readonly mostCommandBytes?: number;
 }
+
+export const NODE_SETTINGS: OptionNames<NodeSettings<never, never, never, never>> = {
+  id: true,
+  cluster: true,
+  join: true,
+  acceptJoins: true,
+  seeds: true,
+  appVersion: true,
+  address: true,
+  peers: true,
+  clients: true,
+  monitor: true,
+  onLeaderChange: true,
+  storage: true,
+  transport: true,
+  stateMachine: true,
+  recorder: true,
+  clock: true,
+  random: true,
+  logger: true,
+  tracer: true,
+  meters: true,
+  electionMs: true,
+  heartbeatMs: true,
+  fastFailover: true,
+  requestTimeoutMs: true,
+  leaseReads: true,
+  leaderPriority: true,
+  integrityCheckMs: true,
+  memoryBytes: true,
+  compaction: true,
+  sessions: true,
+  skipEntries: true,
+  maxWaiting: true,
+  mostWaiting: true,
+  maxCommandBytes: true,
+  mostCommandBytes: true,
+};
 
 /** The settings that have no default. */
 type WithoutDefault =
