@@ -1,5 +1,5 @@
 // Budgets for the work of three nodes with default settings. They run the TCP protocol and the file storage in simulated
-// time, so the counts do not depend on the machine. docs/reference/speed.md says what each count is needed for.
+// time, so the counts do not depend on the machine. docs/maintainers/counted-work.md explains each count.
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";
