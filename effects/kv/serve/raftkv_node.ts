@@ -76,6 +76,8 @@ export interface NodeContext {
   readonly signal?: AbortSignal;
   /** Set after the data of a premature cluster has been moved aside. */
   readonly isRejoining?: boolean;
+  /** Replaces the real machine in a simulation, which uses the memory store and no client servers. */
+  readonly host?: Required<Pick<KvNodeSettings, "clock" | "random" | "storage" | "transport">>;
 }
 
 /** Starts a node and its servers. On failure, everything that was opened is closed. */
@@ -88,7 +90,7 @@ export function startRaftKvNode(settings: RaftKvSettings, context: NodeContext):
       for (const part of opened.reverse()) await part.close();
       const { left: failure } = started;
       const emptied = failure instanceof GivenWayFailure && canRejoin(settings, failure.gaveWay)
-        ? await attempt(() => setDataAside(settings, failure.gaveWay, context.logger))()
+        ? await attempt(() => setDataAside(settings, failure.gaveWay, context))()
         : started;
       if (E.isRight(emptied)) continue;
       await context.recorder?.close();
@@ -103,10 +105,10 @@ function canRejoin({ placement }: RaftKvSettings, gaveWay: GaveWay | undefined):
 }
 
 /** The store goes first, because the log records why both are moved. */
-async function setDataAside(settings: RaftKvSettings, gaveWay: GaveWay, logger: Logger): Promise<void> {
-  const [store, storage] = [`${settings.data}/kv`, storageOf(settings)];
-  if (existsSync(store)) renameSync(store, `${store}${ASIDE_SUFFIX}${gaveWay.clusterId}-${Date.now()}`);
-  if (isResettable(storage)) await startOver(storage, gaveWay, { clock: systemClock, logger });
+async function setDataAside(settings: RaftKvSettings, gaveWay: GaveWay, { host, logger }: NodeContext): Promise<void> {
+  const [store, storage] = [`${settings.data}/kv`, host?.storage ?? storageOf(settings)];
+  if (!host && existsSync(store)) renameSync(store, `${store}${ASIDE_SUFFIX}${gaveWay.clusterId}-${Date.now()}`);
+  if (isResettable(storage)) await startOver(storage, gaveWay, { clock: host?.clock ?? systemClock, logger });
 }
 
 function storageOf({ compactBytes, data }: RaftKvSettings): Storage {
@@ -141,14 +143,13 @@ type PlacedNode = FixedPlacement & Pick<KvNodeSettings, "acceptJoins" | "address
 /** Creates the storage and transport, and waits for discovery if the node has no fixed id. */
 export async function place(
   settings: RaftKvSettings,
-  { isRejoining, logger, signal }: NodeContext,
+  { host, isRejoining, logger, signal }: NodeContext,
   onWait?: (reason: string) => void,
 ): Promise<PlacedNode> {
   const { advertise, insecure, listen, placement, tls } = settings;
   const local = {
     address: advertise ?? (isDialable(listen) ? listen : undefined),
-    storage: storageOf(settings),
-    transport: tcpTransport({ listen, advertise, tls, insecure, signal }),
+    ...host ?? { storage: storageOf(settings), transport: tcpTransport({ listen, advertise, tls, insecure, signal }) },
   };
   if ("id" in placement) {
     const { cluster: members, id } = placement;
@@ -213,8 +214,8 @@ const UNKNOWN_SPACE = "The free disk space is unknown, so a full disk would stop
 
 /** Opens the components in order, adding each to `opened` for cleanup. */
 function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]): TaskEither<Problem, RaftKvNode> {
-  const { logger } = context;
-  const clock = systemClock;
+  const { host, logger } = context;
+  const clock = host?.clock ?? systemClock;
   const shares = memoryShares(settings.memoryBytes);
   const garbageLimit = limitGarbage(settings.memoryBytes);
   opened.push(garbageLimit);
@@ -223,7 +224,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
   let clientLimit: ClientLimit | undefined;
   return pipe(
     TE.Do,
-    TE.tap(() => TE.fromEither(createDataDir(settings.data, "--data"))),
+    TE.tap(() => host ? TE.right(undefined) : TE.fromEither(createDataDir(settings.data, "--data"))),
     TE.bindW("security", () => TE.fromEither(clientSecurity(settings, clock, logger))),
     TE.bindW("meters", () => TE.right(new NodeHistograms())),
     TE.bindW("store", () => keep(openStore(settings))),
@@ -256,7 +257,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         }, peer);
       return keep(
         attempt(() =>
-          startNodeHandle({ ...placed, ...nodeSettings(settings, { ...context, ...parts, clients }) }, {
+          startNodeHandle({ ...host, ...placed, ...nodeSettings(settings, { ...context, ...parts, clients }) }, {
             isChange: changesOf(parts.store),
           })
         ),
@@ -284,7 +285,10 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         TE.tapIO(({ address }) => () => bound.http = withConfiguredHost(settings.http, address)),
       );
     }),
-    TE.bindW("clients", ({ http }) => TE.right(clientLimit = clientLimitOf(logger, () => http.closeIdle?.()))),
+    TE.bindW(
+      "clients",
+      ({ http }) => TE.right(clientLimit = host ? undefined : clientLimitOf(logger, () => http.closeIdle?.())),
+    ),
     TE.tapIO(({ clients }) => () => opened.push({ close: () => clients?.close() })),
     TE.bindW("resp", ({ bound, clients, node, security: { adminToken, readToken, tls, token } }) => {
       const { memoryBytes } = settings;
