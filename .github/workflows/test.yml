@@ -5,7 +5,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 2 * * *" # the deep checks of `.ci/run --all`
+    - cron: "17 2 * * *" # the deep checks of `.ci/run --all`, and the mutation score
   workflow_dispatch:
   workflow_call:
 
@@ -41,6 +41,19 @@ jobs:
         with:
           deno-version: 2.9.6
       - run: deno task test:std
+
+  mutation:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: denoland/setup-deno@v2
+        with:
+          deno-version: 2.9.6
+      - run: deno task mutate
 
   full:
     runs-on: ubuntu-latest

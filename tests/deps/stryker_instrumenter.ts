@@ -1,0 +1,1 @@
+export * from "npm:@stryker-mutator/instrumenter@9.6.1";
