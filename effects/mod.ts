@@ -14,6 +14,7 @@ export {
   type NodeSettings,
   type Recorder,
 } from "./runtime/node/contract/settings.ts";
+export type { JobStatus } from "./runtime/node/contract/job_status.ts";
 export type { MonitorOptions } from "./runtime/node/contract/monitor_options.ts";
 export { digestOf } from "./runtime/node/replica/digest.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/forming/discovery.ts";

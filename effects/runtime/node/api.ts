@@ -18,6 +18,7 @@ import { QueryTimeout } from "./replica/apply.ts";
 import { ClientSession } from "./requests/client_session.ts";
 import { supports } from "./state/cluster_record.ts";
 import { deadlineOf, leaderOf } from "./state/engine.ts";
+import type { JobRecord } from "./leadership/job_record.ts";
 import type { PriorityAdjustment } from "./leadership/leadership.ts";
 import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";
 import type { RunningNode } from "./node.ts";
@@ -68,6 +69,12 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   /** Set if the node has stopped because its cluster was premature. It is not part of `RaftNode`. */
   get gaveWay(): GaveWay | undefined {
     return this.#node.discovery.gaveWay;
+  }
+
+  /** Declares that this process has a job, and returns the record of its runs. It is not part of `RaftNode`. */
+  recordJob(): JobRecord {
+    this.#node.job.enable();
+    return this.#node.job;
   }
 
   /** Changes the priority for the sake of a job, and keeps the configured one. It is not part of `RaftNode`. */

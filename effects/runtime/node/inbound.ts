@@ -20,6 +20,7 @@ import type { Connections } from "./leadership/connections.ts";
 import type { CloseConnection, NodeContext } from "./state/engine.ts";
 import type { DiskWatch } from "./replica/disk_space.ts";
 import { type Integrity, isRepairSnapshot } from "./replica/integrity.ts";
+import type { JobRecord } from "./leadership/job_record.ts";
 import type { LeaderWork } from "./leadership/leader_work.ts";
 import type { Health, Transfers } from "./leadership/leadership.ts";
 import type { Membership } from "./forming/membership.ts";
@@ -43,6 +44,7 @@ interface InboundParts extends NodeContext {
   readonly disk: DiskWatch;
   readonly health: Health;
   readonly integrity: Integrity;
+  readonly job: JobRecord;
   readonly leaderWork: Pick<LeaderWork, "hasHadWork">;
   readonly membership: Pick<Membership<never>, "change" | "move">;
   readonly network: PeerNetwork;
@@ -195,6 +197,7 @@ export class Inbound implements WatchingHandler {
       disk,
       links: this.#parts.probes.links(),
       hasLeaderWork: this.#parts.leaderWork.hasHadWork,
+      job: this.#parts.job.report(),
     };
     // Only committed entries are claimed, since a later leader may truncate the others. A received snapshot
     // counts as stable before it is durable, and a crash would then look like a rollback.

@@ -41,6 +41,7 @@ import { Events } from "./state/events.ts";
 import { describeStop, stopReason } from "./contract/failures.ts";
 import { ignored, Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
+import { JobRecord } from "./leadership/job_record.ts";
 import { LeaderWork } from "./leadership/leader_work.ts";
 import { Health, Transfers } from "./leadership/leadership.ts";
 import { LeaseClock } from "./requests/lease.ts";
@@ -121,6 +122,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly readRounds: ReadRounds;
   readonly reads: Reads;
   readonly leaderWork: LeaderWork;
+  readonly job: JobRecord;
   readonly health: Health;
   readonly transfers: Transfers;
   readonly slowLeader: SlowLeader;
@@ -211,6 +213,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const connections = new Connections({ ...context, cluster, persistence, probes, reads, writes });
     this.#promises = new PromiseRecord({ ...context, connections, local: cluster.local });
     const leaderWork = this.leaderWork = new LeaderWork({ ...context, lease, readRounds, requests });
+    const job = this.job = new JobRecord({ ...context, leaderWork, probes });
     const health = this.health = new Health({
       ...context,
       applier,
@@ -234,7 +237,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.inbound = new Inbound({
       ...context,
       ...{ applier, clients, cluster, health, integrity, membership, network, probes, readRounds, selfWatch },
-      ...{ connections, disk, leaderWork, reads, slowLeader, snapshots, stamping, transfers, writes },
+      ...{ connections, disk, job, leaderWork, reads, slowLeader, snapshots, stamping, transfers, writes },
     });
   }
 
@@ -528,6 +531,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.discovery.tick(now);
 
       this.selfWatch.tick(instant);
+      this.job.tick(now);
       this.requests.reportFailures();
       this.context.journal.tick();
     } catch (error) {

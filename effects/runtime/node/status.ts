@@ -38,6 +38,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       diskFull: running.disk.full.length > 0 ? running.disk.full : undefined,
       certificateExpiresAt: transport?.certificate?.()?.to,
       integrity: running.integrity.status,
+      job: running.job.status(),
     }),
     ...running.disk.tightest && { [TIGHTEST_DISK]: running.disk.tightest },
     configuration: { voters, votersOutgoing, learners, learnersNext, autoLeave },
@@ -69,6 +70,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       ...running.snapshots.counters,
       ...running.cluster.counters,
       ...running.inbound.counters,
+      ...running.job.counters,
       transportViolations: transport?.violations() ?? 0,
     },
   };

@@ -2,12 +2,14 @@
 // process, by lowering this one's priority and transferring leadership.
 import * as E from "fp-ts/lib/Either.js";
 import { type Cancel, type Clock, systemClock, wait } from "../clock/clock.ts";
-import type { Logger } from "../logging/logger.ts";
+import { causeChain, errorFields } from "../logging/error_fields.ts";
+import type { LogFields, Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import type { NodeHandle } from "../node/api.ts";
-import { reasonOf } from "../problem.ts";
+import { ABORT_GRACE_MS, type JobRecord } from "../node/leadership/job_record.ts";
 import { type FenceBase, fenceFor } from "./fence.ts";
 import { hasSuccessor, type MemberOptions } from "./member.ts";
+import { isRolloutTimeout } from "./store_request.ts";
 
 /** A job, and what differs between `runOnLeader` and `replicate`. */
 export interface Job {
@@ -23,15 +25,12 @@ export interface Job {
 
 type JobNode = Pick<
   NodeHandle<never, unknown, never, unknown>,
-  "adjustPriority" | "id" | "now" | "status" | "stopped" | "transferLeadership" | "whileLeader"
+  "adjustPriority" | "id" | "now" | "recordJob" | "status" | "stopped" | "transferLeadership" | "whileLeader"
 >;
 
 const RESTART_DELAY_MS = 1_000;
 
 const RETRY_DELAY_MS = 20;
-
-/** How long an aborted job may take to return, before `close` continues or the run counts as stuck. */
-const ABORT_GRACE_MS = 5_000;
 
 /**
  * How long `leaderPriority` is suspended after a failure. Each further failure doubles the time, so that a process where
@@ -43,6 +42,7 @@ const MAX_SUSPENSION_MS = 16 * 60_000;
 export class JobRunner {
   readonly #node: JobNode;
   readonly #job: Job;
+  readonly #record: JobRecord;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #closing = new AbortController();
@@ -60,6 +60,7 @@ export class JobRunner {
   constructor(node: JobNode, job: Job, { clock = systemClock, logger = errorLogger }: Omit<MemberOptions, "id">) {
     this.#node = node;
     this.#job = job;
+    this.#record = node.recordJob();
     this.#clock = clock;
     this.#logger = logger;
     this.#updatePriority();
@@ -96,24 +97,32 @@ export class JobRunner {
     this.#previous = { term, last: this.#node.status().last };
     if (this.#clock.now() - startedAt >= MIN_SUSPENSION_MS) this.#nextSuspensionMs = MIN_SUSPENSION_MS;
     if (failure === null || this.#closing.signal.aborted) return;
-    this.#logger.log("error", "The leader job failed and will be restarted.", { error: failure });
+    this.#logger.log("error", "The leader job failed and will be restarted.", failure);
     this.#suspendPriority(); // or leadership, and with it the job, would come straight back
     await wait(RESTART_DELAY_MS, this.#clock, leading);
     // The cause may be local to this process. If the transfer fails, the job restarts here.
     if (!leading.aborted) await this.#stepAside();
   }
 
-  /** Resolves when the run has been aborted and has returned, with its error message if it failed, or else null. */
-  async #run(fence: number, lease: AbortSignal): Promise<string | null> {
+  /** Resolves when the run has been aborted and has returned, with its error if it failed, or else null. */
+  async #run(fence: number, lease: AbortSignal): Promise<LogFields | null> {
     const [run, leading, returned] = [new AbortController(), new AbortController(), new AbortController()];
     const aborted = new Promise((resolve) => run.signal.addEventListener("abort", resolve));
-    const stop = (): void => run.abort();
-    const end = (): void => {
-      leading.abort(); // first, so that no listener of the run's signal can still dispatch
+    const stop = (): void => {
+      this.#record.ended();
       run.abort();
     };
+    const end = (): void => {
+      leading.abort(); // first, so that no listener of the run's signal can still dispatch
+      stop();
+    };
     this.#closing.signal.addEventListener("abort", stop);
-    lease.addEventListener("abort", end);
+    lease.addEventListener("abort", () => {
+      this.#record.leaseEnded();
+      end();
+    });
+    returned.signal.addEventListener("abort", () => this.#record.returned());
+    this.#record.started();
     this.#returned = returned.signal;
     void aborted.then(() => this.#stepAsideIfStuck(returned.signal));
     try {
@@ -123,7 +132,9 @@ export class JobRunner {
       return null;
     } catch (error) {
       returned.abort();
-      return run.signal.aborted ? null : reasonOf(error); // aborted fetches and timers throw
+      if (run.signal.aborted) return null; // aborted fetches and timers throw
+      if (!causeChain(error).some(isRolloutTimeout)) this.#record.failed(error);
+      return errorFields(error);
     } finally {
       this.#closing.signal.removeEventListener("abort", stop);
       end();

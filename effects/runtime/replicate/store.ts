@@ -11,6 +11,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { createHash } from "node:crypto";
 import { type Cancel, type Clock, systemClock, wait } from "../clock/clock.ts";
+import { errorFields } from "../logging/error_fields.ts";
 import type { Logger } from "../logging/logger.ts";
 import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import type { MemberStatus, ProposeError, WhyRejected } from "../node/contract/raft_node.ts";
@@ -32,6 +33,7 @@ import {
   type Request,
   RETRY_DELAY_MS,
   type RetryContext,
+  rolloutTimeout,
   StoreError,
   storeError,
   type StoreRequestOptions,
@@ -153,8 +155,8 @@ export class Store {
   /** Whether this replica has been up to date since the start, and since the last failed proposal. */
   #isSynced = false;
   #isClosing = false;
-  /** Why the queued requests are waiting: an error of the node, or a message. A request that times out reports it. */
-  #obstacle: ProposeError | string = rejection("NoLeader");
+  /** Why the queued requests are waiting. A request that times out reports it. */
+  #obstacle: Obstacle = rejection("NoLeader");
   /** The rejection of the last commit, if a disk was nearly full. It applies to the next batch only. */
   #diskFull: ProposeError | null = null;
   #loggedFailure = "";
@@ -394,10 +396,8 @@ export class Store {
     return json;
   }
 
-  #giveUp(request: Request, why: ProposeError | string = this.#obstacle): void {
-    const error = typeof why === "string"
-      ? new StoreError("Timeout", why)
-      : storeError(why, "write", request.isSent, this.#retries.status);
+  #giveUp(request: Request, why: Obstacle = this.#obstacle): void {
+    const error = typeof why === "function" ? why() : storeError(why, "write", request.isSent, this.#retries.status);
     request.settle(E.left(error));
   }
 
@@ -418,7 +418,7 @@ export class Store {
         const failure = error instanceof StoreError ? error : new StoreError("InvalidRequest", reasonOf(error), error);
         for (const request of this.#requests) if (!request.isSent) request.settle(E.left(failure));
         if (failure.message !== this.#loggedFailure && this.machine.distrust === null) {
-          this.#logger.log("error", "The store cannot accept actions.", { error: failure.message });
+          this.#logger.log("error", "The store cannot accept actions.", errorFields(failure));
         }
         this.#loggedFailure = failure.message;
       }
@@ -493,7 +493,7 @@ export class Store {
   #waitForRollout(requirement: string, isBehind: (member: MemberStatus) => boolean): Promise<void> {
     const ids = this.#node.status().members.filter(isBehind).map(({ id }) => id).join(", ");
     const remedy = ids === "" ? "" : ` Upgrade or remove these nodes: ${ids}.`;
-    this.#obstacle = `The action must wait until all processes ${requirement}.${remedy}`;
+    this.#obstacle = () => rolloutTimeout(`The action must wait until all processes ${requirement}.${remedy}`);
     return wait(ROLLOUT_POLL_MS, this.#clock, this.#stopped.signal);
   }
 
@@ -716,12 +716,16 @@ export class Store {
         .then(() =>
           this.#subscriptions.has(subscription) && subscription.listener(this.#inOwnShape(state, version) as never)
         )
-        .catch((error) => this.#logger.log("error", "A store subscriber threw an error.", { error: reasonOf(error) }));
+        .catch((error) => this.#logger.log("error", "A store subscriber threw an error.", errorFields(error)));
     }
   }
 }
 
-const TIMED_OUT = "The action timed out while it was queued, and had no effect.";
+/** An error of the node, or a function that creates the store's own. */
+type Obstacle = ProposeError | (() => StoreError);
+
+const TIMED_OUT: Obstacle = () =>
+  new StoreError("Timeout", "The action timed out while it was queued, and had no effect.");
 
 function runEnded(isSent: boolean): StoreError {
   const cause = "The run of the job that dispatched the action has stopped leading.";

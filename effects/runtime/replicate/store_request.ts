@@ -29,6 +29,19 @@ export class StoreError extends Problem {
   }
 }
 
+const rolloutTimeouts = new WeakSet<object>();
+
+/** The error of an action that has waited in vain for a rollout. A job that ends with it has not failed. */
+export function rolloutTimeout(message: string): StoreError {
+  const error = new StoreError("Timeout", message);
+  rolloutTimeouts.add(error);
+  return error;
+}
+
+export function isRolloutTimeout(error: unknown): boolean {
+  return rolloutTimeouts.has(Object(error));
+}
+
 /**
  * Options of `dispatch` and `read`.
  *

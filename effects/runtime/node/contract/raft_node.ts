@@ -8,6 +8,7 @@ import type { FaultReason, RejectReason, RoleChangeReason, RoleName } from "../.
 import type { DiskSpace } from "../../disk/disk.ts";
 import type { Journal } from "../../diagnosis/journal.ts";
 import type { Address, Incarnation, SnapshotFile, StorageError } from "../../storage/storage.ts";
+import type { JobStatus } from "./job_status.ts";
 
 /** Why a request was rejected without taking effect. */
 export type WhyRejected =
@@ -257,6 +258,8 @@ export interface Status {
   readonly integrity?: IntegrityStatus;
   /** When the node's peer certificate expires, in Unix milliseconds. Absent without TLS. */
   readonly certificateExpiresAt?: number;
+  /** The job of `runOnLeader` or `replicate`. Absent unless a member is known to have one. */
+  readonly job?: JobStatus;
   /** The applied configuration. */
   readonly configuration: ConfigurationIds;
   /** The members of the applied configuration. */

@@ -35,6 +35,8 @@ interface Task {
 }
 
 export class LeaderWork {
+  /** The monotonic time from which another node could be elected, as of the last completed `update`. */
+  leaseEndsAt = -Infinity;
   readonly #parts: LeaderWorkParts;
   /** The tasks that are waiting or running, and not aborted. */
   readonly #tasks = new Set<Task>();
@@ -108,6 +110,7 @@ export class LeaderWork {
         readRounds.renewLease(); // the first round does not wait for a tick
       }
     }
+    this.leaseEndsAt = remainingMs > 0 ? clock.now() + lease.remainingMs(1) : -Infinity;
     if (node.role !== "leader" || this.#tasks.size === 0) return;
     // The timer fires only if the lease is too short to be renewed by ticks.
     const dueMs = Math.min(2 * tickMs, renewalMs(node), Math.ceil(remainingMs) || Infinity);

@@ -31,6 +31,7 @@ import type {
   StalledComponent,
   WhyRejected,
 } from "../contract/raft_node.ts";
+import { JobReport } from "../contract/job_status.ts";
 import type { LinkReport } from "./round_trips.ts";
 import type { DiskSpace } from "../../disk/disk.ts";
 
@@ -455,6 +456,8 @@ export interface ProbeReport {
   readonly links?: ReadonlyMap<NodeId, LinkReport>;
   /** Whether the node's program has called `whileLeader`. It is sent only with `links`. */
   readonly hasLeaderWork?: boolean;
+  /** The node's runs, if it has a job. It is sent only with `links`. Older releases skip it, so it needs no gate. */
+  readonly job?: JobReport;
 }
 
 /** Indexed by wire code. */
@@ -474,6 +477,7 @@ function writeProbeReport(writer: Writer, report: ProbeReport): void {
     for (const value of [peer, quickestMs, medianMs, backlogBytes]) writer.varint(Math.round(value));
   }
   writer.u8(Number(report.hasLeaderWork === true));
+  if (report.job !== undefined) writer.string(JSON.stringify(report.job));
 }
 
 function readProbeReport(reader: Reader): ProbeReport {
@@ -487,8 +491,15 @@ function readProbeReport(reader: Reader): ProbeReport {
   const disk = reader.rest > 0 ? { freeBytes: reader.varint(), totalBytes: reader.varint() } : null;
   const links = reader.rest > 0 ? new Map(Array.from({ length: reader.count() }, () => readLink(reader))) : null;
   const linked = links !== null && { links, hasLeaderWork: reader.u8() === 1 };
+  const job = reader.rest > 0 ? readJobReport(reader) : undefined;
   reader.remaining(); // later releases may append fields
-  return { ...report, ...disk !== null && disk.totalBytes > 0 && { disk }, ...linked };
+  return { ...report, ...disk !== null && disk.totalBytes > 0 && { disk }, ...linked, ...job && { job } };
+}
+
+/** Leases depend on the rest of the probe's report, so an unreadable job report counts as none. */
+function readJobReport(reader: Reader): JobReport | undefined {
+  const parsed = O.toUndefined(O.tryCatch((): unknown => JSON.parse(reader.string())));
+  return JobReport.is(parsed) ? parsed : undefined;
 }
 
 function readLink(reader: Reader): readonly [NodeId, LinkReport] {

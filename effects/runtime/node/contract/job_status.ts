@@ -1,0 +1,77 @@
+// The job of `runOnLeader` or `replicate`, as `status()` and the monitoring routes show it.
+import * as t from "io-ts";
+import type { NodeId } from "../../../../core/entry.ts";
+
+/**
+ * The job of `runOnLeader` or `replicate` in the whole cluster, as one node knows it. Members report once a second, and
+ * forget their earlier runs when they restart. Times are Unix milliseconds on the reporting node's clock.
+ *
+ * @category Running a node
+ */
+export interface JobStatus {
+  /**
+   * `running`, `starting`, `failing` (it throws repeatedly), `restarting` (it is aborted repeatedly), `absent` (it runs on
+   * no node that this one can reach) or `unknown`. Later releases may add states.
+   */
+  readonly state: string;
+  /** The current run. A job that has returned without an error counts as running until its signal aborts. */
+  readonly run?: { readonly node: NodeId; readonly since: number };
+  /** Why no run is known. */
+  readonly reason?: string;
+  /** The number of runs that threw in the last ten minutes. */
+  readonly failures: number;
+  /** The number of runs that were aborted in the last ten minutes, except by a shutdown or a leadership transfer. */
+  readonly aborts: number;
+  /** The latest failure of the last hour. `reason` is the beginning of the error's message and causes. */
+  readonly lastFailure?: { readonly node: NodeId; readonly at: number; readonly reason: string };
+  /** The latest unplanned abort of the last hour. */
+  readonly lastAbort?: { readonly node: NodeId; readonly at: number; readonly reason: string };
+  /** The nodes where an aborted run has not returned for five seconds. They cannot run the job until it does. */
+  readonly stuck?: readonly NodeId[];
+}
+
+export const JOB_STATES = ["running", "starting", "failing", "restarting", "absent", "unknown"] as const;
+
+/** The period in which failures and aborts are counted. */
+export const RECENT_MINUTES = 10;
+
+const Ending = t.type({ node: t.number, at: t.number, reason: t.string });
+
+export const JobStatusCodec: t.Type<JobStatus> = t.intersection([
+  t.type({ state: t.string, failures: t.number, aborts: t.number }),
+  t.partial({
+    run: t.type({ node: t.number, since: t.number }),
+    reason: t.string,
+    lastFailure: Ending,
+    lastAbort: Ending,
+    stuck: t.readonlyArray(t.number),
+  }),
+]);
+
+/** One process's recent failures or aborts: their count, and the time, reason and run length of the latest. */
+export interface Setbacks {
+  readonly count: number;
+  readonly at: number;
+  readonly reason: string;
+  readonly ranMs: number;
+}
+
+/** What a process reports to its peers about its own runs. Times are Unix milliseconds on its clock. */
+export interface JobReport {
+  readonly run?: { readonly term: number; readonly since: number };
+  /** Why the process has led for some time without starting a run. */
+  readonly obstacle?: string;
+  readonly isStuck?: boolean;
+  readonly failures?: Setbacks;
+  readonly aborts?: Setbacks;
+}
+
+const Setbacks: t.Type<Setbacks> = t.type({ count: t.number, at: t.number, reason: t.string, ranMs: t.number });
+
+export const JobReport: t.Type<JobReport> = t.partial({
+  run: t.type({ term: t.number, since: t.number }),
+  obstacle: t.string,
+  isStuck: t.boolean,
+  failures: Setbacks,
+  aborts: Setbacks,
+});
