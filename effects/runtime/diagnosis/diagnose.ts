@@ -6,7 +6,6 @@ import type { Cause, Consequence, Finding } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
 import type { Election, Evidence, TimedCause } from "./evidence.ts";
 import { mergeLinks, sorted, splitLinks } from "./links.ts";
-import { TOO_SLOW_TO_LEAD } from "./observation.ts";
 import { coveredMs, enclosingSpan, groupNearby, lengthOf, maxOf, overlaps, type Span, spanFrom } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
@@ -145,7 +144,7 @@ function isSignificant({ activeMs, cause, from, parts, to }: Incident, { end, ti
 function isSideEffect(fault: TimedCause, candidates: readonly Incident[], evidence: Evidence): boolean {
   const nodes = impairedNodes(fault.cause);
   // A fault that explains the replacement of a leader also explains the complaint that led to it.
-  const isComplaint = fault.cause.type === "Alert" && fault.cause.what.startsWith(TOO_SLOW_TO_LEAD);
+  const isComplaint = fault.cause.type === "Alert" && fault.cause.code === "SlowLeader";
   const type = isComplaint ? "HandedOver" : fault.cause.type;
   // A fault explains a transfer to its node only if it was still present, having delayed that transfer.
   const isTransferee = (part: TimedCause): boolean =>

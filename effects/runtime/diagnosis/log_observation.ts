@@ -5,11 +5,13 @@ import { nextSteps } from "../findings/next_steps.ts";
 import type { LogFields, Logger } from "../logging/logger.ts";
 import { localCause, type Observation } from "./observation.ts";
 
+/** The codes of the alerts that their components log, with more details. */
+const LOGGED_AT_SOURCE: readonly (string | undefined)[] = [undefined, "DiskFull", "SlowLeader"];
+
 /** Logs an observation about the node itself. The field `finding` holds its machine-readable kind. */
 export function logObservation(node: NodeId, observation: Observation, logger: Logger): void {
   const cause = localCause(node, observation);
-  // `DiskWatch` logs a full disk itself, with the sizes.
-  if (cause === null || (cause.type === "Alert" && (cause.code ?? "DiskFull") === "DiskFull")) return;
+  if (cause === null || (cause.type === "Alert" && LOGGED_AT_SOURCE.includes(cause.code))) return;
   const { from, to } = observation;
   const fields: Record<string, LogFields[string]> = { finding: cause.type, since: new Date(from).toISOString() };
   if (to !== null) fields.ms = to - from;

@@ -158,9 +158,14 @@ export function decodeReport(answer: unknown): Either<string, NodeReport> {
     Report.decode(answer),
     E.bimap(() => "not a node report", (report) => ({
       ...report,
-      observations: report.observations.filter(isObservation),
+      observations: report.observations.filter(isObservation).map(withCode),
     })),
   );
+}
+
+/** Release 0.5.0 sends this alert without its code. */
+function withCode(one: Observation): Observation {
+  return one.type === "Alert" && one.what.startsWith("it is too slow to lead") ? { code: "SlowLeader", ...one } : one;
 }
 
 function isObservation(value: unknown): value is Observation {

@@ -60,10 +60,7 @@ export interface Unwitnessed {
 /** An alert that is logged as soon as it begins, and has a metric and a next step. */
 export type Alarm = Extract<Noticed, { type: "Alert" }> & { readonly code: AlertCode };
 
-/** The beginning of a follower's alert about a leader that it wants to replace. */
-export const TOO_SLOW_TO_LEAD = "it is too slow to lead";
-
-/** For how many election timeouts followers may then ignore that leader. That is enough for two elections. */
+/** For how many election timeouts followers may ignore a leader that is too slow. That is enough for two elections. */
 export const IGNORED_TIMEOUTS = 4;
 
 /** Requests that have failed. */

@@ -11,7 +11,7 @@ import { isVoter } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import { voteResult } from "../../../../core/quorum.ts";
-import { IGNORED_TIMEOUTS, TOO_SLOW_TO_LEAD } from "../../diagnosis/observation.ts";
+import { IGNORED_TIMEOUTS } from "../../diagnosis/observation.ts";
 import { DEFAULT_LIMITS } from "../../transport/limits.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import { supports } from "../state/cluster_record.ts";
@@ -228,7 +228,7 @@ export class SlowLeader {
       peer === node.id ? health.priority : probes.reportOf(peer)?.priority ?? 0;
     const mayLead = (peer: NodeId): boolean => priorityOf(peer) >= priorityOf(id);
     if (!nodes.some(mayLead)) return;
-    journal.recordOngoing({ type: "Alert", peer: id, what: `${TOO_SLOW_TO_LEAD}: ${why}` });
+    journal.recordOngoing({ type: "Alert", peer: id, code: "SlowLeader", what: `it is too slow to lead: ${why}` });
     // Followers take turns, because a second request would replace the first transfer.
     const turnMs = node.configuration.voters.indexOf(node.id) / node.configuration.voters.length * electionMs;
     if (
