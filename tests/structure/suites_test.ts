@@ -6,7 +6,7 @@
  */
 import { assertEquals } from "@std/assert";
 import { isGranted, testsThatNeed } from "../permissions.ts";
-import { listFiles } from "./cycles.ts";
+import { importsOf, listFiles } from "./cycles.ts";
 
 const TESTS = new URL("../", import.meta.url);
 const UPDATE = isGranted("write", "env") && Deno.env.get("UPDATE") === "1";
@@ -14,15 +14,30 @@ const UPDATE = isGranted("write", "env") && Deno.env.get("UPDATE") === "1";
 /** The directories that have a suite of their own. */
 const AREAS = ["cli", "core", "kv", "replay", "runtime", "testing"];
 
-/** Files with only long tests, which a quick run should not load or type-check, nor download their npm packages. */
+/** Files that a quick run neither loads nor type-checks, because they are slow or need npm packages. */
 const LONG_ONLY = [
+  /^compat\/features\/withheld_test/,
   /^compat\/manual/,
   /^deploy\//,
   /^kv\/apps\//,
+  /^kv\/redis\/client_connection_test/,
   /^kv\/redis\/clients_test/,
   /^kv\/serve\/extreme_requests_test/,
+  /^kv\/store\/sqlite_integrity_test/,
+  /^kv\/store\/sqlite_restore_test/,
+  /^replay\/explain\/ignored_test/,
+  /^replay\/findings\/findings_test/,
+  /^replay\/recording\/cluster_test/,
+  /^replay\/recording\/fuzz_test/,
+  /^replay\/recording\/recorder_test/,
   /^replay\/viewer\/(deliveries|links|live|page|panels|playground|sources)_test/,
+  /^runtime\/replicate\/turns_test/,
   /^runtime\/status\/page_test/,
+  /^testing\/sim\/command\/simulate_test/,
+  /^testing\/sim\/lasting_full_disk_test/,
+  /^testing\/sim\/nemesis\/faults_test/,
+  /^testing\/sim\/nemesis\/runtime_faults_test/,
+  /^testing\/trials\/torture_test/,
 ];
 
 function suiteOf(file: string): string {
@@ -45,4 +60,20 @@ for (const suite of [...AREAS, "other"]) {
       `tests/suites/${suite}.ts is outdated. ${advice}`,
     );
   });
+}
+
+testsThatNeed("read")("the long suite runs every file that the quick suites leave out", async () => {
+  const isLongOnly = (url: string) => LONG_ONLY.some((pattern) => pattern.test(url.slice(TESTS.href.length)));
+  const files = (await listFiles(TESTS)).filter((url) => /_test\.tsx?$/.test(url) && isLongOnly(url));
+  assertEquals(files.filter((url) => !dependsOnLong(url)), [], "These files must import tests/long.ts.");
+});
+
+/** The long suite selects its files with `--related=tests/long.ts`. */
+function dependsOnLong(url: string): boolean {
+  const reached = new Set([url]);
+  for (const file of reached) {
+    if (!file.startsWith(TESTS.href)) continue;
+    for (const imported of importsOf(Deno.readTextFileSync(new URL(file)), file)) reached.add(imported);
+  }
+  return reached.has(`${TESTS.href}long.ts`);
 }

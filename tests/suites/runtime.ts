@@ -92,7 +92,6 @@ import "../runtime/replicate/run_on_leader_test.ts";
 import "../runtime/replicate/store_job_test.ts";
 import "../runtime/replicate/tie_breaker_test.ts";
 import "../runtime/replicate/tls_test.ts";
-import "../runtime/replicate/turns_test.ts";
 import "../runtime/session/sessions_test.ts";
 import "../runtime/session/stamp_test.ts";
 import "../runtime/status/status_test.ts";

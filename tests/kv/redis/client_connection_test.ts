@@ -6,6 +6,7 @@ import { times } from "../../times.ts";
 import { FakeSocket } from "./fake_socket.ts";
 import { settle, Setup } from "./setup.ts";
 import { request } from "./test_client.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 Deno.test("the replies of one event-loop turn are sent in one write", async () => {
   const setup = new Setup();

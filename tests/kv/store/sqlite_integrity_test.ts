@@ -23,6 +23,7 @@ import { StateCorruption } from "../../../effects/runtime/node/contract/state_ma
 import { left } from "../../either.ts";
 import { collect } from "./kv_support.ts";
 import { openSqlite, withFolder, withSqlite } from "./sqlite_support.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 const NUMBERS = Array.from({ length: 60 }, (_, i) => i + 10);
 const valueOf = (n: number) => bytes(`value${n}`.padEnd(400));

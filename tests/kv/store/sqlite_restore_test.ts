@@ -6,6 +6,7 @@ import { bytes } from "../../bytes.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { apply, collect, contentsOf, countOf, joined, set, streamOf, valuesOf } from "./kv_support.ts";
 import { databasesIn, openSqlite, withFolder, withSqlite } from "./sqlite_support.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 const test = testsThatNeed("read", "write");
 

@@ -9,6 +9,7 @@ import type { StateMachine } from "../../../effects/runtime/node/contract/state_
 import { right } from "../../either.ts";
 import { Cluster } from "../../runtime/node/cluster.ts";
 import { timelineOf } from "../stories/timeline_story.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 const MIB = 1024 * 1024;
 

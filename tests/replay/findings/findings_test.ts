@@ -3,6 +3,7 @@ import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { findingsWith } from "./simulated.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 const test = testsThatNeed("read", "write");
 
