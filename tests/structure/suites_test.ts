@@ -65,7 +65,9 @@ for (const suite of [...AREAS, "other"]) {
 testsThatNeed("read")("the long suite runs every file that the quick suites leave out", async () => {
   const isLongOnly = (url: string) => LONG_ONLY.some((pattern) => pattern.test(url.slice(TESTS.href.length)));
   const files = (await listFiles(TESTS)).filter((url) => /_test\.tsx?$/.test(url) && isLongOnly(url));
-  assertEquals(files.filter((url) => !dependsOnLong(url)), [], "These files must import tests/long.ts.");
+  // The frozen manuals cannot be edited, so one test file beside their directory loads them all.
+  const selected = files.filter((url) => !url.startsWith(`${TESTS.href}compat/manual/`));
+  assertEquals(selected.filter((url) => !dependsOnLong(url)), [], "These files must import tests/long.ts.");
 });
 
 /** The long suite selects its files with `--related=tests/long.ts`. */
