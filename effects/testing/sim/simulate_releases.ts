@@ -1,7 +1,6 @@
 // Tests a program that uses `replicate` or `runOnLeader`: deploys its releases to three simulated processes, under load,
 // crashes, pauses and partitions.
 import { wait } from "../../runtime/clock/clock.ts";
-import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import {
   type ClusterMember,
@@ -13,11 +12,10 @@ import {
   StoreError,
 } from "../../runtime/replicate/mod.ts";
 import { startTieBreaker } from "../../runtime/replicate/tie_breaker.ts";
-import { type Random, seededRandom } from "../../runtime/random/random.ts";
-import { memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
-import { allChecks } from "../invariants/mod.ts";
-import { Machine, type Process as MachineProcess } from "./host/machine.ts";
-import { Observer } from "./observe/observer.ts";
+import { Deployment, type Pod, type PodProcess } from "./deployment/deployment.ts";
+import { JobRuns } from "./deployment/job_runs.ts";
+import type { ProgramOptions } from "./deployment/programs.ts";
+import { World } from "./deployment/world.ts";
 import { seedRanges, type Seeds, seedsIn } from "./plan/seeds.ts";
 
 /** One release of a program that uses `replicate`. */
@@ -108,28 +106,25 @@ export async function simulateCluster(
   }
   const tally = { acknowledged: 0, refused: 0, jobStarts: 0, crashes: 0 };
   for (const seed of seedsIn(seedRanges(seeds))) {
-    const world = new World(seed, tally, kind === "three processes" ? null : IDS[seed % IDS.length]);
-    const program = "job" in releases[0] ? new JobProgram(world, releases) : new StoreProgram(world, releases);
-    try {
-      await world.run(program, releases.length, faults);
-    } catch (error) {
-      const history = world.history.slice(-8).join("; ");
-      throw new Error(`${reasonOf(error)}\nLast events: ${history}.\nTo repeat it, pass { seeds: [${seed}] }.`, {
-        cause: error,
-      });
-    }
+    const world = new ReleaseWorld(seed, tally, releases, kind === "three processes" ? null : IDS[seed % IDS.length]);
+    const failure = await world.run(() => world.rollOut(releases.length, faults), Infinity);
+    if (failure === null) continue;
+    const cause = world.thrown ?? new Error(`${failure.check}: ${failure.sentence}`);
+    const history = world.history.slice(-8).join("; ");
+    throw new Error(`${reasonOf(cause)}\nLast events: ${history}.\nTo repeat it, pass { seeds: [${seed}] }.`, {
+      cause,
+    });
   }
   return tally;
 }
 
 const IDS = [1, 2, 3];
-const CLUSTER = IDS.map((id) => `process${id}:1`);
 
 /** How long the cluster may take to recover once the faults have ended. */
 const RECOVERY_MS = 60_000;
 
 /** One life of a process. */
-interface Process extends MachineProcess {
+interface Process extends PodProcess {
   readonly id: number;
   /** An index into the releases. */
   readonly release: number;
@@ -142,114 +137,114 @@ interface Program {
   verify(): Promise<void>;
 }
 
-/** The processes, their disks and network, and the faults. */
-class World {
-  readonly clock = new SimulatedClock();
-  readonly random: Random;
+/** Three processes with fixed ids, their rollouts and their faults. */
+class ReleaseWorld extends World {
   readonly tally: ReleaseTally;
   readonly history: string[] = [];
-  readonly processes = new Map<number, Process>();
-  readonly #network: ReturnType<typeof memoryNetwork>;
-  readonly #machines: Machine[] = [];
+  readonly #processes = new Map<number, Process>();
+  readonly #deployment: Deployment;
+  readonly #program: Program;
   readonly #tieBreaker: number | null;
-  #failure: Error | null = null;
+  /** The release of the process that is starting, and the result of that start. */
+  #starting: { readonly release: number; member?: Promise<ClusterMember> } = { release: 0 };
 
-  constructor(seed: number, tally: ReleaseTally, tieBreaker: number | null) {
-    this.#tieBreaker = tieBreaker;
-    this.random = seededRandom(seed);
+  constructor(
+    seed: number,
+    tally: ReleaseTally,
+    releases: readonly StoreRelease[] | readonly JobRelease[],
+    tieBreaker: number | null,
+  ) {
+    super(seed, { links: { minDelayMs: 1, maxDelayMs: 10 }, hasReports: false });
     this.tally = tally;
-    this.#network = memoryNetwork(this.clock, this.random, { minDelayMs: 1, maxDelayMs: 10 });
-    const fail = (check: string, sentence: string) => this.#failure ??= new Error(`${check}: ${sentence}`);
-    const observer = new Observer({ checks: allChecks(), cluster: { hosts: this.#machines }, fail });
-    const options = { clock: this.clock, random: this.random, observer, hasClockSteps: true };
-    this.#machines.push(...IDS.map((id) => new Machine(id, options)));
+    this.#tieBreaker = tieBreaker;
+    this.#program = "job" in releases[0]
+      ? new JobProgram(this, releases as readonly JobRelease[])
+      : new StoreProgram(this, releases as readonly StoreRelease[]);
+    this.#deployment = new Deployment({
+      namespace: "releases",
+      isShared: false,
+      advertises: false,
+      isNumbered: true,
+      isPermanent: true,
+      program: (options, process) => this.#starting.member = this.#startProgram(options, process),
+      stopped: ({ pod }, error) => {
+        const process = this.#processes.get(pod.machine.id);
+        if (process?.member !== undefined) this.failIn(process, reasonOf(error), error);
+      },
+    }, this);
+    IDS.forEach(() => this.#deployment.add());
   }
 
-  async run(program: Program, releases: number, faults: number): Promise<void> {
+  async rollOut(releases: number, faults: number): Promise<void> {
     for (let release = 0; release < releases; release++) {
-      const pending = [...IDS];
+      const pending = [...this.shuffled(this.#deployment.pods)];
       for (let step = 0; step < faults || pending.length > 0; step++) {
-        for (const id of pending.splice(this.#below(pending.length), 1)) await this.#deploy(program, id, release);
-        while (release === 0 && pending.length > 0) await this.#deploy(program, pending.pop()!, release);
-        await this.#pass(500 + this.#below(2_000));
-        if (step < faults) await this.#injectFault(program);
+        for (const pod of pending.splice(0, release === 0 ? pending.length : 1)) await this.#deploy(pod, release);
+        await this.sleep(500 + this.below(2_000));
+        if (step < faults) await this.#injectFault();
       }
-      await this.#pass(5_000);
+      await this.sleep(5_000);
     }
-    await this.#finish(program.verify(), "The cluster did not recover");
+    await this.#finish(this.#program.verify(), "The cluster did not recover");
   }
 
   /** The processes that run the program. */
   get servers(): readonly Process[] {
-    return [...this.processes.values()].filter(({ id }) => id !== this.#tieBreaker);
+    return [...this.#processes.values()].filter(({ id }) => id !== this.#tieBreaker);
   }
 
   /** Fails the run. It may be called from any callback. */
-  fail({ id, release }: Process, message: string, cause?: unknown): void {
-    this.#failure ??= new Error(`Process ${id}, running release ${release + 1}: ${message}`, { cause });
+  failIn({ id, release }: Process, message: string, cause?: unknown): void {
+    this.abort(new Error(`Process ${id}, running release ${release + 1}: ${message}`, { cause }));
   }
 
-  #below(limit: number): number {
-    return Math.floor(this.random.next() * limit);
+  async #finish(work: Promise<unknown> | undefined, timeoutMessage: string): Promise<void> {
+    const expire = (): void => this.abort(new Error(`${timeoutMessage} within ${RECOVERY_MS / 1_000} s.`));
+    const cancel = this.clock.after(RECOVERY_MS, expire);
+    await work;
+    cancel();
   }
 
-  async #pass(ms: number, isDone: () => boolean = () => false): Promise<void> {
-    await this.clock.runUntil(() => this.#failure !== null || isDone(), ms);
-    if (this.#failure !== null) throw this.#failure;
-  }
-
-  async #finish<A>(work: Promise<A>, timeoutMessage: string): Promise<A> {
-    let isDone = false;
-    work.catch(() => {}).then(() => isDone = true);
-    await this.#pass(RECOVERY_MS, () => isDone);
-    if (!isDone) throw new Error(`${timeoutMessage} within ${RECOVERY_MS / 1_000} s.`);
-    return await work;
-  }
-
-  async #deploy(program: Program, id: number, release: number): Promise<void> {
-    const old = this.processes.get(id);
+  async #deploy(pod: Pod, release: number): Promise<void> {
+    const { id } = pod.machine;
     this.history.push(`deploy release ${release + 1} to process ${id}`);
-    if (old?.member !== undefined) await this.#finish(old.member.close(), `Process ${id} did not close`);
-    this.#machines[id - 1].crash();
-    await this.#start(program, id, release);
+    await this.#finish(this.#deployment.close(pod), `Process ${id} did not close`);
+    await this.#start(pod, release);
   }
 
-  async #start(program: Program, id: number, release: number): Promise<void> {
-    const accused = (from: number, reason: string) => this.fail(process, `it refused process ${from}: ${reason}`);
-    const booted = this.#machines[id - 1].boot(this.#network.transport(CLUSTER[id - 1]), { accused });
-    const process: Process = Object.assign(booted, { id, release });
-    this.processes.set(id, process);
-    const options: MemberOptions = {
-      ...process.settings,
-      id,
-      cluster: CLUSTER,
-      random: this.random,
-      logger: { log() {} },
-      // Frequent snapshots, so that restarted processes catch up from them.
-      compaction: { entries: 40, keep: 10 },
-    };
-    const started = id === this.#tieBreaker ? startTieBreaker(options) : program.start(process, options);
-    process.member = await this.#finish(started, `Process ${id} did not start`);
-    process.member.stopped.catch((error) => process.isDead || this.fail(process, reasonOf(error), error));
+  async #start(pod: Pod, release: number): Promise<void> {
+    this.#starting = { release };
+    this.#deployment.start(pod);
+    await this.#finish(this.#starting.member, `Process ${pod.machine.id} did not start`);
   }
 
-  async #injectFault(program: Program): Promise<void> {
-    const all = [...this.processes.values()];
+  async #startProgram(given: ProgramOptions, booted: PodProcess): Promise<ClusterMember> {
+    const { id } = booted.pod.machine;
+    const process: Process = Object.assign(booted, { id, release: this.#starting.release });
+    this.#processes.set(id, process);
+    // Frequent snapshots, so that restarted processes catch up from them.
+    const options = { ...given, id, compaction: { entries: 40, keep: 10 } };
+    return process.member =
+      await (id === this.#tieBreaker ? startTieBreaker(options) : this.#program.start(process, options));
+  }
+
+  async #injectFault(): Promise<void> {
+    const all = [...this.#processes.values()];
     const leader = all.find(({ member }) => member?.isLeader);
-    const victim = leader !== undefined && this.random.next() < 0.5 ? leader : all[this.#below(all.length)];
-    const fault = (["crash", "crash", "crash all", "partition", "pause", "lose messages"] as const)[this.#below(6)];
+    const victim = leader !== undefined && this.random.next() < 0.5 ? leader : this.pick(all);
+    const fault = this.pick(["crash", "crash", "crash all", "partition", "pause", "lose messages"] as const);
     const crashed = fault === "crash all" ? all : fault === "crash" ? [victim] : [];
     this.history.push(fault === "crash all" || fault === "lose messages" ? fault : `${fault} process ${victim.id}`);
-    for (const { id } of crashed) this.#machines[id - 1].crash();
+    for (const { pod } of crashed) this.#deployment.crash(pod);
     this.tally.crashes += crashed.length;
-    if (fault === "partition") this.#network.partition([IDS.filter((id) => id !== victim.id)]);
+    if (fault === "partition") this.network.isolated = [victim.pod.name];
     if (fault === "pause") victim.gate.freeze();
-    if (fault === "lose messages") this.#network.set({ loss: 0.2, duplication: 0.2, reordering: 0.2 });
-    await this.#pass(100 + this.#below(6_000));
+    if (fault === "lose messages") this.network.conditions.set({ loss: 0.2, duplication: 0.2, reordering: 0.2 }, {});
+    await this.sleep(100 + this.below(6_000));
     if (fault === "pause") victim.gate.thaw();
-    this.#network.healAll();
-    this.#network.set({ loss: 0, duplication: 0, reordering: 0 });
-    for (const { id, release } of crashed) await this.#start(program, id, release);
+    this.network.isolated = [];
+    this.network.conditions.set({ loss: 0, duplication: 0, reordering: 0 }, {});
+    for (const { pod, release } of crashed) await this.#start(pod, release);
   }
 }
 
@@ -279,7 +274,7 @@ const RUSH_MS = 500;
 const FAIRNESS_DISPATCHES = 16;
 
 class StoreProgram implements Program {
-  readonly #world: World;
+  readonly #world: ReleaseWorld;
   readonly #releases: readonly StoreRelease[];
   /** The position that `dispatch` reported for each action, or -1 if it reported no effect. */
   readonly #positions = new Map<number, number>();
@@ -287,7 +282,7 @@ class StoreProgram implements Program {
   readonly #states = new Map<string, string>();
   /** Actions with an idempotency key and an unknown outcome, by release. Any process of the release repeats them. */
   readonly #unresolved: TrackedAction[][];
-  readonly #runs: JobRuns;
+  readonly #runs: ReleaseJobs;
   /** For each run of the job in order, the number of actions in the state with which it started. */
   readonly #startLengths: number[] = [];
   /** For each action of the job, the run that dispatched it last, as an index into `#startLengths`. */
@@ -299,11 +294,11 @@ class StoreProgram implements Program {
   #lastId = 0;
   #isEnding = false;
 
-  constructor(world: World, releases: readonly StoreRelease[]) {
+  constructor(world: ReleaseWorld, releases: readonly StoreRelease[]) {
     this.#world = world;
     this.#releases = releases;
     this.#unresolved = releases.map(() => []);
-    this.#runs = new JobRuns(world);
+    this.#runs = new ReleaseJobs(world);
   }
 
   async start(process: Process, options: MemberOptions): Promise<ClusterMember> {
@@ -322,7 +317,7 @@ class StoreProgram implements Program {
     );
     store.subscribe((state) => this.#check(process, state));
     for (let i = 0; i < CLIENTS_PER_PROCESS; i++) {
-      this.#runClient(process, store).catch((error) => this.#world.fail(process, describe(error), error));
+      this.#runClient(process, store).catch((error) => this.#world.failIn(process, describe(error), error));
     }
     return store;
   }
@@ -334,18 +329,21 @@ class StoreProgram implements Program {
     for (const process of this.#world.servers) {
       const store = process.member as TrackedStore;
       const { ids } = await this.#read(process, store);
-      if (new Set(ids).size < ids.length) this.#world.fail(process, "an action was applied twice.");
+      if (new Set(ids).size < ids.length) this.#world.failIn(process, "an action was applied twice.");
       for (const [id, position] of this.#positions) {
         const actual = store.state.ids.indexOf(id);
         if (actual === position || position >= store.state.ids.length) continue;
-        this.#world.fail(process, position < 0 ? "a rejected action was applied." : "an acknowledged action was lost.");
+        this.#world.failIn(
+          process,
+          position < 0 ? "a rejected action was applied." : "an acknowledged action was lost.",
+        );
       }
       for (const [id, run] of this.#runOfAction) {
         if (ids.indexOf(id) < (this.#startLengths[run + 1] ?? Infinity)) continue;
-        this.#world.fail(process, "an action of the job was applied after the next run had started.");
+        this.#world.failIn(process, "an action of the job was applied after the next run had started.");
       }
       if (ids.length === 0 && this.#acknowledgedLength === 0) {
-        this.#world.fail(process, `the reducer refused every action, most recently with: ${this.#lastRefusal}`);
+        this.#world.failIn(process, `the reducer refused every action, most recently with: ${this.#lastRefusal}`);
       }
     }
   }
@@ -358,11 +356,11 @@ class StoreProgram implements Program {
       for (; Math.max(...counts) < FAIRNESS_DISPATCHES; counts[i]++) {
         // A refusal proves as well as a change that the process can commit.
         await this.#dispatch(process, store, this.#newAction(process, store)).catch((error) => {
-          this.#world.fail(process, `dispatch still fails: ${reasonOf(error)}`, error);
+          this.#world.failIn(process, `dispatch still fails: ${reasonOf(error)}`, error);
         });
       }
       if (4 * counts[i] >= FAIRNESS_DISPATCHES) return;
-      this.#world.fail(process, `it starves: the processes completed ${counts.join(", ")} dispatches.`);
+      this.#world.failIn(process, `it starves: the processes completed ${counts.join(", ")} dispatches.`);
     }));
   }
 
@@ -423,7 +421,7 @@ class StoreProgram implements Program {
   async #read(process: Process, store: TrackedStore): Promise<Tracked> {
     const required = this.#acknowledgedLength;
     const state = await store.read();
-    if (state.ids.length < required) this.#world.fail(process, "a read lacks an acknowledged action.");
+    if (state.ids.length < required) this.#world.failIn(process, "a read lacks an acknowledged action.");
     this.#check(process, state);
     return state;
   }
@@ -439,7 +437,7 @@ class StoreProgram implements Program {
       const state = await store.dispatch(action, { idempotencyKey, timeoutMs });
       if (process.isDead) return;
       const position = state.ids.indexOf(id);
-      if (position < 0) this.#world.fail(process, "dispatch returned a state without its action.");
+      if (position < 0) this.#world.failIn(process, "dispatch returned a state without its action.");
       if (!this.#positions.has(id)) tally.acknowledged++;
       this.#positions.set(id, position);
       this.#acknowledgedLength = Math.max(this.#acknowledgedLength, state.ids.length);
@@ -449,7 +447,7 @@ class StoreProgram implements Program {
       if (error.reason !== "OutcomeUnknown" && idempotencyKey === undefined) this.#positions.set(id, -1);
       if (UNAVAILABLE.includes(error.reason)) throw error;
       if (!isRefusal(error)) {
-        return this.#world.fail(
+        return this.#world.failIn(
           process,
           `the action ${JSON.stringify(action.action)} failed: ${describe(error)}`,
           error,
@@ -464,17 +462,17 @@ class StoreProgram implements Program {
     if (process.isDead || ids.length === 0) return;
     const { appVersion = 0, invariant, migrate } = this.#releases[process.release];
     const [key, json] = [`${appVersion} ${ids.length}`, JSON.stringify(user)];
-    if (!isDeeplyFrozen(user)) return this.#world.fail(process, "it was given a state that is not frozen.");
+    if (!isDeeplyFrozen(user)) return this.#world.failIn(process, "it was given a state that is not frozen.");
     const earlier = this.#states.get(key) ?? json;
     this.#states.set(key, json);
     if (earlier !== json) {
       const hint = migrate === undefined ? "" : "migrate must be pure, but ";
-      return this.#world.fail(process, `${hint}the same actions gave two states: ${contrast(earlier, json)}`);
+      return this.#world.failIn(process, `${hint}the same actions gave two states: ${contrast(earlier, json)}`);
     }
     try {
       if (invariant?.(user) === false) throw new Error("the invariant returned false");
     } catch (error) {
-      this.#world.fail(process, `${reasonOf(error)}, for the state ${abbreviate(json)}`, error);
+      this.#world.failIn(process, `${reasonOf(error)}, for the state ${abbreviate(json)}`, error);
     }
   }
 }
@@ -523,11 +521,11 @@ const MAX_CLEANUP_MS = 5_000;
 
 class JobProgram implements Program {
   readonly #releases: readonly JobRelease[];
-  readonly #runs: JobRuns;
+  readonly #runs: ReleaseJobs;
 
-  constructor(world: World, releases: readonly JobRelease[]) {
+  constructor(world: ReleaseWorld, releases: readonly JobRelease[]) {
     this.#releases = releases;
-    this.#runs = new JobRuns(world);
+    this.#runs = new ReleaseJobs(world);
   }
 
   start(process: Process, options: MemberOptions): Promise<ClusterMember> {
@@ -543,41 +541,31 @@ class JobProgram implements Program {
   }
 }
 
-/** Checks the runs of a job, with or without a store. */
-class JobRuns {
-  readonly #world: World;
-  #runs: { readonly process: Process; readonly signal: AbortSignal }[] = [];
-  #lastFence = 0;
+type SleepingJob = (sleep: (ms: number) => Promise<void>) => unknown;
 
-  constructor(world: World) {
+/** Runs the job of a release, and checks that it keeps the rules of a `JobRelease`. */
+class ReleaseJobs {
+  readonly #world: ReleaseWorld;
+  readonly #runs: JobRuns<Process>;
+
+  constructor(world: ReleaseWorld) {
     this.#world = world;
+    this.#runs = new JobRuns((process, sentence) => world.failIn(process, sentence));
   }
 
   async untilRunning(): Promise<void> {
-    while (this.#activeRuns().length === 0) await wait(100, this.#world.clock);
+    while (this.#runs.active.length === 0) await this.#world.sleep(100);
   }
 
-  /** A paused process cannot notice that its job has ended, which is what the fence is for. */
-  #activeRuns(): readonly unknown[] {
-    this.#runs = this.#runs.filter(({ process, signal }) => !signal.aborted && !process.isDead);
-    return this.#runs.filter(({ process }) => !process.gate.frozen);
+  run(process: Process, signal: AbortSignal, fence: number, job: SleepingJob): Promise<void> {
+    return this.#runs.run({ process, signal, fence }, () => this.#supervise(process, signal, job));
   }
 
-  async run(
-    process: Process,
-    signal: AbortSignal,
-    fence: number,
-    job: (sleep: (ms: number) => Promise<void>) => unknown,
-  ): Promise<void> {
-    if (process.isDead) return;
+  async #supervise(process: Process, signal: AbortSignal, job: SleepingJob): Promise<void> {
     const world = this.#world;
-    if (this.#activeRuns().length > 0) world.fail(process, "its job started while another one ran.");
-    if (fence < this.#lastFence) world.fail(process, `the fence ${fence} is below the earlier ${this.#lastFence}.`);
-    this.#lastFence = fence;
-    this.#runs.push({ process, signal });
     world.tally.jobStarts++;
     let isRunning = true;
-    const checkStopped = () => isRunning && world.fail(process, "the job still runs five seconds after its abort.");
+    const checkStopped = () => isRunning && world.failIn(process, "the job still runs five seconds after its abort.");
     signal.addEventListener("abort", () => process.settings.clock.after(MAX_CLEANUP_MS, checkStopped));
     // After the abort a sleep takes its full time, so that a job which ignores the signal cannot freeze the test.
     const sleep = (ms: number): Promise<void> => wait(ms, process.settings.clock, signal.aborted ? undefined : signal);
@@ -586,7 +574,7 @@ class JobRuns {
     } catch (error) {
       if (error instanceof StoreError && UNAVAILABLE.includes(error.reason)) throw error; // restarts the job
       const isAbort = signal.aborted && error instanceof Error && error.name === "AbortError";
-      if (!isAbort) world.fail(process, `the job threw: ${reasonOf(error)}`, error);
+      if (!isAbort) world.failIn(process, `the job threw: ${reasonOf(error)}`, error);
     } finally {
       isRunning = false;
     }

@@ -1,71 +1,69 @@
-// The pods of one deployment, which all run the same discovery configuration, and the checks on what they do.
+// The pods of one deployment, which all run one program with one configuration, and the checks on the clusters that
+// they form.
 import * as E from "fp-ts/lib/Either.js";
-import * as t from "io-ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Clock } from "../../../runtime/clock/clock.ts";
-import { silentLogger } from "../../../runtime/logging/logger.ts";
-import { claimId, discoverCluster } from "../../../runtime/node/forming/discovery.ts";
-import { jsonCodec } from "../../../runtime/node/contract/json_codec.ts";
-import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";
-import { startOver } from "../../../runtime/node/forming/rejoin.ts";
-import { startNode, startNodeHandle } from "../../../runtime/start_node.ts";
-import { isResettable } from "../../../runtime/storage/set_aside.ts";
-import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import type { Check } from "../../../replay/checks/check.ts";
+import type { DiskOperation, MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
+import type { Logger } from "../../../runtime/logging/logger.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Address, Incarnation } from "../../../runtime/storage/storage.ts";
+import type { Transport } from "../../../runtime/transport/transport.ts";
 import * as invariants from "../../invariants/mod.ts";
 import { Machine, type Process } from "../host/machine.ts";
 import { Observer } from "../observe/observer.ts";
-import type { Endpoint, PodNetwork } from "./pod_network.ts";
-
-export interface Environment {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly network: PodNetwork;
-  readonly tell: (sentence: string) => void;
-  readonly fail: (check: string, sentence: string) => void;
-  /** Every cluster that has formed, by id. */
-  readonly clusters: Map<string, FormedCluster>;
-}
-
-interface FormedCluster {
-  /** The deployment in which it was first seen. */
-  readonly namespace: string;
-  readonly hosts: Machine[];
-  readonly observer: Observer;
-  /** Whether it has acknowledged a write, or began with the data of another cluster. */
-  hasWrites: boolean;
-}
+import type { Endpoint } from "./pod_network.ts";
+import type { ProgramOptions, RunningProgram } from "./programs.ts";
+import type { FormedCluster, World } from "./world.ts";
 
 export interface Configuration {
   readonly namespace: string;
-  /** The name of the headless service, from which the pods' names derive. */
-  readonly service: string;
-  /** Whether discovery lists the service instead of the first three pods. */
+  /** The name of the headless service, from which the pods' names derive. Without it, pods have fixed IP addresses. */
+  readonly service?: string;
+  /** Whether the configuration lists the service instead of the first pods. */
   readonly isShared: boolean;
   /** Whether each pod is configured with its own name. */
   readonly advertises: boolean;
   readonly expect?: number;
-  /** Whether each pod has its position in the list as its id, as with `replicate`. A majority can then found a cluster. */
+  /** Whether each listed pod has its position as its id. A majority can then found a cluster. */
   readonly isNumbered?: boolean;
+  /** Whether no id or volume ever changes. All of Raft's invariants then apply, and wall clocks may jump. */
+  readonly isPermanent?: boolean;
+  /** Whether the cluster may remove members that still have their data. */
+  readonly isEphemeral?: boolean;
+  readonly program: (options: ProgramOptions, process: PodProcess) => Promise<RunningProgram>;
+  /** Called when a program fails to start, or stops by itself. */
+  readonly stopped: (process: PodProcess, error: unknown) => void;
 }
 
-type LedgerNode = RaftNode<number, null, null, readonly number[]>;
+export interface PodProcess extends Process {
+  readonly pod: Pod;
+}
 
 export interface Pod {
-  readonly name: string;
+  readonly name: Address;
   /** Replaced together with the volume. */
   machine: Machine;
   /** The member whose data is on the volume. */
   member: { readonly clusterId: string; readonly id: NodeId } | null;
-  node: LedgerNode | null;
+  /** It changes when a process sets its data aside. */
+  incarnation: Incarnation | null;
+  /** Whether the volume was rolled back, which breaks Raft's assumptions. */
+  isOldCopy: boolean;
+  /** Null until the program has started. */
+  program: RunningProgram | null;
+  /** The program's node, unless its data has been set aside. */
+  readonly node: RunningProgram["node"] | null;
   /** Whether the node has stopped because it belongs to a second cluster. */
   hasGivenWay: boolean;
   /** Whether the pod refuses to bootstrap because it has met a cluster. */
   hasMetCluster: boolean;
   /** Null while the pod is stopped. */
   endpoint: Endpoint | null;
+  /** Called during each file operation. It may crash the pod. */
+  onOperation?: (operation: DiskOperation) => void;
 }
+
+type Volume = Pick<Pod, "machine" | "member" | "incarnation" | "isOldCopy" | "hasGivenWay" | "hasMetCluster">;
 
 export class Deployment {
   readonly pods: Pod[] = [];
@@ -74,46 +72,85 @@ export class Deployment {
   /** The writes that the original cluster has acknowledged. */
   readonly acknowledged: number[] = [];
   readonly requests = { answered: 0, rejected: 0, unknown: 0 };
-  /** Set once a sole founder has lost its volume, which cannot be told from a first start, or data has been copied. */
-  mayFork = false;
+  /** Whether a pod may enter a second cluster, because it cannot tell its situation from a first start. */
+  mayFork: (pod: Pod) => boolean = () => false;
   /** How many pods the configuration lists or expects. */
   size = 3;
-  readonly #environment: Environment;
+  readonly #world: World;
+  readonly #permanent: Pick<FormedCluster, "hosts" | "observer"> | null;
+  readonly #nodesSetAside = new WeakSet<RunningProgram["node"]>();
+  #added = 0;
   #written = 0;
 
-  constructor(readonly configuration: Configuration, environment: Environment) {
-    this.#environment = environment;
+  constructor(readonly configuration: Configuration, world: World) {
+    this.#world = world;
+    this.#permanent = configuration.isPermanent ? this.#observe(invariants.allChecks()) : null;
   }
 
   add(): Pod {
-    const name = `pod-${this.pods.length}.${this.configuration.service}:7001`;
-    const pod: Pod = { name, ...this.#emptyVolume(), node: null, endpoint: null };
+    const setAside = this.#nodesSetAside;
+    const pod: Pod = {
+      name: this.#nameOf(this.#added++),
+      ...this.#emptyVolume(() => pod),
+      program: null,
+      endpoint: null,
+      get node() {
+        return this.program === null || setAside.has(this.program.node) ? null : this.program.node;
+      },
+    };
     this.pods.push(pod);
     return pod;
   }
 
   start(pod: Pod): void {
     if (pod.endpoint !== null) return;
-    const { fail, network } = this.#environment;
-    const { namespace, service } = this.configuration;
-    pod.endpoint = network.attach(namespace, [pod.name, `${service}:7001`]);
-    this.#tell(pod, `starts at ${pod.endpoint.address}`);
-    const process = pod.machine.boot(network.transport(pod.endpoint), {
-      accused: (from, reason) => fail("Correct nodes accept each other's messages", `node ${from}: ${reason}`),
+    const { network } = this.#world;
+    const { namespace, service, stopped } = this.configuration;
+    pod.endpoint = service === undefined
+      ? network.attach(namespace, [pod.name], pod.name)
+      : network.attach(namespace, [pod.name, `${service}:7001`]);
+    this.tell(pod, `starts at ${pod.endpoint.address}`);
+    const accused = (from: NodeId, reason: string): void => {
+      if (this.pods.some(({ isOldCopy, machine }) => isOldCopy && (machine.id === from || machine === pod.machine))) {
+        return;
+      }
+      this.#world.fail("Correct nodes accept each other's messages", `node ${from}: ${reason}`);
+    };
+    const transport = this.#watchingIncarnation(pod, network.transport(pod.endpoint));
+    const process = Object.assign(pod.machine.boot(transport, { accused }), { pod });
+    this.#run(process).catch((error) => {
+      if (process.isDead) return;
+      this.tell(pod, `has stopped: ${reasonOf(error)}`);
+      this.check();
+      stopped(process, error);
     });
-    this.#run(pod, process).catch((error) => process.isDead || this.#stopped(pod, reasonOf(error)));
   }
 
   crash(pod: Pod, { wipe = false } = {}): void {
     this.check();
     pod.machine.crash();
-    if (pod.endpoint !== null) this.#environment.network.detach(pod.endpoint);
-    [pod.endpoint, pod.node] = [null, null];
-    this.#tell(pod, wipe ? "crashes and loses its volume" : "crashes");
+    if (pod.endpoint !== null) this.#world.network.detach(pod.endpoint);
+    [pod.endpoint, pod.program] = [null, null];
+    this.tell(pod, wipe ? "is down and loses its volume" : "is down");
     if (!wipe) return;
-    this.mayFork ||= this.configuration.expect === 1 && pod === this.pods[0];
-    pod.machine.observer.wiped(pod.machine);
-    Object.assign(pod, this.#emptyVolume());
+    this.#forgetMember(pod);
+    Object.assign(pod, this.#emptyVolume(() => pod));
+  }
+
+  /** Shuts a pod down gracefully. A program that is still starting is killed. */
+  async close(pod: Pod): Promise<void> {
+    const { process } = pod.machine;
+    this.tell(pod, "closes");
+    await pod.program?.close();
+    if (process?.isDead === false) this.crash(pod);
+  }
+
+  /** Replaces a pod's volume with an earlier copy of it. */
+  rollBack(pod: Pod, copy: MemoryDisk): void {
+    this.crash(pod, { wipe: true });
+    pod.machine.replaceDisk(copy);
+    pod.isOldCopy = true;
+    this.tell(pod, "gets an old copy of its volume");
   }
 
   /** Whether the pod is a voter of the original cluster and serves reads. */
@@ -123,25 +160,37 @@ export class Deployment {
     return clusterId === this.original && configuration.voters.includes(id);
   }
 
-  async write({ node }: Pod): Promise<void> {
-    if (node === null) return;
+  async write(pod: Pod): Promise<void> {
+    const { program } = pod;
+    if (program?.write === undefined) return;
     const value = ++this.#written;
-    const result = await node.propose(value, { timeoutMs: 3_000 });
-    this.requests[E.isRight(result) ? "answered" : result.left.type === "Rejected" ? "rejected" : "unknown"]++;
-    if (E.isLeft(result)) return;
-    const { clusterId } = node.status();
+    const outcome = await program.write(value);
+    if (pod.program !== program) return;
+    this.requests[outcome]++;
+    if (outcome !== "answered") return;
+    const { clusterId } = program.node.status();
     if (clusterId === this.original) this.acknowledged.push(value);
     if (clusterId !== undefined) this.#cluster(clusterId).hasWrites = true;
   }
 
+  /** Checks that every pod has all acknowledged writes. */
+  async checkWrites(): Promise<void> {
+    for (const { name, program } of this.pods) {
+      if (program !== null && program.values === undefined) continue;
+      const expected = [...this.acknowledged];
+      const values = new Set(await program?.values?.());
+      const lost = expected.find((value) => !values.has(value));
+      if (lost !== undefined) this.#world.fail("Lasting Writes", `${name} lacks the acknowledged write ${lost}`);
+    }
+  }
+
   /** Checks two clusters that have had time to meet, and returns the pods of the second. */
   checkSecondCluster(): readonly Pod[] {
-    const { fail } = this.#environment;
     const running = this.pods.filter(({ hasGivenWay, member, node }) => !hasGivenWay && member && node);
     const second = running.filter(({ member }) => member?.clusterId !== this.original);
     for (const { member, name } of second) {
       if (member && !this.#cluster(member.clusterId).hasWrites) {
-        fail("A cluster without writes gives way", `${name} runs`);
+        this.#world.fail("A cluster without writes gives way", `${name} runs`);
       }
     }
     // The first cluster cannot notice a pod that its discovery list does not lead to.
@@ -149,40 +198,30 @@ export class Deployment {
     for (const side of [second, isListed ? running.filter((pod) => !second.includes(pod)) : []]) {
       const observed = side.flatMap(({ node }) => node?.journal.observations() ?? []);
       const hasAlarm = observed.some((one) => one.type === "Alert" && one.code === "OtherCluster" && one.to === null);
-      if (side.length > 0 && !hasAlarm) fail("Two clusters raise the alarm", `the cluster of ${side[0].name} does not`);
+      if (side.length > 0 && !hasAlarm) {
+        this.#world.fail("Two clusters raise the alarm", `the cluster of ${side[0].name} does not`);
+      }
     }
     return second;
   }
 
   /** Checks what must hold at all times. */
   check(): void {
-    const { fail } = this.#environment;
-    const { namespace } = this.configuration;
+    if (this.#permanent !== null) return; // its observer sees every step
+    const { isEphemeral, namespace } = this.configuration;
     for (const pod of this.pods) {
       const { clusterId, epoch = 0, id = 0, last, removed = [] } = pod.node?.status() ?? {};
       // An empty node takes the id of any cluster that it meets, even if it then stops.
       if (clusterId === undefined || last === 0) continue;
-      const cluster = this.#cluster(clusterId);
-      const { machine } = pod;
-      if (pod.member === null && machine.node !== null) {
-        cluster.hosts.push(machine);
-        machine.observer = cluster.observer;
-        cluster.observer.started(machine, machine.node, []);
-      }
-      cluster.hasWrites ||= epoch > 0;
+      this.#cluster(clusterId).hasWrites ||= epoch > 0;
+      if (pod.member?.clusterId !== clusterId) this.#enter(pod, clusterId);
       pod.member = { clusterId, id };
-      this.original ??= clusterId;
-      if (cluster.namespace !== namespace) {
-        fail(
-          "Nodes join only their own cluster",
-          `${pod.name} in ${namespace} is in a cluster of ${cluster.namespace}`,
-        );
-      } else if (clusterId !== this.original && !this.mayFork) {
-        fail("A deployment forms one cluster", `${pod.name} in ${namespace} is in ${clusterId}, not ${this.original}`);
-      }
-      const victim = this.pods.find(({ member }) => member?.clusterId === clusterId && removed.includes(member.id));
-      if (victim !== undefined) {
-        fail(
+      if (!pod.isOldCopy) this.#checkStepsOf(pod.machine, this.#cluster(clusterId));
+      const victim = this.pods.find(({ isOldCopy, member }) =>
+        !isOldCopy && member?.clusterId === clusterId && removed.includes(member.id)
+      );
+      if (victim !== undefined && !isEphemeral) {
+        this.#world.fail(
           "No member with data is removed",
           `${victim.name} in ${namespace} has the data of node ${victim.member?.id}`,
         );
@@ -190,109 +229,130 @@ export class Deployment {
     }
   }
 
+  /** Adds a line about a pod to the story of the run. */
+  tell({ name }: Pod, sentence: string): void {
+    this.#world.trace.tell(`${this.configuration.namespace}/${name} ${sentence}`);
+  }
+
+  #enter(pod: Pod, clusterId: string): void {
+    const [{ name }, { namespace }, cluster] = [pod, this.configuration, this.#cluster(clusterId)];
+    this.tell(pod, `is node ${pod.node?.id} of cluster ${clusterId}`);
+    this.original ??= clusterId;
+    if (cluster.namespace !== namespace) {
+      this.#world.fail(
+        "Nodes join only their own cluster",
+        `${name} in ${namespace} is in a cluster of ${cluster.namespace}`,
+      );
+    } else if (clusterId !== this.original && !this.mayFork(pod)) {
+      this.#world.fail(
+        "A deployment forms one cluster",
+        `${name} in ${namespace} is in ${clusterId}, not ${this.original}`,
+      );
+    }
+  }
+
+  /** The checks can begin only when no entry is being applied. */
+  #checkStepsOf(machine: Machine, { hosts, observer }: FormedCluster): void {
+    const { node } = machine;
+    if (machine.observer === observer || node === null || node.applied < node.commit) return;
+    hosts.push(machine);
+    machine.observer = observer;
+    observer.started(machine, node, []);
+  }
+
+  #forgetMember(pod: Pod): void {
+    const { machine, member } = pod;
+    machine.observer.wiped(machine);
+    const hosts = member === null ? [] : this.#cluster(member.clusterId).hosts;
+    if (hosts.includes(machine)) hosts.splice(hosts.indexOf(machine), 1);
+    machine.observer = this.#observe([]).observer;
+    [machine.node, pod.member, pod.isOldCopy] = [null, null, false];
+  }
+
+  /** Notices from the outside that a process has set its data aside, even if it was killed while it did so. */
+  #watchingIncarnation(pod: Pod, transport: Transport): Transport {
+    return {
+      open: (local, handler) => {
+        if (local.incarnation !== (pod.incarnation ?? local.incarnation)) this.#startedOver(pod);
+        pod.incarnation = local.incarnation;
+        return transport.open(local, handler);
+      },
+    };
+  }
+
+  #startedOver(pod: Pod): void {
+    this.check();
+    const { isOldCopy, member, name, node } = pod;
+    if (node !== null) this.#nodesSetAside.add(node);
+    this.#forgetMember(pod);
+    if (member === null) return;
+    this.tell(pod, "starts over");
+    const mustStay = member.clusterId === this.original || this.#cluster(member.clusterId).hasWrites;
+    if (mustStay && !isOldCopy && !this.configuration.isEphemeral) {
+      this.#world.fail("A cluster with writes never stops", `${name} has set the data of ${member.clusterId} aside`);
+    }
+  }
+
   /** A node is checked from when it knows its cluster, so checks that need every vote and acknowledgement are left out. */
   #cluster(id: string): FormedCluster {
-    const { clusters, fail } = this.#environment;
+    const { clusters } = this.#world;
     const known = clusters.get(id);
     if (known !== undefined) return known;
-    const [committed, hosts] = [new invariants.CommittedEntries(), new Array<Machine>()];
+    const committed = new invariants.CommittedEntries();
     const checks = [
       ...[invariants.electionSafety(), invariants.leaderAppendOnly(), invariants.logMatching()],
       ...[invariants.leaderCompleteness(committed), invariants.stateMachineSafety(), invariants.oneVotePerTerm()],
       ...[invariants.nothingGoesBack(), invariants.committedStays(committed), invariants.promisesAreKept(committed)],
     ];
-    const observer = new Observer({ checks, cluster: { hosts }, fail });
-    const cluster = { namespace: this.configuration.namespace, hosts, observer, hasWrites: false };
+    const cluster = { namespace: this.configuration.namespace, ...this.#observe(checks), hasWrites: false };
     clusters.set(id, cluster);
     return cluster;
   }
 
-  #emptyVolume(): Pick<Pod, "machine" | "member" | "hasGivenWay" | "hasMetCluster"> {
-    const observer = new Observer({ checks: [], cluster: { hosts: [] }, fail: this.#environment.fail });
-    const machine = new Machine(0, { ...this.#environment, observer });
-    return { machine, member: null, hasGivenWay: false, hasMetCluster: false };
+  #observe(checks: readonly Check[]): Pick<FormedCluster, "hosts" | "observer"> {
+    const hosts: Machine[] = [];
+    return { hosts, observer: new Observer({ checks, cluster: { hosts }, fail: this.#world.fail.bind(this.#world) }) };
   }
 
-  async #run(pod: Pod, process: Process): Promise<void> {
-    const { advertises, expect, isNumbered, isShared, service } = this.configuration;
-    const log = (_level: string, message: string): void => {
-      if (/^(Waiting for disc|Bootstrapping|Joining|Added a disc|Removed a)/.test(message)) this.#tell(pod, message);
+  #emptyVolume(owner: () => Pod): Volume {
+    const { hosts, observer } = this.#permanent ?? this.#observe([]);
+    const machine = new Machine(this.#permanent === null ? 0 : hosts.length + 1, {
+      clock: this.#world.clock,
+      random: this.#world.random,
+      observer,
+      hasClockSteps: this.configuration.isPermanent,
+      onOperation: (operation) => owner().onOperation?.(operation),
+    });
+    hosts.push(machine);
+    return { machine, member: null, incarnation: null, isOldCopy: false, hasGivenWay: false, hasMetCluster: false };
+  }
+
+  #nameOf(index: number): Address {
+    const { service } = this.configuration;
+    return service === undefined ? `192.0.2.${index + 1}:7001` : `pod-${index}.${service}:7001`;
+  }
+
+  async #run(process: PodProcess): Promise<void> {
+    const { advertises, expect, isNumbered, isShared, program, service } = this.configuration;
+    const { pod, settings } = process;
+    const log: Logger["log"] = (level, message) => {
+      const isNotable = level === "error" || /^(Waiting|Bootstrapping|Joining|Added a|Removed a)/.test(message);
+      if (isNotable && !process.isDead) this.tell(pod, message);
     };
-    const common = { ...process.settings, random: this.#environment.random, logger: { log } };
-    const listed = Array.from({ length: this.size }, (_, i) => `pod-${i}.${service}:7001`);
-    if (isNumbered) return await this.#runNumbered(pod, process, listed);
-    const discovered = await discoverCluster({
-      ...common,
-      expect: this.size === 1 ? 1 : expect,
-      peers: isShared ? [`${service}:7001`] : listed,
-      address: advertises ? pod.name : undefined,
-      onWait: (reason) => process.isDead || (pod.hasMetCluster = /has met an existing cluster/.test(reason)),
-    });
-    const node = await startNode({ ...common, ...discovered, stateMachine: ledger() });
-    if (!process.isDead) pod.node = node;
-    const reason = await node.stopped;
-    throw new Error("message" in reason ? reason.message : reason.type);
+    const cluster = isShared ? [`${service}:7001`] : Array.from({ length: this.size }, (_, i) => this.#nameOf(i));
+    const place = isNumbered && cluster.includes(pod.name)
+      ? { id: cluster.indexOf(pod.name) + 1 }
+      : { expect: this.size === 1 && pod === this.pods[0] ? 1 : expect };
+    const address = advertises ? pod.name : undefined;
+    const running = await program({
+      ...settings,
+      ...place,
+      address,
+      cluster,
+      logger: { log },
+      random: this.#world.random,
+    }, process);
+    if (!process.isDead) pod.program = running;
+    await running.stopped;
   }
-
-  /** Does what `startMember` does for a process with an id. */
-  async #runNumbered(pod: Pod, process: Process, listed: readonly string[]): Promise<void> {
-    const common = { ...process.settings, random: this.#environment.random, logger: silentLogger, address: pod.name };
-    const claim = { id: listed.indexOf(pod.name) + 1, members: new Map(listed.map((name, i) => [i + 1, name])) };
-    const node = await startNodeHandle({
-      ...common,
-      ...await claimId(claim, common),
-      acceptJoins: true,
-      stateMachine: ledger(),
-    });
-    if (!process.isDead) pod.node = node;
-    const reason = await node.stopped;
-    const { storage } = common;
-    if (node.gaveWay === undefined || !isResettable(storage)) {
-      throw new Error("message" in reason ? reason.message : reason.type);
-    }
-    this.#stopped(pod, node.gaveWay.message);
-    pod.machine.observer.wiped(pod.machine);
-    Object.assign(pod, { node: null, member: null, hasGivenWay: false });
-    pod.machine.observer = this.#emptyVolume().machine.observer;
-    await startOver(storage, node.gaveWay, common);
-    this.crash(pod);
-    this.start(pod);
-  }
-
-  #stopped(pod: Pod, why: string): void {
-    const { fail } = this.#environment;
-    this.#tell(pod, `has stopped: ${why}`);
-    this.check();
-    pod.hasGivenWay = /belongs to a second cluster|has lost its data, but its cluster still exists/.test(why);
-    if (pod.member !== null && this.#cluster(pod.member.clusterId).hasWrites) {
-      fail("A cluster with writes never stops", `${pod.name}: ${why}`);
-    } else if (!pod.hasGivenWay || pod.member?.clusterId === this.original) {
-      fail("Nodes do not stop by themselves", `${pod.name}: ${why}`);
-    }
-  }
-
-  #tell({ name }: Pod, sentence: string): void {
-    this.#environment.tell(`${this.configuration.namespace}/${name} ${sentence}`);
-  }
-}
-
-/** Remembers every command. */
-function ledger(): StateMachine<number, null, null, readonly number[]> {
-  let values: number[] = [];
-  return {
-    codec: { command: jsonCodec(t.number), reply: jsonCodec(t.null) },
-    apply: ({ commands }) => commands.map((value) => (values.push(value), null)),
-    query: () => values,
-    snapshot() {
-      const bytes = new TextEncoder().encode(JSON.stringify(values));
-      return (async function* () {
-        yield bytes;
-      })();
-    },
-    async restore(chunks) {
-      let text = "";
-      for await (const chunk of chunks) text += new TextDecoder().decode(chunk);
-      values = JSON.parse(text);
-    },
-  };
 }

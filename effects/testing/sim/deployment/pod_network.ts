@@ -1,58 +1,87 @@
-// A container network: pods get a new IP address on every start, released addresses are reused, and each pod has its own
-// lying resolver.
+// A container network: pods without a fixed address get a new one on every start, released addresses are reused, and
+// each pod has its own lying resolver. A partition separates pods, whatever their node ids.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
 import { type Clock, wait } from "../../../runtime/clock/clock.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";
 import { isHostName } from "../../../runtime/transport/address.ts";
+import type { NetworkInternals } from "../../../runtime/transport/memory/memory_link.ts";
 import { OpenMemoryTransport } from "../../../runtime/transport/memory/memory_transport.ts";
-import { Conditions, GOOD_CONDITIONS } from "../../../runtime/transport/memory/network_conditions.ts";
-import type { Transport } from "../../../runtime/transport/transport.ts";
+import { Conditions, type LinkConditions } from "../../../runtime/transport/memory/network_conditions.ts";
+import type { LocalNode, Transport, TransportHandler } from "../../../runtime/transport/transport.ts";
 import { ConnectionReports } from "../host/connection_reports.ts";
 
 /** The maximum age of a resolver's answers. It is the default TTL of Kubernetes' DNS. */
 export const MAX_DNS_LAG_MS = 30_000;
+
+export interface NetworkOptions {
+  readonly links: Partial<LinkConditions>;
+  /** The maximum age of a resolver's answers. Default: 0. */
+  readonly maxDnsLagMs?: number;
+  /** How long one resolver in ten takes to answer. Default: as long as the others. */
+  readonly slowLookupMs?: number;
+  /** Whether nodes learn of closed connections, as they do over TCP. */
+  readonly hasReports: boolean;
+}
 
 /** One run of a pod. Other namespaces can reach it, and resolve its names unless they use the same ones. */
 export interface Endpoint {
   readonly namespace: string;
   readonly names: readonly Address[];
   readonly address: Address;
+  /** The age of its resolver's answers. */
+  readonly lagMs: number;
   readonly from: number;
   to: number;
 }
 
+interface Listener {
+  readonly endpoint: Endpoint;
+  readonly transport: OpenMemoryTransport;
+  readonly session: string;
+  /** Where each of its outbound connections led when it was established. */
+  readonly dialed: Map<NodeId, Endpoint>;
+}
+
 export class PodNetwork {
-  readonly conditions = new Conditions({ ...GOOD_CONDITIONS, leastDelayMs: 0.2, mostDelayMs: 2 });
+  readonly conditions: Conditions;
+  readonly reports: ConnectionReports;
+  /** The names of the pods that are partitioned from all others. */
+  isolated: readonly Address[] = [];
   /** Until this time, no name resolves. */
   outageUntil = 0;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #endpoints: Endpoint[] = [];
   readonly #released: Address[] = [];
-  readonly #listening = new Map<Address, OpenMemoryTransport>();
-  readonly #reports: ConnectionReports;
+  readonly #listening = new Map<Address, Listener>();
+  readonly #options: NetworkOptions;
   #sessions = 0;
 
-  constructor(clock: Clock, random: Random) {
+  constructor(clock: Clock, random: Random, options: NetworkOptions) {
+    this.#options = options;
+    this.conditions = new Conditions(options.links);
     this.#clock = clock;
     this.#random = random;
-    this.#reports = new ConnectionReports(clock, random);
+    this.reports = new ConnectionReports(clock, random);
   }
 
   /** Assigns an address, usually the one that was released last, and publishes it under `names`. */
-  attach(namespace: string, names: readonly Address[]): Endpoint {
-    const reused = this.#random.next() < 0.7 ? this.#released.pop() : undefined;
-    const address = reused ?? `192.0.2.${this.#endpoints.length + 1}:7001`;
-    const endpoint = { namespace, names, address, from: this.#clock.now(), to: Infinity };
+  attach(namespace: string, names: readonly Address[], fixed?: Address): Endpoint {
+    const [random, count] = [this.#random, this.#endpoints.length + 1];
+    const reused = fixed ?? (random.next() < 0.7 ? this.#released.pop() : undefined);
+    const address = reused ?? `198.18.${count >> 8}.${count & 255}:7001`;
+    const lagMs = random.next() < 0.3 ? 0 : random.next() * (this.#options.maxDnsLagMs ?? 0);
+    const endpoint = { namespace, names, address, lagMs, from: this.#clock.now(), to: Infinity };
     this.#endpoints.push(endpoint);
     return endpoint;
   }
 
   detach(endpoint: Endpoint): void {
     endpoint.to = this.#clock.now();
-    this.#released.push(endpoint.address);
+    if (!endpoint.names.includes(endpoint.address)) this.#released.push(endpoint.address);
   }
 
   /** Makes the next pods take the addresses of others instead of their own. */
@@ -60,36 +89,62 @@ export class PodNetwork {
     this.#released.reverse();
   }
 
+  /** Whether `from` would now reach `to` by dialing `name`. */
+  reaches(from: Endpoint, name: Address, to: Endpoint): boolean {
+    return !this.#isPartitioned(from, to) && this.#lookup(from, name).includes(to.address);
+  }
+
   transport(own: Endpoint): Transport {
-    const [clock, random] = [this.#clock, this.#random];
-    const lagMs = random.next() < 0.3 ? 0 : random.next() * MAX_DNS_LAG_MS;
-    const lookupMs = random.next() < 0.1 ? 5_000 : 1;
-    const lookup = (name: Address): readonly Address[] => isHostName(name) ? this.#lookup(own, name, lagMs) : [name];
-    const [conditions, faults] = [this.conditions, { lost: 0, doubled: 0, overtaken: 0 }];
-    const view = {
-      ...{ clock, random, conditions, faults, passes: () => true },
-      at: (name: Address) => O.fromNullable(lookup(name).flatMap((one) => this.#listening.get(one) ?? []).at(0)),
-      leave: (address: Address) => void this.#listening.delete(address),
-    };
+    const lookupMs = this.#random.next() < 0.1 ? this.#options.slowLookupMs ?? 1 : 1;
     const resolve = async (name: Address): Promise<E.Either<string, readonly Address[]>> => {
-      await wait(isHostName(name) ? lookupMs : 1, clock);
-      const found = lookup(name);
+      await wait(isHostName(name) ? lookupMs : 1, this.#clock);
+      const found = this.#lookup(own, name);
       return found.length === 0 ? E.left("no such host") : E.right(found);
     };
-    return this.#reports.wrap({
-      open: (local, handler) => {
-        const session = (++this.#sessions).toString(16).padStart(16, "0");
-        const opened = new OpenMemoryTransport(view, { address: own.address, session, local, handler });
-        this.#listening.set(own.address, opened);
-        return Promise.resolve(E.right(Object.assign(opened, { resolve })));
+    const transport: Transport = {
+      open: (local, handler) => Promise.resolve(E.right(Object.assign(this.#listen(own, local, handler), { resolve }))),
+    };
+    return this.#options.hasReports ? this.reports.wrap(transport) : transport;
+  }
+
+  #listen(own: Endpoint, local: LocalNode, handler: TransportHandler): OpenMemoryTransport {
+    const dialed = new Map<NodeId, Endpoint>();
+    const isCut = (from: NodeId, to: NodeId): boolean =>
+      this.#isPartitioned(own, dialed.get(from === local.id ? to : from) ?? own);
+    const view: NetworkInternals = {
+      clock: this.#clock,
+      random: this.#random,
+      conditions: Object.assign(new Conditions({}), { of: this.conditions.of.bind(this.conditions), isCut }),
+      faults: { lost: 0, doubled: 0, overtaken: 0 },
+      passes: (from, to) => !isCut(from, to),
+      at: (name) => {
+        const listeners = this.#lookup(own, name).flatMap((address) => this.#listening.get(address) ?? []);
+        return O.fromNullable(listeners.find(({ endpoint }) => !this.#isPartitioned(own, endpoint))?.transport);
       },
-    });
+      leave: (address) => void this.#listening.delete(address),
+    };
+    const session = (++this.#sessions).toString(16).padStart(16, "0");
+    const transport = new OpenMemoryTransport(view, { address: own.address, session, local, handler });
+    const called = transport.called.bind(transport);
+    transport.called = (dialer, link) => {
+      for (const other of this.#listening.values()) {
+        if (other.session === dialer.session) other.dialed.set(local.id, own);
+      }
+      called(dialer, link);
+    };
+    this.#listening.set(own.address, { endpoint: own, transport, session, dialed });
+    return transport;
+  }
+
+  #isPartitioned(a: Endpoint, b: Endpoint): boolean {
+    return this.isolated.includes(a.names[0]) !== this.isolated.includes(b.names[0]);
   }
 
   /** The addresses that a name had `lagMs` ago. A pod finds its own at once, and first, as with /etc/hosts. */
-  #lookup(own: Endpoint, name: Address, lagMs: number): readonly Address[] {
+  #lookup(own: Endpoint, name: Address): readonly Address[] {
+    if (!isHostName(name)) return [name];
     if (this.#clock.now() < this.outageUntil) return [];
-    const at = this.#clock.now() - lagMs;
+    const at = this.#clock.now() - own.lagMs;
     const isLocal = own.names.some((one) => one.split(".").at(-1) === name.split(".").at(-1));
     const others = this.#endpoints.filter(({ from, names, namespace, to }) =>
       (namespace === own.namespace) === isLocal && names.includes(name) && from <= at && at < to

@@ -4,21 +4,19 @@
 import * as E from "fp-ts/lib/Either.js";
 import { openBackup } from "../../../runtime/backup/backup_file.ts";
 import { restoreBackup } from "../../../runtime/backup/restore.ts";
-import { SimulatedClock } from "../../../runtime/clock/simulated_clock.ts";
-import { wait } from "../../../runtime/clock/clock.ts";
 import { memoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
-import { type Random, seededRandom } from "../../../runtime/random/random.ts";
 import { emptyFaultCounts } from "../../trials/faults.ts";
 import type { Subject } from "../batch/subject.ts";
 import { storageOn } from "../host/inspect.ts";
 import { orThrow, recoveredCopy } from "../nemesis/disaster_recovery.ts";
-import type { Failure, RunOutcome } from "../observe/outcome.ts";
+import type { RunOutcome } from "../observe/outcome.ts";
 import { emptyTally } from "../observe/tally.ts";
-import { Trace } from "../observe/trace.ts";
 import type { Plan } from "../plan/plan.ts";
-import { Deployment, type Environment, type Pod } from "./deployment.ts";
-import { MAX_DNS_LAG_MS, PodNetwork } from "./pod_network.ts";
+import { type Configuration, Deployment, type Pod } from "./deployment.ts";
+import { MAX_DNS_LAG_MS } from "./pod_network.ts";
+import { startLedger, startStore } from "./programs.ts";
+import { World } from "./world.ts";
 
 /** Runs `simulate --deployments`. Of a plan, it uses only the seed. */
 export const subject: Subject = {
@@ -33,28 +31,22 @@ const MEETING_MS = 4 * MAX_DNS_LAG_MS;
 
 class DeploymentRun {
   readonly #plan: Plan;
-  readonly #clock = new SimulatedClock();
-  readonly #random: Random;
-  readonly #trace = new Trace(this.#clock, false);
-  readonly #network: PodNetwork;
+  readonly #world: World;
   readonly #own: Deployment;
   readonly #neighbor: Deployment;
   readonly #grown: Deployment;
   readonly #faults = emptyFaultCounts();
-  #failure: Failure | null = null;
-  #isOver = false;
   /** The number of writes per 100 ms. */
   #load = 0.1;
 
   constructor(plan: Plan) {
     this.#plan = plan;
-    const random = this.#random = seededRandom(plan.seed);
-    const network = this.#network = new PodNetwork(this.#clock, random);
-    const environment: Environment = {
-      ...{ clock: this.#clock, network, clusters: new Map(), random },
-      tell: (sentence) => this.#trace.tell(sentence),
-      fail: (check, sentence) => this.#fail(check, sentence),
-    };
+    this.#world = new World(plan.seed, {
+      links: { minDelayMs: 0.2, maxDelayMs: 2 },
+      maxDnsLagMs: MAX_DNS_LAG_MS,
+      slowLookupMs: 5_000,
+      hasReports: true,
+    });
     const style = [
       { isShared: false, advertises: true },
       { isShared: true, advertises: true },
@@ -63,70 +55,82 @@ class DeploymentRun {
       { isShared: false, advertises: false },
     ][plan.seed % 5];
     // The neighbor often has the same names in another namespace.
-    const service = this.#pick(["kv", "other"]);
-    this.#own = new Deployment({ ...style, namespace: "own", service: "kv" }, environment);
-    this.#neighbor = new Deployment({ ...style, namespace: "neighbor", service, expect: undefined }, environment);
+    const service = this.#world.pick(["kv", "other"]);
+    this.#own = this.#deploy({ ...style, namespace: "own", service: "kv" });
+    this.#neighbor = this.#deploy({ ...style, namespace: "neighbor", service, expect: undefined });
     const growth = [{ isShared: false, isNumbered: true }, { isShared: false }, { isShared: false, isNumbered: true }, {
       isShared: true,
     }][plan.seed % 4];
-    this.#grown = new Deployment({ ...growth, advertises: true, namespace: "grown", service: "app" }, environment);
-    this.#trace.tell(`The deployment is ${JSON.stringify(style)}.`);
+    this.#grown = this.#deploy({ ...growth, advertises: true, namespace: "grown", service: "app" });
+    this.#world.trace.tell(`The deployment is ${JSON.stringify(style)}.`);
   }
 
   async outcome(): Promise<RunOutcome> {
-    const clock = this.#clock;
-    const unexpected = (error: unknown): void => this.#fail("No unexpected exceptions", reasonOf(error));
-    this.#operate().catch(unexpected).finally(() => this.#isOver = true);
-    this.#useCluster().catch(unexpected);
-    await clock.runUntil(() => this.#isOver, 100 * RECOVERY_MS).catch(unexpected);
-    if (!this.#isOver) this.#fail("The run ends", "the operator is still waiting");
-    const [failure, { hash }, { requests }] = [this.#failure, this.#trace, this.#own];
+    const { clock, trace } = this.#world;
+    this.#world.spawn(this.#useCluster());
+    const failure = await this.#world.run(() => this.#operate(), 100 * RECOVERY_MS);
+    const [{ hash }, { requests }] = [trace, this.#own];
     const tally = { ...emptyTally(), runs: 1, simulatedMs: clock.now(), requests, faults: this.#faults };
     return { plan: this.#plan, failure, hash, tally: { ...tally, commits: this.#own.acknowledged.length } };
   }
 
   /** Writes through random pods, and checks both deployments all the while. */
   async #useCluster(): Promise<void> {
-    while (!this.#isOver) {
-      await wait(100, this.#clock);
+    for (;;) {
+      await this.#world.sleep(100);
       for (const deployment of [this.#own, this.#neighbor, this.#grown]) deployment.check();
-      for (let due = this.#load - this.#random.next(); due > 0; due--) void this.#own.write(this.#pick(this.#own.pods));
+      for (let due = this.#load - this.#world.random.next(); due > 0; due--) {
+        void this.#own.write(this.#world.pick(this.#own.pods));
+      }
     }
   }
 
   async #operate(): Promise<void> {
     const own = this.#own;
     for (const deployment of [own, this.#neighbor]) for (let i = 0; i < 3; i++) deployment.add();
+    // Under stale DNS, a sole founder that has lost its volume cannot tell that from a first start.
+    const firstVolume = own.pods[0].machine;
+    own.mayFork = () => own.configuration.expect === 1 && own.pods[0].machine !== firstVolume;
     // Pods restart while they bootstrap, so that their addresses pass from one to another.
     for (let i = 0; i < 8; i++) {
-      const deployment = this.#pick([own, own, this.#neighbor]);
-      await this.#restart(deployment, this.#pick(deployment.pods), 2_000);
+      const deployment = this.#world.pick([own, own, this.#neighbor]);
+      await this.#restart(deployment, this.#world.pick(deployment.pods), 2_000);
     }
     for (const deployment of [own, this.#neighbor]) for (const pod of deployment.pods) deployment.start(pod);
     await this.#recover(this.#neighbor);
     await this.#recover(own);
     const episodes = [this.#rollOut, this.#reuseAddress, this.#replace, this.#replaceUnderLoad, this.#blackOut];
-    while (episodes.length > 0) {
-      const [episode] = episodes.splice(Math.floor(this.#random.next() * episodes.length), 1);
+    for (const episode of this.#world.shuffled(episodes)) {
       await episode.call(this);
       await this.#recover(own);
     }
     await this.#copyData();
     await this.#recover(own);
     await this.#recover(this.#neighbor);
-    await this.#checkWrites(own);
+    await own.checkWrites();
     for (const deployment of [own, this.#neighbor]) for (const pod of deployment.pods) deployment.crash(pod);
     await this.#growInOneDeploy();
-    await this.#checkWrites(this.#grown);
+    await this.#grown.checkWrites();
   }
 
-  async #checkWrites({ acknowledged, pods }: Deployment): Promise<void> {
-    for (const { name, node } of pods) {
-      const expected = [...acknowledged];
-      const read = await node?.read(null, { timeoutMs: 20_000 });
-      const values = new Set(read !== undefined && E.isRight(read) ? read.right : []);
-      const lost = expected.find((value) => !values.has(value));
-      if (lost !== undefined) this.#fail("Lasting Writes", `${name} lacks the acknowledged write ${lost}`);
+  #deploy(configuration: Omit<Configuration, "program" | "stopped">): Deployment {
+    const deployment: Deployment = new Deployment({
+      ...configuration,
+      program: (options, process) =>
+        configuration.isNumbered ? startStore(options) : startLedger(options, (reason) => {
+          if (!process.isDead) process.pod.hasMetCluster = /has met an existing cluster/.test(reason);
+        }),
+      stopped: ({ pod }, error) => this.#checkStop(deployment, pod, reasonOf(error)),
+    }, this.#world);
+    return deployment;
+  }
+
+  #checkStop({ original }: Deployment, pod: Pod, why: string): void {
+    pod.hasGivenWay = /belongs to a second cluster|has lost its data, but its cluster still exists/.test(why);
+    if (pod.member !== null && this.#world.clusters.get(pod.member.clusterId)?.hasWrites) {
+      this.#world.fail("A cluster with writes never stops", `${pod.name}: ${why}`);
+    } else if (!pod.hasGivenWay || pod.member?.clusterId === original) {
+      this.#world.fail("Nodes do not stop by themselves", `${pod.name}: ${why}`);
     }
   }
 
@@ -135,26 +139,29 @@ class DeploymentRun {
   /** One pod with data becomes three. All get the longer list at once, and start in any order. */
   async #growInOneDeploy(): Promise<void> {
     const grown = this.#grown;
-    this.#trace.tell(`A deployment of one pod grows: ${JSON.stringify(grown.configuration)}.`);
+    this.#world.trace.tell(`A deployment of one pod grows: ${JSON.stringify(grown.configuration)}.`);
     grown.size = 1;
     const first = grown.add();
     grown.start(first);
     while (grown.acknowledged.length === 0) {
-      await this.#sleep(1_000);
+      await this.#world.sleep(1_000);
       await grown.write(first);
     }
     grown.crash(first);
-    [grown.size, grown.mayFork] = [3, grown.configuration.isNumbered ?? false];
-    for (const waiting = [first, grown.add(), grown.add()]; waiting.length > 0;) {
-      grown.start(waiting.splice(Math.floor(this.#random.next() * waiting.length), 1)[0]);
-      await this.#sleep(this.#pick([0, 1_000, MAX_DNS_LAG_MS]) * this.#random.next());
+    [grown.size, grown.mayFork] = [3, () => grown.configuration.isNumbered ?? false];
+    for (const pod of this.#world.shuffled([first, grown.add(), grown.add()])) {
+      grown.start(pod);
+      await this.#world.sleep(this.#world.pick([0, 1_000, MAX_DNS_LAG_MS]) * this.#world.random.next());
     }
     // No operator helps.
-    for (const began = this.#clock.now();; await this.#sleep(1_000)) {
+    for (const began = this.#world.clock.now();; await this.#world.sleep(1_000)) {
       const ready = await Promise.all(grown.pods.map((pod) => grown.isReady(pod)));
       if (ready.every(Boolean)) return;
-      if (this.#clock.now() - began > RECOVERY_MS) {
-        this.#fail("A grown deployment forms one cluster", `${grown.pods[ready.indexOf(false)].name} is not a voter`);
+      if (this.#world.clock.now() - began > RECOVERY_MS) {
+        this.#world.fail(
+          "A grown deployment forms one cluster",
+          `${grown.pods[ready.indexOf(false)].name} is not a voter`,
+        );
       }
     }
   }
@@ -162,8 +169,8 @@ class DeploymentRun {
   /** Restarts each pod once the previous one is ready. One may come back without its volume. */
   async #rollOut(): Promise<void> {
     const own = this.#own;
-    const unlucky = this.#pick([...own.pods, null, null]);
-    this.#trace.tell("A rollout begins.");
+    const unlucky = this.#world.pick([...own.pods, null, null]);
+    this.#world.trace.tell("A rollout begins.");
     for (const pod of own.pods.toReversed()) {
       await this.#restart(own, pod, 2_000, pod === unlucky);
       await this.#recover(own);
@@ -173,13 +180,13 @@ class DeploymentRun {
   /** A member is rescheduled with its data, and meanwhile an empty pod gets its address, or the reverse. */
   async #reuseAddress(): Promise<void> {
     const [own, neighbor] = [this.#own, this.#neighbor];
-    const [moved, stranger] = [this.#pick(own.pods), this.#pick(neighbor.pods)];
+    const [moved, stranger] = [this.#world.pick(own.pods), this.#world.pick(neighbor.pods)];
     const canGrow = own.pods.length < 5 && (own.configuration.advertises || own.configuration.isShared);
     own.crash(moved);
     this.#faults.crashes++;
-    if (this.#random.next() < 0.5) await this.#restart(neighbor, stranger, 0, this.#random.next() < 0.5);
+    if (this.#world.random.next() < 0.5) await this.#restart(neighbor, stranger, 0, this.#world.random.next() < 0.5);
     if (canGrow) own.start(own.add());
-    await this.#sleep(this.#random.next() * MAX_DNS_LAG_MS);
+    await this.#world.sleep(this.#world.random.next() * MAX_DNS_LAG_MS);
     own.start(moved);
     await this.#recover(neighbor);
   }
@@ -187,17 +194,17 @@ class DeploymentRun {
   /** A volume is lost, and something else fails before the replacement is ready. */
   async #replace(): Promise<void> {
     const own = this.#own;
-    const pod = this.#pick(own.pods);
+    const pod = this.#world.pick(own.pods);
     const other = own.pods.find((one) => one !== pod && one.node?.status().role === "leader") ??
-      this.#pick(own.pods.filter((one) => one !== pod));
+      this.#world.pick(own.pods.filter((one) => one !== pod));
     await this.#restart(own, pod, 2_000, true);
-    const secondFault = this.#pick([
+    const secondFault = this.#world.pick([
       () => this.#restart(own, other, 3_000),
       () => this.#restart(own, pod, 1_000),
       () => this.#restart(own, pod, 1_000, true),
-      () => void (this.#network.outageUntil = this.#clock.now() + 10_000),
+      () => void (this.#world.network.outageUntil = this.#world.clock.now() + 10_000),
     ]);
-    await this.#sleep(this.#random.next() * 1_500);
+    await this.#world.sleep(this.#world.random.next() * 1_500);
     await secondFault();
   }
 
@@ -209,21 +216,21 @@ class DeploymentRun {
     const highest = Math.max(...own.pods.flatMap(({ node }) => node?.status().members.map(({ id }) => id) ?? []));
     const setDelay = (ms: number): void => {
       for (const where of [{ from: highest + 1 }, { to: highest + 1 }]) {
-        this.#network.conditions.set({ leastDelayMs: ms, mostDelayMs: ms }, where);
+        this.#world.network.conditions.set({ leastDelayMs: ms, mostDelayMs: ms }, where);
       }
     };
     setDelay(150);
     this.#faults.slowLinks++;
-    await this.#restart(own, this.#pick(own.pods.slice(1)), 0, true);
-    for (let i = 0; i < 400 && !learners().includes(highest + 1); i++) await this.#sleep(100);
+    await this.#restart(own, this.#world.pick(own.pods.slice(1)), 0, true);
+    for (let i = 0; i < 400 && !learners().includes(highest + 1); i++) await this.#world.sleep(100);
     this.#load = 50;
     const learner = () => own.pods.find(({ node }) => node?.id === highest + 1)?.node;
     for (let served = 0, tries = 0; tries < 8 && learners().includes(highest + 1); tries++) {
       const barrier = await learner()?.barrier({ timeoutMs: 800 });
       if (barrier !== undefined && E.isRight(barrier) && ++served === 5) {
-        this.#fail("A learner that keeps up is promoted", `node ${highest + 1} serves reads but does not vote`);
+        this.#world.fail("A learner that keeps up is promoted", `node ${highest + 1} serves reads but does not vote`);
       }
-      await this.#sleep(700);
+      await this.#world.sleep(700);
     }
     this.#load = 0.1;
     setDelay(1);
@@ -233,17 +240,17 @@ class DeploymentRun {
   async #blackOut(): Promise<void> {
     const own = this.#own;
     this.#faults.blackouts++;
-    await this.#sleep(100); // until its last membership change is synced, the cluster may need the first pod's vote
+    await this.#world.sleep(100); // until its last membership change is synced, the cluster may need the first pod's vote
     // Without writes, a second cluster must give way. With them, it must keep running.
-    this.#load = this.#pick([0, 0.1]);
+    this.#load = this.#world.pick([0, 0.1]);
     for (const pod of own.pods) own.crash(pod, { wipe: pod === own.pods[0] });
     const strangers = this.#neighbor.pods.slice(1);
     for (const pod of strangers) this.#neighbor.crash(pod);
-    this.#network.reverseReleased();
+    this.#world.network.reverseReleased();
     for (const pod of strangers) this.#neighbor.start(pod);
     for (const pod of own.pods) {
       own.start(pod);
-      await this.#sleep(this.#random.next() * (pod === own.pods[0] ? MAX_DNS_LAG_MS : 2_000));
+      await this.#world.sleep(this.#world.random.next() * (pod === own.pods[0] ? MAX_DNS_LAG_MS : 2_000));
     }
     await this.#recover(this.#neighbor);
     await this.#recover(own);
@@ -255,9 +262,9 @@ class DeploymentRun {
    * other pods then return with their old data.
    */
   async #copyData(): Promise<void> {
-    const [own, clock, random] = [this.#own, this.#clock, this.#random];
+    const [own, clock, random] = [this.#own, this.#world.clock, this.#world.random];
     const [isDrill, isRestore, { machine, node }] = [random.next() < 0.5, random.next() < 0.5, own.pods[0]];
-    this.#trace.tell(
+    this.#world.trace.tell(
       `The operator ${isRestore ? "restores a backup" : "recovers a copy"}${isDrill ? " as a drill" : ""}.`,
     );
     this.#faults.recoveries++;
@@ -276,17 +283,17 @@ class DeploymentRun {
       disk = await recoveredCopy(machine.disk, clock, random, { index, configuration });
     }
     file.close();
-    own.mayFork = true;
+    own.mayFork = () => true;
     if (!isDrill) {
       for (const old of own.pods) own.crash(old, { wipe: old === pod });
       [own.original, own.acknowledged.length] = [null, copied];
     }
     pod.machine.replaceDisk(disk);
     own.start(pod);
-    while (pod.member === null) await this.#sleep(100);
+    while (pod.member === null) await this.#world.sleep(100);
     for (const old of own.pods) own.start(old);
     if (!isDrill) return;
-    await this.#sleep(MEETING_MS);
+    await this.#world.sleep(MEETING_MS);
     own.checkSecondCluster();
     own.crash(pod);
     own.pods.pop();
@@ -295,7 +302,7 @@ class DeploymentRun {
   async #restart(deployment: Deployment, pod: Pod, maxDownMs: number, wipe = false): Promise<void> {
     this.#faults[wipe ? "wipedDisks" : "crashes"]++;
     deployment.crash(pod, { wipe });
-    await this.#sleep(this.#random.next() * maxDownMs);
+    await this.#world.sleep(this.#world.random.next() * maxDownMs);
     deployment.start(pod);
   }
 
@@ -303,8 +310,8 @@ class DeploymentRun {
   async #recover(deployment: Deployment): Promise<void> {
     const { configuration: { advertises, namespace }, pods } = deployment;
     const goneSince = new Map<number, number>();
-    for (let began = this.#clock.now();; await this.#sleep(1_000)) {
-      const elapsedMs = this.#clock.now() - began;
+    for (let began = this.#world.clock.now();; await this.#world.sleep(1_000)) {
+      const elapsedMs = this.#world.clock.now() - began;
       const ready = await Promise.all(pods.map((pod) => deployment.isReady(pod)));
       const member = pods[ready.indexOf(true)]?.node;
       const gone = member?.status().members.map(({ id }) => id).filter((id) =>
@@ -315,46 +322,31 @@ class DeploymentRun {
       for (const pod of [...second, ...pods.filter(({ hasGivenWay }) => hasGivenWay)]) {
         deployment.crash(pod, { wipe: true });
         deployment.start(pod);
-        began = this.#clock.now();
+        began = this.#world.clock.now();
       }
       // A new deployment that has met its namesake cannot tell it from a cluster of its own that has gone dark.
       if (deployment.original === null && elapsedMs > MEETING_MS && pods.every(({ hasMetCluster }) => hasMetCluster)) {
-        this.#trace.tell(`The operator empties every volume in ${namespace}.`);
+        this.#world.trace.tell(`The operator empties every volume in ${namespace}.`);
         for (const pod of pods) deployment.crash(pod, { wipe: true });
-        await this.#sleep(MAX_DNS_LAG_MS);
+        await this.#world.sleep(MAX_DNS_LAG_MS);
         for (const pod of pods) deployment.start(pod);
-        began = this.#clock.now();
+        began = this.#world.clock.now();
         continue;
       }
       // Without configured names, a node cannot prove that it replaces a member, so the operator removes that member.
       for (const id of advertises ? [] : gone ?? []) {
-        const since = goneSince.get(id) ?? this.#clock.now();
+        const since = goneSince.get(id) ?? this.#world.clock.now();
         goneSince.set(id, since);
-        if (this.#clock.now() - since < 2 * MAX_DNS_LAG_MS) continue;
-        this.#trace.tell(`The operator removes node ${id} in ${namespace}.`);
+        if (this.#world.clock.now() - since < 2 * MAX_DNS_LAG_MS) continue;
+        this.#world.trace.tell(`The operator removes node ${id} in ${namespace}.`);
         await member?.changeMembers({ remove: [id] });
       }
       if (elapsedMs > RECOVERY_MS) {
         const states = pods.map(({ name, node }, i) =>
           `${name} (${ready[i] ? "ready" : `id ${node?.id ?? "unknown"}`})`
         );
-        this.#fail("The cluster recovers", `in ${namespace}: ${states.join(", ")}`);
+        this.#world.fail("The cluster recovers", `in ${namespace}: ${states.join(", ")}`);
       }
     }
-  }
-
-  /** Never resolves once the run is over, which ends the operator's work. */
-  async #sleep(ms: number): Promise<void> {
-    await wait(ms, this.#clock);
-    if (this.#isOver) await new Promise(() => {});
-  }
-
-  #pick<A>(options: readonly A[]): A {
-    return options[Math.floor(this.#random.next() * options.length)];
-  }
-
-  #fail(check: string, sentence: string): void {
-    if (!this.#isOver) this.#failure = { check, sentence, at: this.#clock.now(), story: this.#trace.lines };
-    this.#isOver = true;
   }
 }

@@ -1,4 +1,4 @@
-// The one simulated machine, under the simulator, deployments and `simulateReleases`. Its process can be paused and
+// The one simulated machine, under the simulations of nodes and of whole processes. Its process can be paused and
 // crashed, its disk loses unsynced writes, and an observer checks every step and every message.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
@@ -6,7 +6,12 @@ import { Log } from "../../../../core/log.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { HostView } from "../../../replay/checks/check.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
-import { type MemoryDisk, memoryDisk, type MemoryDiskOptions } from "../../../runtime/disk/memory_disk.ts";
+import {
+  type DiskOperation,
+  type MemoryDisk,
+  memoryDisk,
+  type MemoryDiskOptions,
+} from "../../../runtime/disk/memory_disk.ts";
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import type { Storage } from "../../../runtime/storage/storage.ts";
@@ -28,6 +33,8 @@ export interface MachineOptions {
   readonly clockDrift?: number;
   /** Whether the wall clock jumps by a few seconds, as after NTP steps. Default: false. */
   readonly hasClockSteps?: boolean;
+  /** Called during each file operation of the running process, which it may crash. */
+  readonly onOperation?: (operation: DiskOperation) => void;
 }
 
 export interface ProcessHooks {
@@ -128,7 +135,8 @@ export class Machine implements HostView {
           const done = () => gate === this.gate ? this.faults.hungDisks.pass(() => gate.pass(resolve)) : resolve();
           clock.after(min + random.next() * (max - min), done);
         }),
-      onOperation: () => {
+      onOperation: (operation) => {
+        if (gate === this.gate) this.#options.onOperation?.(operation);
         if (gate === this.gate && this.operationsLeft >= 0 && this.operationsLeft-- === 0) this.crash();
       },
     };

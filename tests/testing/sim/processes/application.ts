@@ -1,0 +1,117 @@
+// The application of a scenario: a store with a job, a job alone or RaftKV, each through its real start-up.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { KvCommand } from "../../../../effects/kv/mod.ts";
+import { startRaftKvNode } from "../../../../effects/kv/serve/raftkv_node.ts";
+import type { RaftKvSettings } from "../../../../effects/kv/serve/settings.ts";
+import { wait } from "../../../../effects/runtime/clock/clock.ts";
+import { describeStop } from "../../../../effects/runtime/node/contract/failures.ts";
+import { orThrow } from "../../../../effects/runtime/problem.ts";
+import { type LeaderJob, runOnLeader } from "../../../../effects/runtime/replicate/mod.ts";
+import { startTieBreaker } from "../../../../effects/runtime/replicate/tie_breaker.ts";
+import type { PodProcess } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import { JobRuns } from "../../../../effects/testing/sim/deployment/job_runs.ts";
+import {
+  outcomeOf,
+  type ProgramOptions,
+  READ_OPTIONS,
+  type RunningProgram,
+  startStore,
+  WRITE_OPTIONS,
+} from "../../../../effects/testing/sim/deployment/programs.ts";
+import type { World } from "../../../../effects/testing/sim/deployment/world.ts";
+
+export interface ApplicationOptions {
+  readonly program: "store" | "job" | "RaftKV";
+  /** How long a run of the job takes to return after its abort. */
+  readonly cleanupMs: number;
+  /** The size of a store's initial state. */
+  readonly paddingBytes?: number;
+}
+
+/** Heartbeats are most of the cost of a seed, so they are as rare as the default election timeout allows. */
+const TIMING = { electionMs: 1_000, heartbeatMs: 250 };
+
+export class Application {
+  readonly runs: JobRuns<PodProcess>;
+  /** The highest fence of any run, in any cluster. */
+  highestFence = 0;
+
+  constructor(readonly options: ApplicationOptions, world: World, isApart?: (process: PodProcess) => boolean) {
+    this.runs = new JobRuns(({ pod }, sentence) => world.fail("One job runs", `${pod.name}: ${sentence}`), isApart);
+  }
+
+  /** Whether the job, if there is one, runs once and above every earlier fence. */
+  get isWorking(): boolean {
+    const { active } = this.runs;
+    return this.options.program === "RaftKV" || (active.length === 1 && active[0].fence >= this.highestFence);
+  }
+
+  start(given: ProgramOptions, process: PodProcess, isTieBreaker = false): Promise<RunningProgram> {
+    const { cleanupMs, paddingBytes, program } = this.options;
+    const options = { ...given, ...TIMING };
+    const job: LeaderJob = (signal, fence) =>
+      this.runs.run({ process, signal, fence }, async () => {
+        this.highestFence = Math.max(this.highestFence, fence);
+        await new Promise((resolve) => signal.addEventListener("abort", resolve));
+        await wait(cleanupMs, options.clock);
+      });
+    if (program === "RaftKV") return startRaftKv(options);
+    if (isTieBreaker) return startTieBreaker(options);
+    return program === "job" ? runOnLeader(options, job) : startStore(options, job, paddingBytes);
+  }
+}
+
+/** Starts RaftKV, and starts it again whenever it asks `serve` to. */
+async function startRaftKv(options: ProgramOptions): Promise<RunningProgram> {
+  const { clock, logger, random, recorder, storage, transport } = options;
+  const closing = new AbortController();
+  const context = { host: { clock, random, storage, transport }, logger, recorder, signal: closing.signal };
+  const start = async () => orThrow(await startRaftKvNode(settingsOf(options), context)());
+  let current = await start();
+  const supervise = async (): Promise<void> => {
+    for (;; current = await start()) {
+      const reason = await current.node.stopped;
+      closing.signal.throwIfAborted();
+      await current.close();
+      if (!current.mustRejoin?.()) throw new Error(describeStop(reason));
+    }
+  };
+  return {
+    get node() {
+      return current.node;
+    },
+    stopped: supervise().catch((error) => closing.signal.aborted ? undefined : Promise.reject(error)),
+    close() {
+      closing.abort();
+      return current.close();
+    },
+    write: async (value) => outcomeOf(await current.node.propose(commandOf(value), WRITE_OPTIONS)),
+    async values() {
+      const read = await current.node.read({ type: "Get", cf: "default", keys: [encode("list")] }, READ_OPTIONS);
+      const list = E.isRight(read) && read.right.type === "Values" ? O.toUndefined(read.right.values[0]) : undefined;
+      return new TextDecoder().decode(list).split(",").map(Number);
+    },
+  };
+}
+
+function encode(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}
+
+function commandOf(value: number | null): KvCommand {
+  return value === null
+    ? { type: "Delete", cf: "default", keys: [encode("absent")] }
+    : { type: "AppendValue", cf: "default", key: encode("list"), value: encode(`,${value}`) };
+}
+
+function settingsOf({ address, cluster: peers, expect, id, join = false }: ProgramOptions): RaftKvSettings {
+  return {
+    ...TIMING,
+    placement: id === undefined ? { peers, expect } : { id, cluster: new Map(peers.map((at, i) => [i + 1, at])) },
+    ...{ advertise: address, join, listen: "0.0.0.0:7001", insecure: true, data: "data", store: "memory" },
+    ...{ compactBytes: 2 ** 24, memoryBytes: Infinity, leaseReads: false, timeoutMs: 5_000 },
+    ...{ peers: undefined, resp: undefined, http: undefined, tls: undefined, tokenFile: undefined },
+    ...{ compactEntries: undefined, keepEntries: undefined },
+  };
+}
