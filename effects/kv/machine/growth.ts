@@ -4,7 +4,7 @@
 // call carries an allowance, which every replica enforces (`growth_meter.ts`).
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { DISK_USES, type DiskUse } from "../../runtime/node/contract/disk_reserve.ts";
+import { DISK_USES, type DiskUse } from "../../../core/disk/writes.ts";
 import { DATA_COMMANDS } from "../commands/mod.ts";
 import { type Call, DEFAULT_CALL_LIMITS } from "../engine/call.ts";
 import { addsData } from "../engine/command_table.ts";

@@ -1,7 +1,8 @@
 // Gives calls their disk allowance. Disks differ between replicas, so the proposing node decides and the log carries it.
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { supports } from "../../runtime/node/state/cluster_record.ts";
-import { TIGHTEST_DISK, usableRoom, type WithTightestDisk } from "../../runtime/node/contract/disk_reserve.ts";
+import { TIGHTEST_DISK, type WithTightestDisk } from "../../runtime/node/contract/disk_reserve.ts";
+import { usableRoom } from "../../../core/disk/reserve.ts";
 import type { DiskStatus, Status } from "../../runtime/node/contract/raft_node.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";
 import type { SingleCommand } from "../machine/execute.ts";

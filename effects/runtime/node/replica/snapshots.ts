@@ -4,6 +4,8 @@
 // A snapshot is normally a file. If the volume has no room for it, a backup or a follower gets a stream instead.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { isAmple } from "../../../../core/disk/reserve.ts";
+import { compactionForRoom, fileFits, missingRoom, streamFillsDisk } from "../../../../core/disk/snapshots.ts";
 import { type Bytes, type EntryId, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import { listsMember } from "../../../../core/install_snapshot.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
@@ -28,7 +30,6 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { reasonOf } from "../../problem.ts";
 import { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
-import { spareRoom, usableRoom } from "../contract/disk_reserve.ts";
 import { type DiskWatch, formatMib } from "./disk_space.ts";
 
 interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
@@ -52,9 +53,6 @@ const SPACE_CHECK_BYTES = 1 << 16;
 
 /** A stream keeps the state machine from discarding old data, so it is closed when nobody has read it for this long. */
 const MAX_STREAM_IDLE_MS = 60_000;
-
-/** What a durable state machine needs besides the size of a snapshot that it restores. */
-const RESTORE_OVERHEAD = 0.1;
 
 interface OpenStream {
   readonly progress: number;
@@ -148,11 +146,9 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const { applier, clock, disk, engine: { node }, logger, machine: { durability }, storage } = this.#parts;
     const latest = durability === undefined || storage.dropSnapshots === undefined ? null : O.toNullable(this.#latest);
     if (latest === null && this.#streams.size === 0) return;
-    const { freeBytes = Infinity, reserveBytes = 0 } = disk.own ?? {};
     for (const [stream, open] of this.#streams) {
       const isIdle = stream.progress === open.progress && clock.now() - open.progressAt > MAX_STREAM_IDLE_MS;
-      const fillsDisk = freeBytes < Math.min(reserveBytes / 4, open.freeAtStart / 2);
-      if (!stream.isClosed && (isIdle || fillsDisk)) {
+      if (!stream.isClosed && (isIdle || streamFillsDisk(disk.own, open.freeAtStart))) {
         logger.log(
           "warn",
           `A snapshot stream was closed, because ${isIdle ? "nobody reads it" : "the disk is filling up"}`,
@@ -167,7 +163,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     }
     if (latest === null || this.isMaking || applier.isRestoring || this.#sending.size > 0) return;
     // The file is a second copy of the state, but it can be restored only while the log continues from it.
-    const isWanted = latest.index >= node.log.snapshot.index && spareRoom(disk.own) >= 0;
+    const isWanted = latest.index >= node.log.snapshot.index && isAmple(disk.own);
     if (isWanted && this.#storedBytes(latest) > 0 || applier.corruption !== null) return;
     this.#latest = O.none;
     this.compactedTo(node.log.snapshot.index);
@@ -209,8 +205,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     };
     const receiver = guarded(() => storage.receiveSnapshot(from, at, size, isRepair));
     guarded(() => this.#removeOthers()); // Abandoned transfers may be in the way.
-    const needed = size * (machine.durability === undefined ? 1 : 1 + RESTORE_OVERHEAD) - receiver.offset;
-    if (needed > usableRoom(disk.measure())) {
+    if (missingRoom(disk.measure(), size, receiver.offset, machine.durability !== undefined) > 0) {
       receiver.pause();
       const what =
         "its disk has no room for the snapshot that it needs. Enlarge its volume, or replace it with an empty node";
@@ -446,11 +441,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Throws unless `bytes` more fit on the disk, for a file that then has `size` bytes. */
   #checkRoom(bytes: number, size: number): void {
-    const disk = this.#parts.disk.measure();
-    if (disk === undefined) return;
-    // A large file that the node can do without must stay clear of the reserve, or it would block writes.
-    const isOptional = this.#isFileOptional && size > disk.reserveBytes / 16;
-    if (bytes <= (isOptional ? spareRoom(disk) : usableRoom(disk))) return;
+    if (fileFits(this.#parts.disk.measure(), bytes, size, this.#isFileOptional)) return;
     throw new StorageFailure({ type: "DiskFull", path: "", message: "The disk has no room for the snapshot." });
   }
 
@@ -540,9 +531,6 @@ interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
 /** The factor by which the log may exceed its limits while a follower catches up through a snapshot (`log_holds.ts`). */
 const TRANSFER_SLACK = { entries: 10, bytes: 4 };
 
-/** Roughly what an entry takes on disk besides its data, if it has a record of its own. */
-const ENTRY_OVERHEAD_BYTES = 48;
-
 export class Compaction<Command, Reply, Query, Answer> {
   readonly #parts: CompactionParts<Command, Reply, Query, Answer>;
   /** The size of the applied entries in the log. */
@@ -572,7 +560,7 @@ export class Compaction<Command, Reply, Query, Answer> {
   /** A snapshot transfer can postpone compaction, and the disk can fill up, without any entry being applied. */
   tick(): void {
     this.#compactIfDue();
-    if (spareRoom(this.#parts.disk.own) >= 0 || this.#isFreeingSpace) return;
+    if (isAmple(this.#parts.disk.own) || this.#isFreeingSpace) return;
     this.#isFreeingSpace = true;
     this.#freeSpace().catch((error) => this.#parts.snapshots.failed(error)).finally(() => this.#isFreeingSpace = false);
   }
@@ -606,19 +594,16 @@ export class Compaction<Command, Reply, Query, Answer> {
     return durability === undefined ? O.toNullable(await snapshots.make())?.index ?? index : await durability.sync();
   }
 
-  /**
-   * Compacts the log regardless of the thresholds, before it grows into the reserve. A member that needed a snapshot
-   * would probably have no room for it either, so its entries are kept until half of the reserve is gone.
-   */
+  /** Compacts the log regardless of the thresholds, before it grows into the reserve. */
   async #freeSpace(): Promise<void> {
     const { applier, disk: { isLow, own }, engine, machine, snapshots } = this.#parts;
     if (own === undefined || applier.corruption !== null || (machine.durability === undefined && !snapshots.isReady)) {
       return;
     }
     const compacted = (): number => Math.max(engine.node.log.snapshot.index, this.#compacted);
-    const limit = Math.min(applier.index, own.freeBytes < own.reserveBytes / 2 ? Infinity : this.#appliedByPeers());
-    const entryBytes = ENTRY_OVERHEAD_BYTES + this.#bytes / Math.max(1, applier.index - compacted());
-    if ((limit - compacted()) * entryBytes < own.reserveBytes / (isLow ? 16 : 2)) return;
+    const log = { compacted: compacted(), applied: applier.index, bytes: this.#bytes };
+    const limit = compactionForRoom(own, isLow, { ...log, appliedByPeers: this.#appliedByPeers() });
+    if (limit === null) return;
     const discard = (durable: number): void => {
       const covered = Math.min(durable, engine.node.applied);
       if (Math.min(limit, covered) > compacted()) this.#discard(Math.min(limit, covered), covered);

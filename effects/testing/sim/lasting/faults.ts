@@ -1,6 +1,6 @@
 // Injects the faults of the lasting phase, and keeps them in place until they are healed.
 import type { NodeId } from "../../../../core/entry.ts";
-import { withReserve } from "../../../runtime/node/contract/disk_reserve.ts";
+import { withReserve } from "../../../../core/disk/reserve.ts";
 import { GOOD_CONDITIONS, type LinkConditions } from "../../../runtime/transport/memory/network_conditions.ts";
 import { VOLUME_BYTES } from "../host/inspect.ts";
 import { HEALED_NETWORK } from "../nemesis/conditions.ts";

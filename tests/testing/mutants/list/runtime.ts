@@ -156,7 +156,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: 'if (fits("nothing") || ',
     also: [{
       file: "effects/runtime/node/replica/snapshots.ts",
-      find: "if (spareRoom(this.#parts.disk.own) >= 0 || ",
+      find: "if (isAmple(this.#parts.disk.own) || ",
       replace: "if (true || ",
     }, {
       file: "effects/runtime/node/requests/writes.ts",
@@ -170,9 +170,9 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "one-full-disk-stops-all-writes",
     area: "shell",
-    file: "effects/runtime/node/replica/disk_space.ts",
-    find: "const mustFit = isVoter && !isSpare &&",
-    replace: "const mustFit = isVoter &&",
+    file: "core/disk/assess.ts",
+    find: 'if (hasMajority(seen, hasRoom)) return "spare";',
+    replace: "",
     description: "A voter below its reserve blocks writes, although the majority has ample room.",
     detector: SMALL_DISKS,
     expected: ["a follower whose disk"],

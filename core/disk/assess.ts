@@ -1,0 +1,157 @@
+// Decides what the members' disks allow.
+//
+// While a majority has ample room, a voter below its reserve is a faulty minority: it gives up leadership and falls
+// behind. Otherwise our own data is filling the volumes, and all nodes reject the commands that can add data, so that
+// deletes still reach every replica. Nothing is replicated, and writes resume when there is space.
+import { type Configuration, isLearner } from "../configuration.ts";
+import type { NodeId } from "../entry.ts";
+import { voteResult } from "../quorum.ts";
+import {
+  AMPLIFICATION,
+  isAmple,
+  MARKS,
+  roomAbove,
+  type Space,
+  usableRoom,
+  type Volume,
+  withReserve,
+} from "./reserve.ts";
+
+/** A voter that has been silent for this long takes no writes, so its disk must not block them. */
+const MAX_SILENCE_MS = 5_000;
+
+/** A peer is asked for a new sample once writes have taken this share of the room for a burst. */
+const REFRESH_SHARE = 0.0625;
+
+/** What a member, this node included, has last reported. */
+export interface MemberReport {
+  /** Each measurement is a new object. */
+  readonly space: Space | undefined;
+  readonly silentMs: number;
+  readonly isStalled: boolean;
+  readonly applied: number;
+}
+
+export interface DiskObservation {
+  readonly now: number;
+  readonly self: NodeId;
+  readonly leader: NodeId | null;
+  readonly configuration: Configuration;
+  readonly commit: number;
+  /** The state is replicated, so its size also determines the peers' reserves. */
+  readonly stateBytes: number;
+  /** The total size of the entries that this node has written to its log. */
+  readonly writtenBytes: number;
+  /** False beside an older release, which would fill its disk instead of waiting. */
+  readonly mayExcuse: boolean;
+  readonly reports: ReadonlyMap<NodeId, MemberReport>;
+}
+
+export interface Sample {
+  readonly id: NodeId;
+  readonly space: Space;
+  readonly disk: Volume;
+  /** The value of `writtenBytes` when the sample arrived. */
+  readonly writtenBytes: number;
+  /** The value of `writtenBytes` at which the volume reaches the mark for bursts. */
+  readonly burstLimit: number;
+  readonly isFull: boolean;
+  /** This node's commit index when the sample arrived, and when the previous one did. */
+  readonly commit: number;
+  readonly earlierCommit: number;
+}
+
+export interface DiskVerdict {
+  readonly samples: ReadonlyMap<NodeId, Sample>;
+  /** The voters that are below their reserve and block writes. */
+  readonly full: readonly NodeId[];
+  /** The voters that are below their reserve, but that the cluster can do without. */
+  readonly excused: readonly NodeId[];
+  /** The member with the least room among those that must be able to store every write. */
+  readonly limit: Sample | undefined;
+  /** The peers to ask for a new sample. */
+  readonly outdated: readonly NodeId[];
+  /** When to assess again, unless a report, a write or a new configuration comes first. */
+  readonly nextAt: number;
+}
+
+/** The verdict before the first assessment. */
+export function noVerdict(): DiskVerdict {
+  return { samples: new Map(), full: [], excused: [], limit: undefined, outdated: [], nextAt: -Infinity };
+}
+
+export function assessDisks(before: DiskVerdict, seen: DiskObservation): DiskVerdict {
+  const samples = collectSamples(before, seen);
+  const [full, excused, outdated]: NodeId[][] = [[], [], []];
+  let limit: Sample | undefined;
+  let isTight = false;
+  for (const [id, sample] of samples) {
+    const duty = dutyOf(sample, before.excused.includes(id), samples, seen);
+    isTight ||= !isAmple(sample.disk);
+    if (sample.isFull && duty === "needed") full.push(id);
+    if (sample.isFull && duty === "spare") excused.push(id);
+    // A leader cannot postpone its own entries, so its disk counts until it has a successor.
+    if (duty !== "needed" && id !== seen.leader) continue;
+    if (limit === undefined || sample.burstLimit < limit.burstLimit) limit = sample;
+    const room = sample.burstLimit - sample.writtenBytes;
+    if (id !== seen.self && seen.writtenBytes - sample.writtenBytes > room * REFRESH_SHARE) outdated.push(id);
+  }
+  // While all disks are ample, time changes only which members count as silent.
+  let quietMs = isTight || outdated.length > 0 ? 0 : Infinity;
+  for (const { silentMs } of seen.reports.values()) quietMs = Math.min(quietMs, MAX_SILENCE_MS - silentMs);
+  return { samples, full, excused, limit, outdated, nextAt: seen.now + quietMs };
+}
+
+/** Whether a majority with ample room could take over from this node. */
+export function isDispensable({ excused, samples }: DiskVerdict, seen: DiskObservation): boolean {
+  return excused.includes(seen.self) || hasMajority(seen, (id) => id !== seen.self && isAmple(samples.get(id)?.disk));
+}
+
+function collectSamples(before: DiskVerdict, seen: DiskObservation): DiskVerdict["samples"] {
+  const samples = new Map<NodeId, Sample>();
+  for (const id of seen.configuration.members) {
+    const [space, earlier] = [currentReport(seen, id)?.space, before.samples.get(id)];
+    if (space !== undefined) samples.set(id, space === earlier?.space ? earlier : toSample(id, space, earlier, seen));
+  }
+  return samples;
+}
+
+function toSample(id: NodeId, space: Space, earlier: Sample | undefined, seen: DiskObservation): Sample {
+  const { commit, stateBytes, writtenBytes } = seen;
+  const disk = withReserve(space, stateBytes);
+  const isFull = roomAbove(earlier?.isFull ? MARKS.resume : 1, disk) < 0;
+  const burstLimit = writtenBytes + roomAbove(MARKS.burst, disk) / AMPLIFICATION;
+  return { id, space, disk, isFull, writtenBytes, burstLimit, commit, earlierCommit: earlier?.commit ?? 0 };
+}
+
+/** Whether a member must store every write, or is a voter that the others can replace. Null if it has no part in commits. */
+function dutyOf(
+  { disk, earlierCommit, id, isFull }: Sample,
+  wasExcused: boolean,
+  samples: DiskVerdict["samples"],
+  seen: DiskObservation,
+): "needed" | "spare" | null {
+  if (isLearner(seen.configuration, id)) return null;
+  if (isAmple(disk)) return "needed";
+  // A log that is compacted early keeps its volume near the mark, so an excuse lasts until the majority is full too.
+  const hasRoom = (other: NodeId): boolean =>
+    wasExcused && isFull ? !samples.get(other)?.isFull : isAmple(samples.get(other)?.disk);
+  if (hasMajority(seen, hasRoom)) return "spare";
+  // A peer that postpones entries would never see the deletes that could unblock the cluster.
+  const lags = id !== seen.self && (seen.reports.get(id)?.applied ?? 0) < earlierCommit;
+  return lags && usableRoom(disk) < 0 ? null : "needed";
+}
+
+/** Whether the working voters that meet a condition can commit alone. */
+export function hasMajority(seen: DiskObservation, meets: (id: NodeId, report: MemberReport) => boolean): boolean {
+  const votes = seen.configuration.members.map((id) => {
+    const report = currentReport(seen, id);
+    return report !== undefined && !report.isStalled && meets(id, report);
+  });
+  return seen.mayExcuse && voteResult(seen.configuration, votes) === "won";
+}
+
+function currentReport({ reports }: DiskObservation, id: NodeId): MemberReport | undefined {
+  const report = reports.get(id);
+  return report !== undefined && report.silentMs < MAX_SILENCE_MS ? report : undefined;
+}

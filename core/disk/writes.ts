@@ -1,0 +1,82 @@
+// Whether a disk has room for a command or for log entries, and when it must be measured. These functions run for each
+// write, so they allocate nothing.
+import { payloadSize, type Proposal } from "../entry.ts";
+import type { DiskVerdict } from "./assess.ts";
+import { AMPLIFICATION, MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
+
+/**
+ * What a command needs from a disk, in rising order. Each kind is accepted further into the reserve than the next.
+ *
+ * - `nothing`: it only deletes, and is never rejected.
+ * - `log`: only its log entry takes space, or the state machine enforces a limit that the command carries.
+ * - `metadata`: it adds a small multiple of its own size at most.
+ * - `data`: any other command.
+ */
+export const DISK_USES = ["nothing", "log", "metadata", "data"] as const;
+export type DiskUse = (typeof DISK_USES)[number];
+
+/** What each byte of a short command that adds metadata can take: a TTL needs several rows. */
+const METADATA_AMPLIFICATION = 16;
+
+/** Commands that only take log space leave the rest of the free space to deletes. */
+const LOG_SHARE = 0.5;
+
+/** The log is preallocated, so it takes this much between two measurements even if the volume is full. */
+const MIN_LOG_BYTES = 64 << 10;
+
+/** Another program may have filled the volume, so a node measures it before appending this much beyond its headroom. */
+const MAX_UNMEASURED_BYTES = 16 << 10;
+
+/** What an entry takes in the log besides its data. */
+const ENTRY_OVERHEAD_BYTES = 32;
+
+/** What entries leave in the log for votes and other metadata. */
+const LOG_SLACK_BYTES = 4 << 10;
+
+/** An idle node measures its volume before another program that writes this fast could reach the reserve. */
+const FOREIGN_BYTES_PER_MS = 256 << 10;
+const MAX_SAMPLE_AGE_MS = 5_000;
+
+/** Whether the disks have room for a command of `bytes`. `writtenBytes` includes the commands that are queued. */
+export function commandFits({ full, limit }: DiskVerdict, use: DiskUse, bytes: number, writtenBytes: number): boolean {
+  if (use === "nothing" || limit === undefined) return true;
+  // A burst of writes could use up a reserve between two samples.
+  if (use === "data") return full.length === 0 && writtenBytes + bytes <= limit.burstLimit;
+  const burst = writtenBytes - limit.writtenBytes + bytes;
+  if (use === "metadata") return METADATA_AMPLIFICATION * burst <= usableRoom(limit.disk);
+  // Counting the command twice leaves room for small deletes beside large commands that will be rolled back.
+  return burst + bytes <= Math.max(limit.disk.freeBytes * LOG_SHARE, MIN_LOG_BYTES);
+}
+
+/** When an idle node next measures a volume that it has measured at `now`. */
+export function nextMeasurement(disk: Volume | undefined, now: number): number {
+  return now + Math.min(roomAbove(1, disk) / FOREIGN_BYTES_PER_MS, MAX_SAMPLE_AGE_MS);
+}
+
+export function sizeInLog(entries: readonly Proposal[]): number {
+  return payloadSize(entries) + entries.length * ENTRY_OVERHEAD_BYTES;
+}
+
+/** Whether to measure again before the log has grown by `bytes` since it had `headroom` bytes preallocated. */
+export function needsMeasurement(disk: Volume | undefined, headroom: number, bytes: number): boolean {
+  const mayHaveFilled = (disk?.freeBytes ?? 0) < FOREIGN_BYTES_PER_MS * MAX_SAMPLE_AGE_MS;
+  return mayHaveFilled && bytes + LOG_SLACK_BYTES > Math.max(headroom, MAX_UNMEASURED_BYTES);
+}
+
+/** Whether the log can grow by `bytes` since the measurement. Writing them would otherwise stop the node. */
+export function logFits(disk: Volume | undefined, headroom: number, bytes: number): boolean {
+  return bytes + LOG_SLACK_BYTES <= (disk?.freeBytes ?? Infinity) + headroom;
+}
+
+/**
+ * Whether a follower takes entries that fit into its log. Rejecting writes does not protect a node that the cluster can do
+ * without. But all volumes may be equally full, and a voter that lags a little must receive the deletes that free them.
+ */
+export function takesEntries(
+  disk: Volume | undefined,
+  bytes: number,
+  areCommitted: boolean,
+): "yes" | "ifNeeded" | "no" {
+  if (usableRoom(disk) >= AMPLIFICATION * bytes) return "yes";
+  return areCommitted && roomAbove(MARKS.exhausted, disk) < AMPLIFICATION * bytes ? "no" : "ifNeeded";
+}
