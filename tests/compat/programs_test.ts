@@ -13,6 +13,7 @@ const PROGRAMS = [
   ...["660a114/library", "660a114/quickstart", "660a114/serve"],
   ...["9c287ce6/library", "9c287ce6/quickstart", "9c287ce6/serve"],
   "ec0f4964/quickstart",
+  "247f0fe0/two_servers",
 ];
 
 interface Setting {

@@ -43,6 +43,7 @@ const CLUSTERS = [
   ...["660a114/sqlite-killed", "660a114/memory-killed", "660a114/sqlite-discovered"],
   ...["9c287ce6/sqlite-killed", "9c287ce6/memory-killed", "9c287ce6/sqlite-discovered"],
   ...["ec0f4964/sqlite-killed", "ec0f4964/memory-killed", "ec0f4964/sqlite-discovered"],
+  ...["247f0fe0/sqlite-killed", "247f0fe0/memory-killed", "247f0fe0/sqlite-discovered", "247f0fe0/sqlite-pending"],
 ];
 
 for (const name of CLUSTERS) {
@@ -58,7 +59,7 @@ for (const name of CLUSTERS) {
   );
 }
 
-for (const release of ["660a114", "9c287ce6", "ec0f4964"]) {
+for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0"]) {
   longTest(
     `a backup of ${release} restores into both stores`,
     () =>

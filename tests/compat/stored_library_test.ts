@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { foldLog } from "../../effects/replay/message_log/mod.ts";
+import { startTieBreaker } from "../../effects/runtime/replicate/tie_breaker.ts";
 import {
   fileStorage,
   jsonCodec,
@@ -37,7 +38,7 @@ interface StoredDiary {
 // In `library-repairing`, two logs were being repaired, and each lacks an entry that the third node does not have.
 const LIBRARIES = [
   ...["bbe6f08/library", "660a114/library", "9c287ce6/library", "9c287ce6/library-repairing"],
-  ...["ec0f4964/library", "ec0f4964/library-repairing"],
+  ...["ec0f4964/library", "ec0f4964/library-repairing", "247f0fe0/library", "247f0fe0/library-repairing"],
 ];
 
 for (const name of LIBRARIES) {
@@ -63,7 +64,7 @@ for (const name of LIBRARIES) {
   );
 }
 
-for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964"]) {
+for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964", "247f0fe0"]) {
   longTest(
     `a recording of ${release} replays, and says why a node stopped`,
     () =>
@@ -81,19 +82,22 @@ for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964"]) {
   );
 }
 
-longTest(
-  "a recording of ec0f4964 with a probation, a resignation and a commit notice replays",
-  () =>
-    withStored<{ readonly total: Record<string, unknown> }>(
-      "ec0f4964/recordings-rare.tar.br",
-      async (folder, { total }) => {
-        for (const form of ["binary", "jsonl"]) {
-          const replayed = JSON.parse(await run("replay", "--json", `${folder}/${form}`));
-          assertEquals([replayed.differences, replayed.total], [0, { ...replayed.total, ...total }], form);
-        }
-      },
-    ),
-);
+// `rare` has a probation, a resignation and a commit notice. `early` has elections without a tick, and a waived lease.
+for (const name of ["ec0f4964/recordings-rare", "247f0fe0/recordings-rare", "247f0fe0/recordings-early"]) {
+  longTest(
+    `the recording ${name} replays`,
+    () =>
+      withStored<{ readonly total: Record<string, unknown> }>(
+        `${name}.tar.br`,
+        async (folder, { total }) => {
+          for (const form of ["binary", "jsonl"]) {
+            const replayed = JSON.parse(await run("replay", "--json", `${folder}/${form}`));
+            assertEquals([replayed.differences, replayed.total], [0, { ...replayed.total, ...total }], form);
+          }
+        },
+      ),
+  );
+}
 
 interface StoredQuickstart {
   readonly state: readonly unknown[];
@@ -107,6 +111,7 @@ interface StoredQuickstart {
 const QUICKSTARTS = [
   ...["660a114/quickstart", "9c287ce6/quickstart", "9c287ce6/quickstart-upgraded"],
   ...["", "-upgraded", "-unwritten", "-recovered"].map((kind) => `ec0f4964/quickstart${kind}`),
+  ...["", "-upgraded", "-unwritten", "-recovered"].map((kind) => `247f0fe0/quickstart${kind}`),
 ];
 
 for (const name of QUICKSTARTS) {
@@ -142,6 +147,52 @@ for (const name of QUICKSTARTS) {
   );
 }
 
+interface StoredJob {
+  /** Absent for `runOnLeader`. */
+  readonly state?: readonly string[];
+  readonly fence: number;
+  /** Absent for a backup. */
+  readonly clusterId?: string;
+  readonly tieBreaker?: number;
+}
+
+// `raftfold restore` wrote the directories of `job-restored`. In `job-grown`, process 2 has left a premature cluster,
+// and process 3 has only recorded that it gives way.
+for (const kind of ["store", "alone", "store-backup", "alone-backup", "restored", "grown"]) {
+  longTest(
+    `the job of 247f0fe0/job-${kind} gets its state back, and a higher fence`,
+    () =>
+      withStored<StoredJob>(`247f0fe0/job-${kind}.tar.br`, async (folder, { clusterId, fence, state, tieBreaker }) => {
+        const cluster = IDS.map((id) => `127.0.0.1:${21_400 + id}`);
+        const list = cluster.map((address, i) => `${i + 1}=${address}`).join(",");
+        for (const id of clusterId === undefined ? IDS : []) {
+          const options = ["--new-cluster", "--id", `${id}`, "--cluster", list, "--data", `${folder}/${id}`];
+          await run("restore", `${folder}/backup`, ...options);
+        }
+        await withNetwork(async (settingsAt, opened) => {
+          const started = Promise.withResolvers<readonly [fence: number, state: unknown]>();
+          const job = (_: AbortSignal, fence: number, store?: { readonly state: unknown }): void =>
+            started.resolve([fence, store?.state]);
+          const members = await Promise.all(cluster.map(async (address, i) => {
+            const options = { ...settingsAt(address), id: i + 1, address, cluster, dataDir: `${folder}/${i + 1}` };
+            if (options.id === tieBreaker) return opened.use(await startTieBreaker(options));
+            if (state === undefined) return opened.use(await runOnLeader(options, job));
+            const store = opened.use(await replicate({ ...options, appVersion: 1 }, (same: unknown) => same, [], job));
+            assertEquals(await store.read(), state, `process ${options.id}`);
+            return store;
+          }));
+          const [newFence, firstState] = await started.promise;
+          assertGreater(newFence, fence);
+          assertEquals(firstState, state);
+          for (const { node } of members) {
+            right(await node.barrier());
+            assertEquals(node.status().clusterId, clusterId ?? members[0].node.status().clusterId);
+          }
+        });
+      }),
+  );
+}
+
 interface Shop {
   readonly items: readonly unknown[];
   readonly migrations: readonly string[];
@@ -157,7 +208,7 @@ interface StoredShop {
   readonly keyed: readonly { readonly key: string; readonly action: unknown; readonly result: unknown }[];
 }
 
-for (const release of ["9c287ce6", "ec0f4964"]) {
+for (const release of ["9c287ce6", "ec0f4964", "247f0fe0"]) {
   longTest(
     `a store of ${release} gets its patched state and the results of its keys back, and migrates again`,
     () =>
@@ -200,7 +251,7 @@ for (const release of ["9c287ce6", "ec0f4964"]) {
   );
 }
 
-for (const release of ["660a114", "9c287ce6", "ec0f4964"]) {
+for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0"]) {
   longTest(
     `message logs of ${release} fold to the same nodes`,
     () =>
