@@ -64,7 +64,7 @@ export const SCENARIOS: Readonly<Record<Feature, Scenario>> = {
   async readWitness(cluster) {
     const [node] = await startCounters(cluster);
     assertEquals(right(await cluster.run(node.read(null))), IDS.length);
-    return requestsIn(cluster).some((request) => request.type === "Read" && request.witness !== undefined);
+    return requestsIn(cluster).some((request) => "witness" in request && request.witness !== undefined);
   },
 
   async timeReset(cluster) {
