@@ -12,7 +12,7 @@ import type { Scenario } from "./scenario.ts";
 import { boundMs, ServiceCheck, type ServiceTerms } from "./service.ts";
 
 /** The time that a request may take on a healthy node, in election timeouts. */
-const REQUEST_TIMEOUTS = 2;
+export const REQUEST_TIMEOUTS = 2;
 
 /** The writes of the steady client in each election timeout. */
 const STEADY_WRITES = 5;
@@ -56,7 +56,7 @@ export class LastingPhase<C, R, Q, A> {
     faulty.forEach((host, i) => this.#faults.inject(host, this.#scenario.faults[i], others));
     if (everywhere !== undefined) { for (const host of healthy) this.#faults.inject(host, everywhere); }
 
-    const service = new ServiceCheck(context, this.#terms());
+    const service = this.createCheck(context, this.#terms());
     for (const host of healthy) service.add(host);
     world.watch(service.run(clients === "idle"));
     if (clients === "steady") world.watch(this.#writeSteadily(context, service));
@@ -72,6 +72,11 @@ export class LastingPhase<C, R, Q, A> {
     world.tell("The lasting faults are over.");
     for (const host of operator.removed) host.retire();
     this.#faults.heal();
+  }
+
+  /** Called when the faults have begun. */
+  protected createCheck(context: ClientContext<C, R, Q, A>, terms: ServiceTerms): ServiceCheck<C, R, Q, A> {
+    return new ServiceCheck(context, terms);
   }
 
   /** Splits the members, once the lagging follower of the scenario has missed its entries and restarted. */

@@ -132,7 +132,7 @@ function drawOperation(draw: Draw): Operation {
   return { type: "join", stage: draw.pick("making", "sending", "loading"), ms: draw.timeouts(1, 18) };
 }
 
-class Draw {
+export class Draw {
   readonly electionMs: number;
   readonly #random: Random;
 

@@ -3,7 +3,7 @@
 //
 // A faulty leader is the exception, because no node can predict how a fault will develop. If such a leader has served so far,
 // it may still be replaced later, and the bound then starts again. If its fault comes and goes, requests may fail while
-// it leads, but never for longer than the bound.
+// it leads, but never for longer than the bound. raftfold's own tests override the protected members with stricter rules.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";
@@ -36,6 +36,17 @@ export interface ServiceTerms {
   readonly faulty: readonly InjectedFault[];
 }
 
+/** A request that has failed, or a pause of the leader work. */
+export interface Miss {
+  readonly what: string;
+  readonly isRequest: boolean;
+  readonly began: number;
+  /** When the same thing last succeeded. */
+  readonly servedAt: number;
+}
+
+export type MissVerdict = "permit" | "replace" | "fail";
+
 /** The bound in milliseconds. */
 export function boundMs(electionMs: number): number {
   return BOUND_TIMEOUTS * Math.max(electionMs, MIN_TIMEOUT_MS);
@@ -49,7 +60,7 @@ export class ServiceCheck<C, R, Q, A> {
   readonly #roundAt = new Map<SimHost<C, R, Q, A>, number>();
   readonly #stopping = new AbortController();
   /** Requests that start at this time or later must succeed. */
-  #dueAt: number;
+  protected dueAt: number;
   #failedAt = -Infinity;
   /** The leader and its term when service became due. */
   #settled: { readonly leader: NodeId | null; readonly term: number } = { leader: null, term: 0 };
@@ -66,13 +77,13 @@ export class ServiceCheck<C, R, Q, A> {
   constructor(context: ClientContext<C, R, Q, A>, terms: ServiceTerms) {
     this.#context = context;
     this.#terms = terms;
-    this.#dueAt = this.#now + boundMs(terms.electionMs);
+    this.dueAt = this.#now + boundMs(terms.electionMs);
   }
 
   /** Whether the service has lasted long enough, and every node has ended a request of each kind since it was due. */
   get isProven(): boolean {
-    return this.#now >= this.#dueAt + OBSERVED_TIMEOUTS * this.#terms.electionMs &&
-      this.healthy.every((host) => (this.#roundAt.get(host) ?? 0) >= this.#dueAt);
+    return this.#now >= this.dueAt + OBSERVED_TIMEOUTS * this.#terms.electionMs &&
+      this.healthy.every((host) => (this.#roundAt.get(host) ?? 0) >= this.dueAt);
   }
 
   get healthy(): readonly SimHost<C, R, Q, A>[] {
@@ -95,12 +106,12 @@ export class ServiceCheck<C, R, Q, A> {
   async run(isIdle: boolean): Promise<void> {
     const { world } = this.#context;
     while (!this.#isOver) {
-      if (!this.#isStarted && (!isIdle || this.#now >= this.#dueAt)) {
+      if (!this.#isStarted && (!isIdle || this.#now >= this.dueAt)) {
         this.#isStarted = true;
         for (const host of this.#healthy) world.watch(this.#use(host));
       }
       this.#checkLeader();
-      this.#checkWork();
+      this.checkWork();
       await world.sleep(world.plan.heartbeatMs);
     }
   }
@@ -140,14 +151,21 @@ export class ServiceCheck<C, R, Q, A> {
         if (this.#isOver || !this.#healthy.has(host)) return;
         const began = this.#now;
         if (await ask()) servedAt[i] = this.#now;
-        else if (this.#healthy.has(host)) this.#missed(`node ${host.id} did not serve ${what}`, began, servedAt[i]);
+        else if (this.#healthy.has(host)) {
+          this.#missed({
+            what: `node ${host.id} did not serve ${what}`,
+            isRequest: true,
+            began,
+            servedAt: servedAt[i],
+          });
+        }
         await world.sleep(random.next() * electionMs * 2 / 3);
       }
       this.#roundAt.set(host, roundAt);
     }
   }
 
-  #checkWork(): void {
+  protected checkWork(): void {
     const { hosts, watch } = this.#context.world;
     for (const { raft } of this.#isStarted ? hosts : []) {
       if (raft === null || this.#enrolled.has(raft)) continue;
@@ -159,7 +177,9 @@ export class ServiceCheck<C, R, Q, A> {
       this.#workedAt = this.#now;
     }
     const since = this.#now - this.#terms.workPauseMs;
-    if (this.#isStarted && this.#workedAt < since) this.#missed("no node ran leader work", since, this.#workedAt);
+    if (this.#isStarted && this.#workedAt < since) {
+      this.#missed({ what: "no node ran leader work", isRequest: false, began: since, servedAt: this.#workedAt });
+    }
   }
 
   async #work(node: RaftNode<C, R, Q, A>): Promise<void> {
@@ -176,10 +196,12 @@ export class ServiceCheck<C, R, Q, A> {
     const { world } = this.#context;
     const term = Math.max(...this.healthy.map(({ node }) => node?.term ?? 0));
     const { leader, term: settledTerm } = this.#settled;
-    if (this.#now <= this.#dueAt || leader === null) {
+    if (this.#now <= this.dueAt || leader === null) {
       this.#settled = { leader: world.leader?.id ?? null, term };
     } else if (leader === this.#leaving) {
       world.fail(SERVES, `the faulty node ${leader} interrupted the service and was not replaced`);
+    } else if (term > settledTerm && this.isMovePlanned()) {
+      this.#settled = { leader: world.leader?.id ?? null, term };
     } else if (term > settledTerm && !this.#excuse(leader)) {
       world.fail(
         LEADER_STAYS,
@@ -188,39 +210,53 @@ export class ServiceCheck<C, R, Q, A> {
     }
   }
 
-  /** Handles a failure of something that began at `began` and had last succeeded at `servedAt`. */
-  #missed(what: string, began: number, servedAt: number): void {
-    const { world } = this.#context;
-    const { electionMs, faulty, requestMs } = this.#terms;
+  #missed(miss: Miss): void {
+    const { began, what } = miss;
+    const [{ world }, { electionMs, requestMs }] = [this.#context, this.#terms];
     const hadServed = this.#failedAt < began - electionMs;
     this.#failedAt = this.#now;
-    if (began < this.#dueAt || this.#isOver) return;
+    if (began < this.dueAt || this.#isOver) return;
     const { leader } = this.#settled;
-    const type = faulty.find(({ node }) => node === leader)?.fault.type;
-    if (type === "flapping" || type === "loss") {
-      if (began - servedAt <= boundMs(electionMs)) return;
-    } else if (hadServed && leader !== null && this.#excuse(leader)) {
+    const verdict = this.classify(miss, leader);
+    if (verdict === "permit") return;
+    if (verdict === "replace" && hadServed && leader !== null && this.#excuse(leader)) {
       this.#leaving = leader;
       return;
     }
     world.fail(
       SERVES,
       `${what} between ${Math.round(began)} and ${Math.round(this.#now)} ms, although service was due at ` +
-        `${Math.round(this.#dueAt)} ms and a request may take ${Math.round(requestMs)} ms; the leader was ${leader}`,
+        `${Math.round(this.dueAt)} ms and a request may take ${Math.round(requestMs)} ms; the leader was ${leader}`,
     );
   }
 
-  /** Starts the bound again if `leader` or one of its links is faulty, and it has not had that chance yet. */
+  /** Whether a failure after the bound is permitted, requires that `leader` is replaced, or fails the run. */
+  protected classify({ began, servedAt }: Miss, leader: NodeId | null): MissVerdict {
+    const type = this.#terms.faulty.find(({ node }) => node === leader)?.fault.type;
+    if (type !== "flapping" && type !== "loss") return "replace";
+    return began - servedAt <= boundMs(this.#terms.electionMs) ? "permit" : "fail";
+  }
+
+  /** Whether a leader may still be replaced after the bound. */
+  protected mayBeReplaced(leader: NodeId): boolean {
+    return this.#terms.faulty.some(({ node, peers }) => node === leader || peers?.includes(leader));
+  }
+
+  /** Whether the term that has just begun was asked for. That takes priorities, which the phase resets. */
+  protected isMovePlanned(): boolean {
+    return false;
+  }
+
+  /** Starts the bound again if `leader` may be replaced, and has not had that chance yet. */
   #excuse(leader: NodeId): boolean {
-    const isFaulty = this.#terms.faulty.some(({ node, peers }) => node === leader || peers?.includes(leader));
-    if (this.#excused.has(leader) || !isFaulty) return false;
+    if (this.#excused.has(leader) || !this.mayBeReplaced(leader)) return false;
     this.#excused.add(leader);
     this.#restartBound();
     return true;
   }
 
   #restartBound(): void {
-    this.#dueAt = this.#now + boundMs(this.#terms.electionMs);
-    this.#context.world.tell(`The leader has to be replaced, so service is next due at ${Math.round(this.#dueAt)} ms.`);
+    this.dueAt = this.#now + boundMs(this.#terms.electionMs);
+    this.#context.world.tell(`The leader has to be replaced, so service is next due at ${Math.round(this.dueAt)} ms.`);
   }
 }

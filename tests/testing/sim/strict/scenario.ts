@@ -1,0 +1,56 @@
+// The scenarios of the strict check: those of the lasting phase, and the conditions that it leaves out.
+import {
+  describeScenario,
+  Draw,
+  type LastingFault,
+  type Scenario,
+  scenarioOf,
+} from "../../../../effects/testing/sim/lasting/scenario.ts";
+import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";
+
+export interface StrictScenario extends Scenario {
+  /** Whether every node runs a job with `whileLeader`. */
+  readonly hasJob: boolean;
+  /** Which node gets the highest priority when the faults begin. */
+  readonly preferred: "none" | "faulty" | "healthy";
+  /** The minimum time for which service is watched once it is due. */
+  readonly watchMs: number;
+  /** When another program frees the full disk again. The state then takes over half of the volume. */
+  readonly freedAfterMs?: number;
+}
+
+/** Longer than the minute for which nodes remember a slow leader or a stall, and than the move that could follow. */
+const LONG_WATCH_MS = 75_000;
+
+export function drawStrictScenario(plan: Plan): StrictScenario {
+  const draw = new Draw(plan, "strict scenario");
+  const drawn: StrictScenario = {
+    ...scenarioOf(plan)!,
+    hasJob: draw.chance(0.6),
+    preferred: draw.pick("none", "none", "none", "faulty", "faulty", "healthy"),
+    watchMs: draw.chance(0.06) ? LONG_WATCH_MS : 0,
+  };
+  const only = (fault: LastingFault): StrictScenario => ({
+    ...drawn,
+    ...{ faults: [fault], everywhere: undefined, largeBytes: 0, clients: "steady", operation: { type: "none" } },
+  });
+  if (draw.chance(0.08)) {
+    const [downMs, upMs] = [draw.timeouts(0.3, 1.5), draw.timeouts(0.5, 8)];
+    return only({ type: "flapping", outage: { type: "paused" }, downMs, upMs });
+  }
+  if (draw.chance(0.06)) {
+    return { ...only({ type: "fullDisk", reserveShare: draw.between(0.2, 0.3) }), freedAfterMs: draw.timeouts(2, 15) };
+  }
+  return drawn;
+}
+
+export function describeStrictScenario(scenario: StrictScenario): string {
+  const { freedAfterMs, hasJob, preferred, watchMs } = scenario;
+  return [
+    ...describeScenario(scenario),
+    ...freedAfterMs === undefined ? [] : [`the disk is freed after ${freedAfterMs} ms`],
+    hasJob ? "there is a job" : "there is no job",
+    ...preferred === "none" ? [] : [`a ${preferred} node has the highest priority`],
+    ...watchMs === 0 ? [] : [`service is watched for ${watchMs} ms`],
+  ].join("; ");
+}
