@@ -19,7 +19,7 @@ import { ClientSession } from "./requests/client_session.ts";
 import { supports } from "./state/cluster_record.ts";
 import { deadlineOf, leaderOf } from "./state/engine.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
-import type { PriorityAdjustment } from "./leadership/leadership.ts";
+import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";
 import type { RunningNode } from "./node.ts";
 import type { PeerRequest, PeerResponses } from "./peers/peer_rpc.ts";
@@ -77,9 +77,9 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#node.job;
   }
 
-  /** Changes the priority for the sake of a job, and keeps the configured one. It is not part of `RaftNode`. */
-  adjustPriority(adjustment: PriorityAdjustment): void {
-    this.#node.health.adjustPriority(adjustment);
+  /** Reports a job's progress, and resolves when any resulting transfer has ended. It is not part of `RaftNode`. */
+  notifyLeadership(event: LeadershipEvent): Promise<unknown> {
+    return this.#node.leadership.notify(event);
   }
 
   /**
@@ -184,7 +184,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     if (!Number.isSafeInteger(priority) || priority < 0) {
       throw new RangeError(`priority must be a non-negative integer, got ${priority}`);
     }
-    this.#node.health.setPriority(priority);
+    void this.#node.leadership.notify({ type: "PrioritySet", priority });
   }
 
   transferLeadership(to?: NodeId, options: RequestOptions = {}): Promise<Either<ProposeError, NodeId>> {

@@ -22,7 +22,7 @@ import type { DiskWatch } from "./replica/disk_space.ts";
 import { type Integrity, isRepairSnapshot } from "./replica/integrity.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
 import type { LeaderWork } from "./leadership/leader_work.ts";
-import type { Health, Transfers } from "./leadership/leadership.ts";
+import type { Leadership } from "./leadership/leadership.ts";
 import type { Membership } from "./forming/membership.ts";
 import { startsOf } from "./state/metadata.ts";
 import { isForwarded, type PeerNetwork } from "./peers/peer_network.ts";
@@ -31,7 +31,7 @@ import { decodeRequest, encodeResponse, type PeerRequest, type ProbeResponse, Se
 import type { ProposeError, WhyRejected } from "./contract/raft_node.ts";
 import type { ReadIndexResult, ReadRounds, Reads } from "./requests/reads.ts";
 import type { SelfWatch } from "./leadership/self_watch.ts";
-import type { SlowLeader } from "./leadership/slow_leader.ts";
+import type { Transfers } from "./leadership/transfers.ts";
 import type { MachineSnapshots } from "./replica/snapshots.ts";
 import type { Stamping } from "./requests/time.ts";
 import type { Writes } from "./requests/writes.ts";
@@ -42,7 +42,7 @@ interface InboundParts extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly connections: Connections;
   readonly disk: DiskWatch;
-  readonly health: Health;
+  readonly leadership: Leadership;
   readonly integrity: Integrity;
   readonly job: JobRecord;
   readonly leaderWork: Pick<LeaderWork, "hasHadWork">;
@@ -52,7 +52,6 @@ interface InboundParts extends NodeContext {
   readonly readRounds: ReadRounds;
   readonly reads: Reads;
   readonly selfWatch: SelfWatch;
-  readonly slowLeader: SlowLeader;
   readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "receive">;
   readonly stamping: Stamping;
   readonly transfers: Transfers;
@@ -90,8 +89,8 @@ export class Inbound implements WatchingHandler {
 
   /** Passes messages to the reducer. A message that no correct peer sends closes the connection. */
   receive(from: NodeId, arrived: readonly PeerMessage[], violation: CloseConnection): void {
-    const { cluster, connections, engine, network: { rounds }, probes, slowLeader } = this.#parts;
-    const messages = slowLeader.withoutIgnored(from, arrived);
+    const { cluster, connections, engine, network: { rounds }, probes, leadership } = this.#parts;
+    const messages = arrived.filter((message) => !leadership.ignores(message));
     connections.heard(from);
     const refusal = cluster.received(from);
     const wrong = messages.findIndex(isProtocolViolation);
@@ -163,7 +162,7 @@ export class Inbound implements WatchingHandler {
       case "SpeedTest":
         return encodeResponse(request.type, E.right(request.bytes));
       case "IgnoreLeader":
-        this.#parts.slowLeader.ignoreLeader(request.term);
+        void this.#parts.leadership.notify({ type: "IgnoreRequested", term: request.term });
         return encodeResponse(request.type, E.right(null));
       case "Transfer":
         return encodeResponse(request.type, pipe(await transfers.transfer(request.to, {}), E.mapLeft(whyRejected)));
@@ -186,7 +185,7 @@ export class Inbound implements WatchingHandler {
   }
 
   #probeResponse(withReport: boolean): ProbeResponse {
-    const { applier, clock, disk: { own: disk }, engine: { node }, health: { isEligible, priority, stalled } } =
+    const { applier, clock, disk: { own: disk }, engine: { node }, leadership: { isEligible, priority, stalled } } =
       this.#parts;
     const report = {
       promiseMs: node.options.promiseMs ?? 0,

@@ -43,7 +43,8 @@ import { ignored, Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
 import { JobRecord } from "./leadership/job_record.ts";
 import { LeaderWork } from "./leadership/leader_work.ts";
-import { Health, Transfers } from "./leadership/leadership.ts";
+import { Delays } from "./leadership/delays.ts";
+import { Leadership } from "./leadership/leadership.ts";
 import { LeaseClock } from "./requests/lease.ts";
 import { AddressChanges, Membership } from "./forming/membership.ts";
 import { saveMetadata } from "./state/metadata.ts";
@@ -57,7 +58,7 @@ import { ReadRounds, Reads } from "./requests/reads.ts";
 import { Requests } from "./requests/requests.ts";
 import { SelfWatch } from "./leadership/self_watch.ts";
 import type { CompleteSettings } from "./contract/settings.ts";
-import { SlowLeader } from "./leadership/slow_leader.ts";
+import { Transfers } from "./leadership/transfers.ts";
 import { Compaction, MachineSnapshots } from "./replica/snapshots.ts";
 import type { SystemState } from "./state/system_state.ts";
 import { PauseDetector, Ticker } from "./state/ticker.ts";
@@ -123,9 +124,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly reads: Reads;
   readonly leaderWork: LeaderWork;
   readonly job: JobRecord;
-  readonly health: Health;
+  readonly #delays: Delays;
   readonly transfers: Transfers;
-  readonly slowLeader: SlowLeader;
+  readonly leadership: Leadership;
   readonly membership: Membership<Reply>;
   readonly addressChanges: AddressChanges;
   readonly discovery: DiscoveryServer;
@@ -184,8 +185,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
     const probes = this.probes = new PeerProbes({ ...context, cluster, network, pauses, rpc });
     const disk = this.disk = new DiskWatch({ ...context, machine, persistence, probes });
+    const onOutrun = (): void => void this.leadership.notify({ type: "SnapshotOutrun" });
     const snapshots = this.snapshots = new MachineSnapshots(
-      { ...context, applier, disk, machine, network },
+      { ...context, applier, disk, machine, network, onOutrun },
       node.snapshot,
     );
     this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
@@ -214,17 +216,12 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.#promises = new PromiseRecord({ ...context, connections, local: cluster.local });
     const leaderWork = this.leaderWork = new LeaderWork({ ...context, lease, readRounds, requests });
     const job = this.job = new JobRecord({ ...context, leaderWork, probes });
-    const health = this.health = new Health({
-      ...context,
-      applier,
-      cluster,
-      connections,
-      disk,
-      leaderWork,
-      persistence,
-    });
     const transfers = this.transfers = new Transfers({ ...context, leaderWork, requests });
-    const slowLeader = this.slowLeader = new SlowLeader({ ...context, applier, health, probes, rpc });
+    const delays = this.#delays = new Delays({ ...context, applier, persistence });
+    const leadership = this.leadership = new Leadership({
+      ...context,
+      ...{ applier, cluster, connections, delays, disk, leaderWork, network, pauses, probes, rpc, transfers },
+    });
 
     // Membership, diagnosis and incoming traffic.
     const membership = this.membership = new Membership<Reply>({ ...context, cluster, probes, queue, requests });
@@ -232,12 +229,12 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.discovery = new DiscoveryServer({ ...context, cluster, membership, network });
     const selfWatch = this.selfWatch = new SelfWatch({
       ...context,
-      ...{ applier, cluster, network, persistence, probes, queue, rpc },
+      ...{ applier, cluster, delays, network, pauses, probes, queue, rpc },
     });
     this.inbound = new Inbound({
       ...context,
-      ...{ applier, clients, cluster, health, integrity, membership, network, probes, readRounds, selfWatch },
-      ...{ connections, disk, job, leaderWork, reads, slowLeader, snapshots, stamping, transfers, writes },
+      ...{ applier, clients, cluster, integrity, leadership, membership, network, probes, readRounds, selfWatch },
+      ...{ connections, disk, job, leaderWork, reads, snapshots, stamping, transfers, writes },
     });
   }
 
@@ -254,7 +251,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     for (const effect of outbox) this.#runEffect(effect);
     this.lease.reportInheritedPromise();
     this.#promises.start();
-    this.health.reportLostEntries();
+    this.leadership.reportLostEntries();
     this.wake();
   }
 
@@ -306,7 +303,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.readRounds.flush();
       // Effects can deliver further messages, which are stepped in the same turn.
       for (let round = 0; round === 0 || (this.#inbox.length > 0 && round < MAX_ROUNDS); round++) {
-        this.health.report();
+        this.leadership.report();
         const inbox = this.#inbox;
         this.#inbox = [];
         for (const received of inbox) {
@@ -413,6 +410,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   /** Ends a round of the turn by writing, sending and applying everything that its effects queued. */
   #flushEffects(): void {
     this.#isUnflushed = false;
+    this.leadership.observe();
     this.transfers.observe();
     this.leaderWork.update(); // before a vote or `TimeoutNow` can leave the node
     this.network.timing.endTurn(); // before the disk, so that the leader's fsync overlaps with replication
@@ -504,7 +502,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.lease.report();
       this.#promises.tick();
       this.persistence.tick();
-      this.health.tick(awakeMs);
+      this.#delays.tick(awakeMs);
       this.disk.tick();
       const instant = instantOf(this.settings.clock); // after the disk's measurement, which may block
       this.probes.tick(instant);
@@ -517,7 +515,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.transfers.expire(now);
       this.rpc.expire(now);
 
-      this.slowLeader.tick();
+      this.leadership.tick(now);
       this.leaderWork.renew();
       this.stamping.tick();
       this.snapshots.tick();

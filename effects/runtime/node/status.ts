@@ -11,7 +11,8 @@ import type { MemberStatus, Status } from "./contract/raft_node.ts";
 import type { SystemState } from "./state/system_state.ts";
 
 export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Command, Reply, Query, Answer>): Status {
-  const { applier, context: { identity, system }, health, network: { transport }, node, reads, writeQueue } = running;
+  const { applier, context: { identity, system }, leadership, network: { transport }, node, reads, writeQueue } =
+    running;
   const peers = transport?.counters();
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = node.configuration;
   return {
@@ -33,7 +34,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       leader: running.clients.leader,
       time: system.time.now || undefined,
       timeAheadMs: running.time.aheadMs,
-      stalled: health.stalled ?? (applier.corruption === null ? undefined : "stateMachine"),
+      stalled: leadership.stalled ?? (applier.corruption === null ? undefined : "stateMachine"),
       disk: running.disk.own,
       diskFull: running.disk.full.length > 0 ? running.disk.full : undefined,
       certificateExpiresAt: transport?.certificate?.()?.to,
@@ -45,7 +46,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
     members: node.configuration.members.map((id) => {
       const known = memberStatus(id, node, system, peers?.get(id)?.connected ?? id === node.id);
       const report = id === node.id
-        ? { applied: applier.index, priority: health.priority, stalled: health.stalled, disk: running.disk.own }
+        ? { applied: applier.index, priority: leadership.priority, stalled: leadership.stalled, disk: running.disk.own }
         : running.probes.reportOf(id);
       const contactMs = running.probes.lastContactMs(id);
       const probed = withoutUndefined({

@@ -1,14 +1,14 @@
-// Runs a job while this process leads, for `runOnLeader` and `replicate`. A job that fails or hangs is moved to another
-// process, by lowering this one's priority and transferring leadership.
+// Runs a job while this process leads, for `runOnLeader` and `replicate`. It reports a run that fails or hangs, and
+// `core/leadership/standing.ts` decides whether the job moves to another process.
 import * as E from "fp-ts/lib/Either.js";
-import { type Cancel, type Clock, systemClock, wait } from "../clock/clock.ts";
+import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { causeChain, errorFields } from "../logging/error_fields.ts";
 import type { LogFields, Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import type { NodeHandle } from "../node/api.ts";
 import { ABORT_GRACE_MS, type JobRecord } from "../node/leadership/job_record.ts";
 import { type FenceBase, fenceFor } from "./fence.ts";
-import { hasSuccessor, type MemberOptions } from "./member.ts";
+import type { MemberOptions } from "./member.ts";
 import { isRolloutTimeout } from "./store_request.ts";
 
 /** A job, and what differs between `runOnLeader` and `replicate`. */
@@ -25,19 +25,12 @@ export interface Job {
 
 type JobNode = Pick<
   NodeHandle<never, unknown, never, unknown>,
-  "adjustPriority" | "id" | "now" | "recordJob" | "status" | "stopped" | "transferLeadership" | "whileLeader"
+  "id" | "notifyLeadership" | "now" | "recordJob" | "status" | "stopped" | "whileLeader"
 >;
 
 const RESTART_DELAY_MS = 1_000;
 
 const RETRY_DELAY_MS = 20;
-
-/**
- * How long `leaderPriority` is suspended after a failure. Each further failure doubles the time, so that a process where
- * the job never works seldom interrupts it. A run that lasts for the minimum resets it.
- */
-const MIN_SUSPENSION_MS = 60_000;
-const MAX_SUSPENSION_MS = 16 * 60_000;
 
 export class JobRunner {
   readonly #node: JobNode;
@@ -52,10 +45,6 @@ export class JobRunner {
   #returned = AbortSignal.abort();
   /** The term of the latest run, and the last log index when it ended. */
   #previous = { term: 0, last: 0 };
-  #isStuck = false;
-  #nextSuspensionMs = MIN_SUSPENSION_MS;
-  /** Null unless the priority is suspended. */
-  #cancelSuspension: Cancel | null = null;
 
   constructor(node: JobNode, job: Job, { clock = systemClock, logger = errorLogger }: Omit<MemberOptions, "id">) {
     this.#node = node;
@@ -63,11 +52,8 @@ export class JobRunner {
     this.#record = node.recordJob();
     this.#clock = clock;
     this.#logger = logger;
-    this.#updatePriority();
-    void node.stopped.then(() => {
-      this.#closing.abort();
-      this.#cancelSuspension?.();
-    });
+    void node.notifyLeadership({ type: "JobAdded", bonus: job.priorityBonus });
+    void node.stopped.then(() => this.#closing.abort());
     void this.#runWhileLeader();
   }
 
@@ -95,13 +81,17 @@ export class JobRunner {
     const startedAt = this.#clock.now();
     const failure = await this.#run(fence, leading);
     this.#previous = { term, last: this.#node.status().last };
-    if (this.#clock.now() - startedAt >= MIN_SUSPENSION_MS) this.#nextSuspensionMs = MIN_SUSPENSION_MS;
-    if (failure === null || this.#closing.signal.aborted) return;
+    if (this.#closing.signal.aborted) return;
+    void this.#node.notifyLeadership({
+      type: "RunEnded",
+      ms: this.#clock.now() - startedAt,
+      hasFailed: failure !== null,
+    });
+    if (failure === null) return;
     this.#logger.log("error", "The leader job failed and will be restarted.", failure);
-    this.#suspendPriority(); // or leadership, and with it the job, would come straight back
     await wait(RESTART_DELAY_MS, this.#clock, leading);
-    // The cause may be local to this process. If the transfer fails, the job restarts here.
-    if (!leading.aborted) await this.#stepAside();
+    // Unless leadership moves now, the job restarts here.
+    if (!leading.aborted) await this.#node.notifyLeadership({ type: "RestartDue" });
   }
 
   /** Resolves when the run has been aborted and has returned, with its error if it failed, or else null. */
@@ -124,7 +114,7 @@ export class JobRunner {
     returned.signal.addEventListener("abort", () => this.#record.returned());
     this.#record.started();
     this.#returned = returned.signal;
-    void aborted.then(() => this.#stepAsideIfStuck(returned.signal));
+    void aborted.then(() => this.#reportIfStuck(returned.signal));
     try {
       await this.#job.run(run.signal, fence, leading.signal);
       returned.abort();
@@ -142,42 +132,14 @@ export class JobRunner {
   }
 
   /** No second run starts beside a stuck one, so this process must not keep the leadership meanwhile. */
-  async #stepAsideIfStuck(returned: AbortSignal): Promise<void> {
-    const { signal: closing } = this.#closing;
+  async #reportIfStuck(returned: AbortSignal): Promise<void> {
     await wait(ABORT_GRACE_MS, this.#clock, returned);
     if (returned.aborted) return;
     this.#logger.log("error", STUCK_RUN, { id: this.#node.id });
-    this.#isStuck = true;
-    this.#updatePriority();
-    while (!returned.aborted && !closing.aborted) {
-      if (this.#node.status().role === "leader") await this.#stepAside();
-      await wait(RESTART_DELAY_MS, this.#clock, closing);
-    }
-    if (!returned.aborted) return;
-    this.#isStuck = false;
-    this.#updatePriority();
+    void this.#node.notifyLeadership({ type: "RunStuck", isStuck: true });
+    await new Promise((resolve) => returned.addEventListener("abort", resolve));
+    void this.#node.notifyLeadership({ type: "RunStuck", isStuck: false });
     this.#logger.log("info", "The stuck run of the leader job has returned.", { id: this.#node.id });
-  }
-
-  /** Transfers leadership, unless no other process could run the job. */
-  async #stepAside(): Promise<void> {
-    if (!hasSuccessor(this.#node.status(), this.#job.priorityBonus)) return;
-    await this.#node.transferLeadership(undefined, { signal: this.#closing.signal });
-  }
-
-  #suspendPriority(): void {
-    this.#cancelSuspension?.();
-    this.#cancelSuspension = this.#clock.after(this.#nextSuspensionMs, () => {
-      this.#cancelSuspension = null;
-      this.#updatePriority();
-    });
-    this.#nextSuspensionMs = Math.min(2 * this.#nextSuspensionMs, MAX_SUSPENSION_MS);
-    this.#updatePriority();
-  }
-
-  #updatePriority(): void {
-    const isSuspended = this.#isStuck || this.#cancelSuspension !== null;
-    this.#node.adjustPriority({ bonus: this.#isStuck ? 0 : this.#job.priorityBonus, isSuspended });
   }
 }
 

@@ -323,13 +323,6 @@ export function formatOf({ clusterVersion = 0, members }: Status): "current" | "
   return members.some(({ version = assumed }) => !supports(version, "storeChanges")) ? "legacy" : "pending";
 }
 
-/** Whether another voter that runs the application, with at least `minPriority`, is connected and so could lead. */
-export function hasSuccessor({ id: self, members }: Status, minPriority: number): boolean {
-  return members.some(({ connected, id, leaderPriority = 0, part, tieBreaker }) =>
-    id !== self && part === "voter" && connected && !tieBreaker && leaderPriority >= minPriority
-  );
-}
-
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 const CHECK_INTERVAL_MS = 1_000;

@@ -2,18 +2,16 @@
 // holds changes instead of actions, so it keeps a full copy without the reducer.
 //
 // It campaigns like any voter, because it may be the only one that has the last entries. Whenever it wins, it passes
-// them and the leadership on.
+// them and the leadership on (`core/leadership/standing.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { type Clock, systemClock, wait } from "../clock/clock.ts";
+import { type Clock, systemClock } from "../clock/clock.ts";
 import { TIE_BREAKER_APP_VERSION } from "../node/state/cluster_record.ts";
-import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { Batch, StateMachine } from "../node/contract/state_machine.ts";
 import { FenceMachine, isFenceSnapshot } from "./fence.ts";
 import {
   type ClusterMember,
   type DiscoveringMemberOptions,
-  hasSuccessor,
   Member,
   type MemberOptions,
   type Restart,
@@ -41,32 +39,7 @@ async function startVoter(
   const compaction = { entries: ENTRIES_PER_SNAPSHOT, ...options.compaction };
   const settings = { ...options, compaction, appVersion: TIE_BREAKER_APP_VERSION };
   const node = await startMember("tie-breaker", settings, new TieBreakerMachine(clock), restart);
-  void passLeadershipOn(node, clock);
   return new Member(node, options, () => Promise.resolve()).handle({});
-}
-
-const RETRY_DELAY_MS = 50;
-
-async function passLeadershipOn(
-  node: Pick<
-    RaftNode<never, unknown, never, unknown>,
-    "barrier" | "events" | "status" | "stopped" | "transferLeadership"
-  >,
-  clock: Clock,
-): Promise<void> {
-  const stopped = new AbortController();
-  void node.stopped.then(() => stopped.abort());
-  const isLeader = (): boolean => !stopped.signal.aborted && node.status().role === "leader";
-  const resign = async (): Promise<void> => {
-    while (isLeader()) {
-      // Once this term has committed an entry, the reducer knows which voters are alive and have the whole log.
-      const isReady = hasSuccessor(node.status(), 0) && E.isRight(await node.barrier()) && isLeader();
-      if (!isReady || E.isLeft(await node.transferLeadership())) await wait(RETRY_DELAY_MS, clock, stopped.signal);
-    }
-  };
-  const events = node.events();
-  await resign(); // a sole voter may lead already
-  for await (const _ of events) await resign();
 }
 
 type Command = number | StoreCommand;

@@ -155,6 +155,6 @@ function mayAcquireLease(node: Node): boolean {
   return node.role === "leader" && node.election.status.needsLease && hasAppliedEarlierTerms(node);
 }
 
-function hasAppliedEarlierTerms({ applied, log, term }: Node): boolean {
+export function hasAppliedEarlierTerms({ applied, log, term }: Node): boolean {
   return log.knows(applied) && log.termAt(applied) === term;
 }

@@ -1,177 +1,115 @@
-// Leadership transfers that a client requests, and this node's condition. The reducer decides from that condition, and
-// from the peers' (`peer_probes.ts`), whether the node may campaign (`core/campaign.ts`) and when a leader transfers
-// leadership on its own (`core/succession.ts`).
+// The shell around `core/leadership`, which decides who should lead. It gathers the measurements, calls that function,
+// carries out its actions, and reports the node's condition to the reducer.
 import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import { isFit } from "../../../../core/campaign.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Ticket } from "../../../../core/message.ts";
-import type { Succession } from "../../../../core/node.ts";
-import type { Rejected } from "../../../../core/outbox.ts";
+import {
+  decideLeadership,
+  ignoredUntil,
+  initialLeadership,
+  type LeadershipState,
+} from "../../../../core/leadership/decide.ts";
+import { stallLimitMs } from "../../../../core/leadership/fitness.ts";
+import { isCalm } from "../../../../core/leadership/reach.ts";
+import type { Action, LeadershipEvent, Office, SpeedTest, View } from "../../../../core/leadership/view.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
+import type { Leader } from "../../../../core/node.ts";
 import { claimedPriority } from "../../../../core/priority.ts";
+import { WHY_MOVED } from "../../findings/move_reasons.ts";
+import type { StalledComponent } from "../contract/raft_node.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerNetwork } from "../peers/peer_network.ts";
+import type { PeerProbes } from "../peers/peer_probes.ts";
+import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
-import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
-import type { Connections } from "./connections.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
-import { deadlineOf, type NodeContext } from "../state/engine.ts";
-import type { LeaderWork } from "./leader_work.ts";
-import type { Persistence } from "../state/persistence.ts";
-import type { ProposeError, RequestOptions, StalledComponent } from "../contract/raft_node.ts";
-import { type Requests, Waiter } from "../requests/requests.ts";
+import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import type { NodeContext } from "../state/engine.ts";
+import type { PauseDetector } from "../state/ticker.ts";
+import type { Connections } from "./connections.ts";
+import type { Delays } from "./delays.ts";
+import { hasAppliedEarlierTerms, type LeaderWork } from "./leader_work.ts";
+import type { Transfers } from "./transfers.ts";
 
-// ---- Transfers ----
-// Executes leadership transfers (thesis §3.10) and reports their outcome.
-
-interface TransferParts extends NodeContext {
-  readonly leaderWork: LeaderWork;
-  readonly requests: Requests;
-}
-
-interface Transfer {
-  /** None if the reducer chooses the successor. */
-  readonly to: Option<NodeId>;
-  readonly waiter: Waiter<NodeId>;
-}
-
-/** The leadership transfers in flight. */
-export class Transfers {
-  readonly #parts: TransferParts;
-  readonly #transfers = new Map<Ticket, Transfer>();
-  /** The automatic transfer that was last seen. */
-  #attempt: Succession["attempt"] = O.none;
-
-  constructor(parts: TransferParts) {
-    this.#parts = parts;
-  }
-
-  /** Transfers leadership to `to`, or to the voter that the reducer chooses at once. */
-  transfer(to: Option<NodeId>, options: RequestOptions): Promise<Either<ProposeError, NodeId>> {
-    const { clock, engine, leaderWork, requests, settings, signal } = this.#parts;
-    if (signal.aborted) return Promise.resolve(E.left(requests.rejected("Aborted")));
-    const waiter = new Waiter<NodeId>(deadlineOf(clock, options, settings.requestTimeoutMs), E.right).abortWith(
-      options,
-      () => ({ type: "Timeout" }),
-    );
-    const ticket = engine.ticket();
-    this.#transfers.set(ticket, { to, waiter });
-    if (O.isSome(to)) engine.deliver({ type: "TransferLeader", ticket, transferee: to.value });
-    else {
-      engine.step({ type: "Resign", ticket });
-      leaderWork.update(); // `TimeoutNow` may leave the node before the next turn
-    }
-    return waiter.answered;
-  }
-
-  /** Handles a `Rejected` effect, if its ticket belongs to a transfer. */
-  reject({ ticket, reason }: Rejected): void {
-    if (O.isNone(ticket)) return;
-    const transfer = this.#transfers.get(ticket.value);
-    if (transfer === undefined) return;
-    this.#transfers.delete(ticket.value);
-    if (reason === "AlreadyLeader") transfer.waiter.resolve(this.#parts.identity.id);
-    else transfer.waiter.reject(this.#parts.requests.rejected(reason));
-  }
-
-  /** Settles the transfers once another node is known to lead. */
-  observe(): void {
-    const { node } = this.#parts.engine;
-    const attempt = node.role === "leader" ? node.own.succession.attempt : O.none;
-    if (attempt !== this.#attempt) this.#logAttempt(attempt);
-    if (this.#transfers.size === 0 || O.isNone(node.lead) || node.lead.value === node.id) return;
-    for (const [ticket, { to, waiter }] of this.#transfers) {
-      this.#transfers.delete(ticket);
-      if (O.isNone(to) || node.lead.value === to.value) waiter.resolve(node.lead.value);
-      else waiter.reject(this.#parts.requests.rejected("TransferReplaced"));
-    }
-  }
-
-  #logAttempt(attempt: Succession["attempt"]): void {
-    const before = this.#attempt;
-    this.#attempt = attempt;
-    if (O.isNone(attempt) || (O.isSome(before) && before.value.ticksAgo <= attempt.value.ticksAgo)) return;
-    const { reason, to } = attempt.value;
-    this.#parts.logger.log(reason === "LeaderImpaired" ? "warn" : "info", "Transferring leadership", { to, reason });
-  }
-
-  /** Times out overdue transfers. */
-  expire(now: number): void {
-    for (const [ticket, { waiter }] of this.#transfers) {
-      if (waiter.deadline <= now) waiter.reject({ type: "Timeout" });
-      if (!waiter.waits) this.#transfers.delete(ticket);
-    }
-  }
-
-  close(message: string): void {
-    for (const { waiter } of this.#transfers.values()) waiter.reject({ type: "Unknown", message });
-  }
-}
-
-// ---- Health ----
-// Detects a disk or state machine that has stopped making progress, and reports the node's condition to the reducer.
-
-interface HealthParts extends NodeContext {
+interface LeadershipParts extends NodeContext {
   readonly applier: ApplyProgress;
   readonly cluster: ClusterGuard;
   readonly connections: Connections;
+  readonly delays: Delays;
   readonly disk: Pick<DiskWatch, "isExcused">;
   readonly leaderWork: LeaderWork;
-  readonly persistence: Persistence;
+  readonly network: PeerNetwork;
+  readonly pauses: PauseDetector;
+  readonly probes: PeerProbes;
+  readonly rpc: PeerClient;
+  readonly transfers: Transfers;
 }
 
-/** How a job changes the priority of the node that runs it. */
-export interface PriorityAdjustment {
-  /** Added to the priority. */
-  readonly bonus: number;
-  /** Whether the configured priority counts as 0. Setting a priority ends that. */
-  readonly isSuspended: boolean;
-}
+/** The size of a speed test's first probe. */
+const FIRST_TEST_BYTES = 4 << 10;
 
-/** This node's fitness to lead, sampled once per tick. */
-export class Health {
-  readonly #parts: HealthParts;
-  /** When the applied index last advanced, or nothing was left to apply. */
-  #progress = { applied: -1, at: 0 };
-  #configuredPriority: number;
-  #adjustment: PriorityAdjustment = { bonus: 0, isSuspended: false };
-  stalled: StalledComponent | null = null;
-  /**
-   * Whether this node should be offered leadership. This is stricter than `stalled`, so that leadership stays put when
-   * all nodes are slow. A tie-breaker is never eligible.
-   */
-  isEligible: boolean;
+export class Leadership {
+  readonly #parts: LeadershipParts;
+  readonly #isTieBreaker: boolean;
+  readonly #speedTests = new Map<NodeId, SpeedTest>();
+  #state: LeadershipState;
+  /** What the reducer knew at the last tick that was not skipped. */
+  #seen = { hasLeader: false, term: 0 };
+  /** The last term in which this node has taken office. */
+  #officeTerm = 0;
 
-  constructor(parts: HealthParts) {
+  constructor(parts: LeadershipParts) {
     this.#parts = parts;
-    this.#configuredPriority = parts.settings.leaderPriority;
-    this.isEligible = this.#hasApplication;
+    this.#isTieBreaker = parts.settings.appVersion === TIE_BREAKER_APP_VERSION;
+    this.#state = initialLeadership(parts.settings.leaderPriority, this.#isTieBreaker);
+  }
+
+  get stalled(): StalledComponent | null {
+    return this.#state.stalled;
+  }
+
+  get isEligible(): boolean {
+    return this.#state.isEligible;
   }
 
   /** The priority that this node claims now. */
   get priority(): number {
-    return claimedPriority(this.#parts.engine.node, this.#priority);
+    return claimedPriority(this.#parts.engine.node, this.#state.priority);
   }
 
-  /** The priority that this node claims while it is healthy. */
-  get #priority(): number {
-    const { bonus, isSuspended } = this.#adjustment;
-    return Math.min(bonus + (isSuspended ? 0 : this.#configuredPriority), Number.MAX_SAFE_INTEGER);
+  /** Whether the message is from a leader that this node has stopped listening to. */
+  ignores(message: PeerMessage): boolean {
+    const until = ignoredUntil(this.#state, message);
+    return until !== null && this.#parts.clock.now() < until;
   }
 
-  get #hasApplication(): boolean {
-    return this.#parts.settings.appVersion !== TIE_BREAKER_APP_VERSION;
+  /** Decides and acts at once. Resolves when the actions, such as a transfer, have ended. */
+  notify(event: LeadershipEvent): Promise<unknown> {
+    const before = this.#state;
+    const [after, actions] = decideLeadership(before, event, this.#view());
+    this.#state = after;
+    if (event.type === "PrioritySet" || after.priority !== before.priority) this.#parts.engine.wake();
+    return Promise.all(actions.map((action) => this.#act(action)));
   }
 
-  setPriority(priority: number): void {
-    this.#configuredPriority = priority;
-    this.adjustPriority({ ...this.#adjustment, isSuspended: false });
+  tick(now: number): void {
+    const { delays, engine: { node: { lead, term } }, probes: { peers, timing } } = this.#parts;
+    const hasLeader = O.isSome(lead);
+    const isIdle = delays.isIdle && term === this.#seen.term && hasLeader === this.#seen.hasLeader;
+    if (isIdle && now < this.#state.nextAt && !this.#isImpaired && isCalm({ now, peers, timing })) return;
+    this.#seen = { hasLeader, term };
+    const { stalled } = this.#state;
+    void this.notify({ type: "Tick" });
+    this.#reportStall(stalled);
   }
 
-  adjustPriority(adjustment: PriorityAdjustment): void {
-    this.#adjustment = adjustment;
-    this.#parts.engine.wake();
+  /** Call at the end of each turn. */
+  observe(): void {
+    const { node } = this.#parts.engine;
+    if (node.role !== "leader" || node.term === this.#officeTerm || !hasAppliedEarlierTerms(node)) return;
+    this.#officeTerm = node.term;
+    void this.notify({ type: "TookOffice" });
   }
 
   /** Reports what the repair of the log has removed. Call before the first peer message is stepped. */
@@ -185,9 +123,9 @@ export class Health {
     const { applier, cluster, connections, engine, leaderWork: { needsLease }, settings } = this.#parts;
     const { clusterExists, status } = engine.node.election;
     if (cluster.local.metadata.sawCluster && !clusterExists) engine.step({ type: "ClusterFound" });
-    const [corrupt, priority] = [applier.corruption !== null, this.#priority];
+    const [corrupt, priority] = [applier.corruption !== null, this.#state.priority];
     // To the reducer, a disk that is about to take no more entries is as good as stalled.
-    const stalled = this.stalled !== null || this.#parts.disk.isExcused;
+    const stalled = this.#state.stalled !== null || this.#parts.disk.isExcused;
     // Promises delay only early elections, so they are waived only where those can happen.
     const waivesLease = connections.areWatched && !needsLease && !settings.leaseReads;
     const connected = status.connected ?? connections.isListening;
@@ -199,43 +137,109 @@ export class Health {
     engine.step({ type: "OwnStatus", corrupt, stalled, priority, needsLease, ...flags });
   }
 
-  /** `now` is the time without process pauses (`PauseDetector`), which must not count as a stall. */
-  tick(now: number): void {
-    const { applier: { index: applied }, engine: { node }, journal, logger, persistence, settings } = this.#parts;
-    const isRestoring = applied < node.log.snapshot.index; // a large snapshot may take minutes
-    if (applied !== this.#progress.applied || applied >= node.commit || isRestoring) {
-      this.#progress = { applied, at: now };
+  get #isImpaired(): boolean {
+    const { delays, disk, engine } = this.#parts;
+    return !isFit(engine.node) || delays.isRestoring || disk.isExcused;
+  }
+
+  #view(): View {
+    const { applier: { index: applied }, clock, delays, engine: { node }, pauses, probes, system } = this.#parts;
+    return {
+      now: clock.now(),
+      timing: probes.timing,
+      id: node.id,
+      term: node.term,
+      configuration: node.configuration,
+      following: node.role === "follower" ? node.lead : O.none,
+      office: node.role === "leader" ? O.some(this.#office(node)) : O.none,
+      condition: {
+        applied,
+        syncingMs: delays.syncingMs,
+        unappliedMs: delays.unappliedMs,
+        hasAppliedDurable: applied >= node.stable,
+        isImpaired: this.#isImpaired,
+      },
+      isTieBreaker: this.#isTieBreaker,
+      isOnProbation: node.election.probationMs !== undefined,
+      hasLinkReports: supports(system.cluster.version, "linkReports"),
+      pauses: pauses.latest,
+      peers: probes.peers,
+      speedTests: this.#speedTests,
+    };
+  }
+
+  #office(node: Leader): Office {
+    const { cluster, network } = this.#parts;
+    const counters = network.transport?.counters();
+    return {
+      hasAppliedOwnTerm: hasAppliedEarlierTerms(node),
+      isTransferring: O.isSome(node.own.transfer),
+      available: node.configuration.members.filter((id) =>
+        id !== node.id && counters?.get(id)?.connected && cluster.versionsOf(id)?.appVersion !== TIE_BREAKER_APP_VERSION
+      ),
+    };
+  }
+
+  #act(action: Action): Promise<unknown> | void {
+    const { engine, journal, logger, rpc, transfers } = this.#parts;
+    const { id, term } = engine.node;
+    switch (action.type) {
+      case "Resign":
+        if (action.reason === "SnapshotOutrun") logger.log("warn", SNAPSHOT_OUTRUN);
+        return transfers.transfer(O.none, {});
+      case "Complain": {
+        const what = `it is too slow to lead: ${WHY_MOVED[action.reason]}`;
+        return journal.recordOngoing({ type: "Alert", peer: action.leader, code: "SlowLeader", what });
+      }
+      case "AskToLead": {
+        const { leader, reason } = action;
+        logger.log("warn", "Asking a slow leader to transfer leadership to this node", {
+          leader,
+          why: WHY_MOVED[reason],
+        });
+        return rpc.ask(leader, { type: "Transfer", to: O.some(id) });
+      }
+      case "Ignore":
+        logger.log("warn", "Ignoring a slow leader, so that another one is elected", { leader: action.leader });
+        engine.deliver({ type: "ForgetLeader" }); // Requests then wait for the successor.
+        return Promise.all(action.allies.map((peer) => rpc.ask(peer, { type: "IgnoreLeader", term })));
+      case "TestSpeed":
+        return this.#testSpeed(action);
     }
-    const [diskMs, applyMs, limitMs] = [
-      persistence.syncingMs,
-      now - this.#progress.at,
-      stallLimitMs(settings.electionMs),
-    ];
-    // The state machine gets only durable entries, so it may be waiting for the disk.
-    const waitsForDisk = diskMs > limitMs || (applyMs > limitMs && applied >= node.stable);
-    const stalled = waitsForDisk ? "disk" : applyMs > limitMs ? "stateMachine" : null;
-    if (stalled !== this.stalled) {
+  }
+
+  /** Sends ever larger probes, and stops at the first slow one, so that a slow link is not flooded. */
+  async #testSpeed(action: Extract<Action, { type: "TestSpeed" }>): Promise<void> {
+    const { clock, probes: { timing: { timeoutMs } }, rpc } = this.#parts;
+    const test = { ...action.test, isRunning: true };
+    this.#speedTests.set(action.peer, test);
+    while (test.bytes < action.bytes && test.ms <= action.limitMs) {
+      const [bytes, began] = [Math.min(Math.max(4 * test.bytes, FIRST_TEST_BYTES), action.bytes), clock.now()];
+      const response = await rpc.ask(action.peer, { type: "SpeedTest", bytes }, { timeoutMs });
+      test.ms = O.isSome(response) && E.isRight(response.value) ? clock.now() - began : Infinity;
+      test.bytes = bytes;
+    }
+    test.isRunning = false;
+  }
+
+  #reportStall(before: StalledComponent | null): void {
+    const { applier: { index: applied }, delays, engine: { node: { commit, id } }, journal, logger, probes } =
+      this.#parts;
+    const { stalled } = this.#state;
+    if (stalled !== before) {
       if (stalled === null) logger.log("info", "The node has recovered from a stall");
-      else logger.log("warn", STALL_MESSAGES[stalled], { limitMs, applied, commit: node.commit });
+      else logger.log("warn", STALL_MESSAGES[stalled], { limitMs: stallLimitMs(probes.timing), applied, commit });
     }
-    if (stalled === "stateMachine") {
-      journal.recordOngoing(
-        { type: "Alert", peer: node.id, what: `its state machine is stalled after index ${applied}` },
-        applyMs,
-      );
-    }
-    this.stalled = stalled;
-    this.isEligible = this.#hasApplication && isFit(node) && !isRestoring && !this.#parts.disk.isExcused &&
-      Math.max(diskMs, applyMs) < limitMs / 4;
+    if (stalled !== "stateMachine") return;
+    const what = `its state machine is stalled after index ${applied}`;
+    journal.recordOngoing({ type: "Alert", peer: id, what }, delays.unappliedMs);
   }
 }
+
+const SNAPSHOT_OUTRUN =
+  "Transferring leadership, because this node makes snapshots too slowly for a member to catch up";
 
 const STALL_MESSAGES: Readonly<Record<StalledComponent, string>> = {
   disk: "The disk is stalled: an fsync of the log has not returned",
   stateMachine: "The state machine is stalled: committed entries are not being applied",
 };
-
-/** How long an fsync or an apply may be pending before the node counts as stalled. */
-function stallLimitMs(electionMs: number): number {
-  return Math.max(3 * electionMs, 3_000);
-}

@@ -13,11 +13,14 @@ import { leaderOf } from "../state/engine.ts";
 import { LinkWatch, type LinkWatchParts } from "../peers/link_watch.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { WriteQueue } from "../requests/write_queue.ts";
+import type { PauseDetector } from "../state/ticker.ts";
+import type { Delays } from "./delays.ts";
 
 interface SelfWatchParts extends LinkWatchParts {
   readonly applier: ApplyProgress;
   readonly network: PeerNetwork;
-  readonly persistence: { readonly syncingMs: number };
+  readonly delays: Delays;
+  readonly pauses: PauseDetector;
   readonly queue: Pick<WriteQueue<never, never>, "pendingCount">;
 }
 
@@ -55,8 +58,6 @@ export class SelfWatch {
   readonly #tickMs: number;
   /** One entry whose latency is being measured, and when it was seen in the log. */
   #probe = { index: 0, at: 0 };
-  /** When the state machine last made progress or had nothing to apply. */
-  #appliedAt: number;
 
   constructor(parts: SelfWatchParts) {
     this.#parts = parts;
@@ -67,7 +68,6 @@ export class SelfWatch {
       this.#tickAt =
         parts.clock.now();
     this.#progress = { applied: parts.applier.index, at: this.#began };
-    this.#appliedAt = this.#began;
     const { engine: { node }, journal, settings: { electionMs, tickMs } } = parts;
     this.#tickMs = tickMs;
     journal.poll(() => {
@@ -110,11 +110,11 @@ export class SelfWatch {
   }
 
   tick(instant: Instant): void {
-    const { engine: { node }, journal, settings: { electionMs } } = this.#parts;
+    const { engine: { node }, journal, pauses } = this.#parts;
     const { now } = instant;
     const gapMs = now - this.#tickAt;
-    // A node that was paused itself cannot blame its peers or its state machine for that time.
-    if (gapMs > electionMs / 2) this.#listensSince = this.#awakeSince = this.#appliedAt = now;
+    // A node that was paused itself cannot blame its peers for that time.
+    if ((pauses.latest.at(-1)?.at ?? -Infinity) > this.#tickAt) this.#listensSince = this.#awakeSince = now;
     else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs) journal.recordOngoing({ type: "Starved", times: 1 }, gapMs);
     this.#tickAt = now;
     if (this.#parts.cluster.local.isRemoved) return journal.recordOngoing({ type: "Removed" });
@@ -211,15 +211,12 @@ export class SelfWatch {
   }
 
   #checkStall(now: number): void {
-    const { applier: { index }, engine: { node }, journal, persistence: { syncingMs }, queue } = this.#parts;
+    const { applier: { index }, delays: { applyingMs, syncingMs }, engine: { node }, journal, queue } = this.#parts;
     // An fsync is otherwise recorded when it returns, which a failing disk may never do.
     if (syncingMs >= THRESHOLDS.totalDelayMs) {
       journal.recordOngoing({ type: "SlowDisk", leader: node.role === "leader", slowestMs: syncingMs }, syncingMs);
     }
-    if (index !== this.#progress.applied || index >= Math.min(node.commit, node.stable)) this.#appliedAt = now;
-    if (now - this.#appliedAt >= THRESHOLDS.totalDelayMs) {
-      journal.recordOngoing({ type: "SlowApply" }, now - this.#appliedAt);
-    }
+    if (applyingMs >= THRESHOLDS.totalDelayMs) journal.recordOngoing({ type: "SlowApply" }, applyingMs);
     const isIdle = queue.pendingCount === 0;
     if (isIdle || index !== this.#progress.applied) this.#progress = { applied: index, at: now };
     // Pipelined writes can all be slow while the log advances steadily, so one entry is followed as well.

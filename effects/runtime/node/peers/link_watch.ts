@@ -2,9 +2,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
+import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { ClusterGuard } from "./admission.ts";
 import type { NodeContext } from "../state/engine.ts";
-import { type PeerProbes, PROBE_INTERVAL_MS } from "./peer_probes.ts";
+import type { PeerProbes } from "./peer_probes.ts";
 import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
 
 export interface LinkWatchParts extends NodeContext {

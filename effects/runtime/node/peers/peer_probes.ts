@@ -3,6 +3,15 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
+import {
+  linkOf,
+  PROBE_INTERVAL_MS,
+  type Timing,
+  timingOf,
+  type Trip,
+  withTrip,
+} from "../../../../core/leadership/links.ts";
+import type { Peer } from "../../../../core/leadership/view.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { type Instant, instantOf } from "../../clock/clock.ts";
 import { STAMPS_SINCE_MINOR } from "../../session/stamp.ts";
@@ -11,37 +20,35 @@ import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
-import { type LinkReport, RoundTrips } from "./round_trips.ts";
 import type { PauseDetector } from "../state/ticker.ts";
 
 interface PeerProbesParts extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly network: PeerNetwork;
-  readonly pauses: Pick<PauseDetector, "longestMs" | "repeatedMs">;
+  readonly pauses: Pick<PauseDetector, "latest">;
   readonly rpc: PeerClient;
 }
 
 /** The first minor version of the handshake that supports `Probe`. */
 const PROBES_SINCE_MINOR = 3;
-/** Members probe each other this often. */
-export const PROBE_INTERVAL_MS = 1_000;
 /** A tick or heartbeat may come this much early. Waiting for the next one would cost a keepalive. */
 const JITTER_MS = 20;
-/** A busy event loop alone can delay a probe by this much. */
-const MIN_LATE_MS = 100;
 
-interface ProbedPeer {
+type Writable<A> = { -readonly [K in keyof A]: A[K] };
+
+interface ProbedPeer extends Peer {
   probeAt: number;
   /** Responses to probes numbered up to this one are outdated. */
   outdated: number;
   /** The round-trip times of the last two probes. */
   roundTrips?: readonly [number, number];
-  readonly recentTrips: RoundTrips;
+  trips: readonly Trip[];
+  /** The bytes that had been sent to the peer before the latest probe that was answered. */
+  confirmedBytes: number;
   sample?: ClockSample;
   report?: ProbeReport;
-  reportedAt?: number;
-  /** The applied index in the previous report. */
-  previouslyApplied?: number;
+  reportedAt: number;
+  previouslyApplied: number;
   /** This node's commit index when the previous report arrived. */
   previousCommit: number;
   /** False if the peer's state machine lags by more than one probe interval. */
@@ -53,11 +60,10 @@ interface ProbedPeer {
 export class PeerProbes {
   readonly #parts: PeerProbesParts;
   readonly #peers = new Map<NodeId, ProbedPeer>();
+  readonly peers: ReadonlyMap<NodeId, Peer> = this.#peers;
+  readonly timing: Timing;
   /** Whether each peer's connection to this node is open, if the transport reports that. */
   readonly #inbound = new Map<NodeId, boolean>();
-  readonly #timeoutMs: number;
-  /** A round trip above this is late: it slows every request noticeably, and a lease may lapse between renewals. */
-  readonly lateMs: number;
   #probeCount = 0;
   /** The date minus the monotonic time, at the last tick. */
   #offsetOfSamples = 0;
@@ -65,13 +71,8 @@ export class PeerProbes {
 
   constructor(parts: PeerProbesParts) {
     this.#parts = parts;
-    this.#timeoutMs = Math.max(PROBE_INTERVAL_MS, parts.settings.electionMs);
-    this.lateMs = Math.max(MIN_LATE_MS, (parts.engine.node.options.promiseMs ?? 0) / 5);
-  }
-
-  /** How long a probe waits for its answer. */
-  get timeoutMs(): number {
-    return 2 * this.#timeoutMs;
+    const { engine, settings: { electionMs, tickMs } } = parts;
+    this.timing = timingOf(tickMs, electionMs, engine.node.options.promiseMs ?? 0);
   }
 
   /** Call when a peer connects. It may have restarted with other settings, so its report is discarded. */
@@ -119,51 +120,13 @@ export class PeerProbes {
     return this.#peers.get(id)?.report;
   }
 
-  /** A peer's report, unless the answer to the next probe is overdue. */
-  currentReportOf(id: NodeId): ProbeReport | undefined {
-    const { report, reportedAt = -Infinity } = this.#peers.get(id) ?? {};
-    return this.#parts.clock.now() - reportedAt < 2 * PROBE_INTERVAL_MS ? report : undefined;
-  }
-
-  /** The index that a peer had applied at least a probe interval ago. */
-  previouslyApplied(id: NodeId): number {
-    return this.#peers.get(id)?.previouslyApplied ?? 0;
-  }
-
-  /** The state of this node's link to a member. */
-  linkTo(id: NodeId): LinkReport {
-    const { clock, pauses } = this.#parts;
-    // A member that has never been reached is not probed.
-    const link = this.#peers.get(id)?.recentTrips.report(clock.now()) ??
-      { quickestMs: this.timeoutMs, medianMs: this.timeoutMs, backlogBytes: 0 };
-    // Probes leave only while this process runs, so they miss the pauses that other messages wait for.
-    return { ...link, medianMs: Math.max(link.medianMs, pauses.repeatedMs) };
-  }
-
-  /** False only if neither this node's link to `id` nor any link that a peer has reported is late. */
-  mayHaveLateLink(id: NodeId, now: number): boolean {
-    for (const { report } of this.#peers.values()) {
-      for (const { medianMs } of report?.links?.values() ?? []) if (medianMs > this.lateMs) return true;
-    }
-    return this.#peers.get(id)?.recentTrips.hasLate(now) ?? true;
-  }
-
   /** The links for this node's own report, once every member reads them. */
   links(): ProbeReport["links"] {
-    const { engine: { node }, system } = this.#parts;
+    const { clock, engine: { node }, pauses, system } = this.#parts;
     if (!supports(system.cluster.version, "linkReports")) return undefined;
-    return new Map(node.configuration.members.filter((id) => id !== node.id).map((id) => [id, this.linkTo(id)]));
-  }
-
-  /** The slowest of the recent round trips to a member. A pause of this process counts as one. */
-  slowestTo(id: NodeId): number {
-    const { clock, pauses } = this.#parts;
-    return Math.max(this.#peers.get(id)?.recentTrips.slowestMs(clock.now()) ?? this.timeoutMs, pauses.longestMs);
-  }
-
-  /** Whether the latest round trip to a member was in time, after a late one. */
-  hasRecovered(id: NodeId): boolean {
-    return this.#peers.get(id)?.recentTrips.hasRecovered(this.#parts.clock.now()) ?? false;
+    const prober = { now: clock.now(), timing: this.timing, pauses: pauses.latest };
+    const others = node.configuration.members.filter((id) => id !== node.id);
+    return new Map(others.map((id) => [id, linkOf(this.#peers.get(id)?.trips, prober)]));
   }
 
   /** The length of a peer's promise, or 0 while it is unknown. */
@@ -258,7 +221,7 @@ export class PeerProbes {
       this.#report(id, promiseMs, now);
       if (!cluster.speaks(id, STAMPS_SINCE_MINOR)) continue;
       const peer = this.#peer(id);
-      if (now - (peer.sample?.receivedAt ?? now) > 5 * this.#timeoutMs) peer.sample = undefined;
+      if (now - (peer.sample?.receivedAt ?? now) > 2.5 * this.timing.timeoutMs) peer.sample = undefined;
       // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
       const isUrgent = (peer.sample === undefined || promiseMs === 0) &&
         now - cluster.heardAt(id) < PROBE_INTERVAL_MS;
@@ -274,10 +237,14 @@ export class PeerProbes {
     const number = ++this.#probeCount;
     peer.probeAt = sentAt + PROBE_INTERVAL_MS - JITTER_MS;
     const type = cluster.speaks(id, PROBES_SINCE_MINOR) ? "Probe" : "Date";
-    const returned = peer.recentTrips.sent(sentAt, network.sentBytes(id));
-    const response = await rpc.ask(id, { type }, { timeoutMs: this.timeoutMs });
+    const sentBytes = network.sentBytes(id);
+    const trip: Writable<Trip> = { sentAt, backlogBytes: sentBytes - peer.confirmedBytes, ms: null, isLost: false };
+    peer.trips = withTrip(peer.trips, trip, this.timing);
+    const response = await rpc.ask(id, { type }, { timeoutMs: this.timing.timeoutMs });
     const isAnswered = O.isSome(response) && E.isRight(response.value);
-    returned(isAnswered ? clock.now() - sentAt : null, cluster.heardAt(id));
+    trip.ms = isAnswered ? clock.now() - sentAt : Infinity;
+    trip.isLost = !isAnswered && cluster.heardAt(id) > sentAt;
+    if (isAnswered) peer.confirmedBytes = Math.max(peer.confirmedBytes, sentBytes);
     if (number <= peer.outdated) return;
     peer.isAnswering = isAnswered;
     if (O.isNone(response) || E.isLeft(response.value)) return;
@@ -289,10 +256,10 @@ export class PeerProbes {
 
     peer.roundTrips = [peer.roundTrips?.[1] ?? 0, roundTripMs];
     // A sample is only accurate to its round trip, so a much slower one does not replace a good one.
-    const maxRoundTripMs = peer.sample === undefined ? 2 * this.#timeoutMs : 2 * peer.sample.roundTripMs + 100;
+    const maxRoundTripMs = peer.sample === undefined ? this.timing.timeoutMs : 2 * peer.sample.roundTripMs + 100;
     if (peer.sample === undefined) engine.wake(); // writes may be waiting for a majority's date
     if (roundTripMs <= maxRoundTripMs) peer.sample = { date, receivedAt, roundTripMs };
-    peer.previouslyApplied = peer.report?.applied;
+    peer.previouslyApplied = peer.report?.applied ?? 0;
     peer.report = report;
     peer.reportedAt = receivedAt;
     peer.keepsUp = report === undefined || report.applied >= peer.previousCommit;
@@ -303,8 +270,8 @@ export class PeerProbes {
   #peer(id: NodeId): ProbedPeer {
     let peer = this.#peers.get(id);
     if (peer === undefined) {
-      const recentTrips = new RoundTrips(this.lateMs, this.timeoutMs);
-      this.#peers.set(id, peer = { probeAt: -Infinity, outdated: 0, previousCommit: 0, keepsUp: true, recentTrips });
+      const history = { trips: [], confirmedBytes: 0, reportedAt: -Infinity, previouslyApplied: 0 };
+      this.#peers.set(id, peer = { probeAt: -Infinity, outdated: 0, previousCommit: 0, keepsUp: true, ...history });
     }
     return peer;
   }

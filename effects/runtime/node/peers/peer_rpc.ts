@@ -12,6 +12,8 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type EntryId, type NodeId, payloadSize, type Proposal } from "../../../../core/entry.ts";
+import type { LinkReport } from "../../../../core/leadership/links.ts";
+import type { Report } from "../../../../core/leadership/view.ts";
 import type { Tagged } from "../../../../core/message.ts";
 import { randomName } from "../../random/random.ts";
 import type { Address } from "../../storage/storage.ts";
@@ -32,7 +34,6 @@ import type {
   WhyRejected,
 } from "../contract/raft_node.ts";
 import { JobReport } from "../contract/job_status.ts";
-import type { LinkReport } from "./round_trips.ts";
 import type { DiskSpace } from "../../disk/disk.ts";
 
 /** Asks to append entries to the log. */
@@ -442,20 +443,14 @@ export interface TermWitness {
   readonly term: number;
 }
 
-export interface ProbeReport {
+export interface ProbeReport extends Report {
   /** How long after a heartbeat the node refuses to vote. */
   readonly promiseMs: number;
-  readonly priority: number;
   /** Whether the node is fit to take over leadership. */
   readonly isEligible: boolean;
   readonly stalled: StalledComponent | null;
-  readonly applied: number;
   /** Absent if the size of the node's volume is unknown, or the node runs an older release. */
   readonly disk?: DiskSpace;
-  /** The node's links, by peer. Absent before cluster version 6. */
-  readonly links?: ReadonlyMap<NodeId, LinkReport>;
-  /** Whether the node's program has called `whileLeader`. It is sent only with `links`. */
-  readonly hasLeaderWork?: boolean;
   /** The node's runs, if it has a job. It is sent only with `links`. Older releases skip it, so it needs no gate. */
   readonly job?: JobReport;
 }

@@ -37,6 +37,8 @@ interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly applier: Applier<Command, Reply, Query, Answer>;
   readonly disk: DiskWatch;
   readonly network: PeerNetwork;
+  /** Called if the log was compacted past a member's snapshot while it was made. */
+  readonly onOutrun: () => void;
 }
 
 /** The key of an internal option of `backup`, for a caller that uses `prefetch` and so can do without a file. */
@@ -78,7 +80,6 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   #isPreparing = false;
   #streamAt = 0;
   #isKeeping = false;
-  #hasResigned = false;
   readonly holds = new LogHolds();
   readonly counters = { snapshotsMade: 0, snapshotsSent: 0, snapshotsFailed: 0 };
 
@@ -116,7 +117,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   async #prepare(peer: NodeId): Promise<void> {
     const made = this.isReady ? await this.make() : O.none;
-    if (O.isSome(made)) return this.#resignIfOutrun(made.value, peer);
+    if (O.isSome(made)) return this.#reportIfOutrun(made.value, peer);
     if (!this.#lackedRoom || this.#isPreparing) return;
     this.#isPreparing = true;
     this.#spare = await this.#stream();
@@ -125,20 +126,9 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     else this.#announce(this.#spare.snapshot);
   }
 
-  /**
-   * If the log was compacted past a follower's snapshot while it was made, the next one would be as useless. Another voter
-   * may be quicker. Each node tries that only once, because all of them may be equally slow.
-   */
-  #resignIfOutrun({ index }: Snapshot, peer: NodeId): void {
-    const { engine, logger } = this.#parts;
-    const { configuration: { members }, log, role } = engine.node;
-    if (index >= log.snapshot.index || role !== "leader" || !members.includes(peer) || this.#hasResigned) return;
-    this.#hasResigned = true;
-    logger.log(
-      "warn",
-      "Transferring leadership, because this node makes snapshots too slowly for a member to catch up",
-    );
-    engine.deliver({ type: "Resign", ticket: engine.ticket() });
+  #reportIfOutrun({ index }: Snapshot, peer: NodeId): void {
+    const { configuration: { members }, log } = this.#parts.engine.node;
+    if (index < log.snapshot.index && members.includes(peer)) this.#parts.onOutrun();
   }
 
   /** Closes abandoned streams, and deletes a snapshot file that has become useless or takes up scarce space. */

@@ -4,6 +4,7 @@
 // count against an election timer that the message has just reset. The ticks of a long pause are dropped. A follower
 // must get the chance to hear from a live leader before it campaigns, and a leader must not reset its followers'
 // election timers with a burst of heartbeats just before stepping down.
+import { type Pause, recentPauses } from "../../../../core/leadership/links.ts";
 import type { Tick } from "../../../../core/message.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
 import type { Random } from "../../random/random.ts";
@@ -76,15 +77,12 @@ export class Ticker {
 // Detects process pauses (SIGSTOP, a suspended VM, a blocked thread), so that they are logged and not blamed on the
 // disk.
 
-/** A process pauses repeatedly if it has this many pauses within this time, as one with a CPU limit does. */
-const [REPEATED_PAUSES, RECENT_MS] = [3, 5_000];
-
 export class PauseDetector {
+  /** The latest pause and those shortly before it, oldest first. */
+  latest: readonly Pause[] = [];
   readonly #parts: NodeContext;
   #lastSampleAt = Infinity;
   #pausedMs = 0;
-  /** The durations and ends of the pauses in the last `RECENT_MS`, oldest first. */
-  readonly #recent: { readonly ms: number; readonly at: number }[] = [];
   /** Whether the node was leader before the pause. Afterwards, a message may depose it before the next tick. */
   #wasLeader = false;
 
@@ -100,21 +98,10 @@ export class PauseDetector {
     this.#lastSampleAt = now;
     if (ms > Math.max(electionMs / 2, 2 * tickMs)) {
       this.#pausedMs += ms;
-      this.#recent.push({ ms, at: now });
+      this.latest = [...recentPauses(this.latest, now), { ms, at: now }];
       journal.add({ type: "StoodStill", leader: this.#wasLeader }, ms);
     }
-    while (this.#recent.length > 0 && this.#recent[0].at < now - RECENT_MS) this.#recent.shift();
     this.#wasLeader = engine.node.role === "leader";
     return now - this.#pausedMs;
-  }
-
-  /** The longest recent pause in milliseconds, or 0. */
-  get longestMs(): number {
-    return Math.max(0, ...this.#recent.map(({ ms }) => ms));
-  }
-
-  /** The shortest recent pause in milliseconds if the process pauses repeatedly, and otherwise 0. */
-  get repeatedMs(): number {
-    return this.#recent.length < REPEATED_PAUSES ? 0 : Math.min(...this.#recent.map(({ ms }) => ms));
   }
 }

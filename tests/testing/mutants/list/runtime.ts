@@ -245,9 +245,9 @@ export const RUNTIME: readonly Mutant[] = [
     find: "if (stalled || !isFit(leader))",
     replace: "if (stalled && !isFit(leader))",
     also: [{
-      file: "effects/runtime/node/leadership/slow_leader.ts",
-      find: "if (mayReplace) this.#replace(suspect, verdict);",
-      replace: "void mayReplace;",
+      file: "core/leadership/challenge.ts",
+      find: "return mayReplace ?",
+      replace: "return mayReplace && now < 0 ?",
     }],
     description: "A leader whose disk or state machine hangs keeps sending heartbeats.",
     detector: only({ hungDisks: 8, hungMachines: 8 }),

@@ -22,12 +22,13 @@ function lasting(scenario: Partial<Scenario>, more: Partial<Simulation> = {}): S
   };
 }
 
-const SLOW_LEADER = "effects/runtime/node/leadership/slow_leader.ts";
+const CHALLENGE = "core/leadership/challenge.ts";
+const COMPARISON = "core/leadership/comparison.ts";
 const SNAPSHOTS = "effects/runtime/node/replica/snapshots.ts";
 const NEVER_LAGS = {
-  file: SLOW_LEADER,
-  find: "return lags && lost.length === 0",
-  replace: "return lags && lost.length < 0",
+  file: COMPARISON,
+  find: "lags && lost.length === 0",
+  replace: "lags && lost.length < 0",
 };
 const EQUALLY_NARROW = lasting({
   largeBytes: 100_000,
@@ -90,9 +91,9 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: "slow-leader-stays",
     area: "shell",
-    file: SLOW_LEADER,
-    find: "if (mayReplace) ",
-    replace: "if (!mayReplace) ",
+    file: CHALLENGE,
+    find: "return mayReplace ?",
+    replace: "return !mayReplace ?",
     description: "A leader whose round trips take most of an election timeout keeps its place.",
     detector: lasting({ faults: [{ type: "latency", ms: 350, direction: "both" }] }),
     expected: [SERVES],
@@ -100,7 +101,7 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: "unreachable-leader-stays",
     area: "shell",
-    file: SLOW_LEADER,
+    file: COMPARISON,
     find: "if (gained.length > lost.length)",
     replace: "if (gained.length > lost.length + 1)",
     description: "A healthy node that cannot reach the leader never serves, although another voter reaches both.",
@@ -110,8 +111,8 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: "narrow-leader-is-never-ignored",
     area: "shell",
-    file: SLOW_LEADER,
-    find: "until: clock.now() + IGNORED_TIMEOUTS * electionMs",
+    file: CHALLENGE,
+    find: "until: now + WAIT_TIMEOUTS * timing.electionMs",
     replace: "until: 0",
     description: "A leader whose links are blocked by a large command keeps its followers and completes no transfer.",
     detector: lasting({ faults: [{ type: "bandwidth", bytesPerMs: 2, direction: "out" }], largeBytes: 100_000 }),
@@ -120,9 +121,9 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: "idle-links-count-as-fast",
     area: "shell",
-    file: SLOW_LEADER,
-    find: "if (bytes === 0) return true;",
-    replace: "if (bytes >= 0) return true;",
+    file: COMPARISON,
+    find: "if (bytes === 0)",
+    replace: "if (bytes >= 0)",
     description: "Followers replace a leader whose links are busy, although their own are just as narrow.",
     detector: EQUALLY_NARROW,
     expected: [STAYS],

@@ -1,0 +1,67 @@
+// Who should lead: one pure function from what a node has measured to what it must do. Read this file first.
+//
+// The reducer holds the elections and carries out transfers. This function supplies what the reducer cannot know:
+// whether a node is able to do what is asked of a leader. No answer of it can affect safety.
+import * as O from "fp-ts/lib/Option.js";
+import type { Header } from "../message.ts";
+import { type Challenge, ignoreLeader, isPending, NO_CHALLENGE, tickChallenge } from "./challenge.ts";
+import { type Fitness, fitnessOf } from "./fitness.ts";
+import { isCalm } from "./reach.ts";
+import { initialStanding, mustNotLead, priorityOf, reviewStanding, type Standing } from "./standing.ts";
+import type { Decided, LeadershipEvent, View } from "./view.ts";
+
+export interface LeadershipState extends Fitness {
+  /** The priority to report to the reducer. */
+  readonly priority: number;
+  /**
+   * The time of the next `Tick` that matters. Earlier ones may be skipped while the node stays idle and its cluster
+   * {@linkcode isCalm}.
+   */
+  readonly nextAt: number;
+  readonly standing: Standing;
+  readonly challenge: Challenge;
+}
+
+export function initialLeadership(priority: number, isTieBreaker: boolean): LeadershipState {
+  return {
+    stalled: null,
+    isEligible: !isTieBreaker,
+    priority,
+    nextAt: -Infinity,
+    standing: initialStanding(priority),
+    challenge: NO_CHALLENGE,
+  };
+}
+
+export function decideLeadership(state: LeadershipState, event: LeadershipEvent, view: View): Decided<LeadershipState> {
+  const [standing, resignations] = reviewStanding(state.standing, event, view);
+  const reviewed = { ...state, standing, priority: priorityOf(standing), nextAt: view.now };
+  const [after, actions] = react(reviewed, event, view);
+  return [after, [...resignations, ...actions]];
+}
+
+/** Until when the gate must drop a message, because its sender is a leader that this node has stopped listening to. */
+export function ignoredUntil({ challenge: { ignored } }: LeadershipState, { from, term }: Header): number | null {
+  return from === ignored.leader && term === ignored.term ? ignored.until : null;
+}
+
+function react(state: LeadershipState, event: LeadershipEvent, view: View): Decided<LeadershipState> {
+  if (event.type === "Tick") return tick(state, view);
+  if (event.type !== "IgnoreRequested" || event.term !== view.term) return [state, []];
+  const [challenge, actions] = ignoreLeader(state.challenge, view, []);
+  return [{ ...state, challenge }, actions];
+}
+
+function tick(state: LeadershipState, view: View): Decided<LeadershipState> {
+  const fitness = fitnessOf(view);
+  const self = { priority: view.isOnProbation ? 0 : state.priority, isEligible: fitness.isEligible };
+  const [challenge, actions] = tickChallenge(state.challenge, view, self);
+  const after = { ...state, ...fitness, challenge };
+  return [{ ...after, nextAt: isSettled(after, view) ? state.standing.suspensionEndsAt : view.now }, actions];
+}
+
+function isSettled({ challenge, standing }: LeadershipState, view: View): boolean {
+  const { isImpaired, syncingMs, unappliedMs } = view.condition;
+  const isLeaving = O.isSome(view.office) && mustNotLead(standing, view);
+  return !isImpaired && syncingMs + unappliedMs === 0 && !isLeaving && !isPending(challenge, view) && isCalm(view);
+}

@@ -1,0 +1,35 @@
+// Whether this node's disk and state machine let it lead. The reducer moves leadership away from a stalled node, and only
+// to an eligible one (`../succession.ts`).
+import type { Timing } from "./links.ts";
+import type { View } from "./view.ts";
+
+/** A shorter hang costs less than a transfer that fails. */
+const STALL_TIMEOUTS = 3;
+
+/** A healthy disk can take seconds for one fsync, however short the election timeout is. */
+const MIN_STALL_MS = 3_000;
+
+/** A successor must be this many times further from a stall, so that leadership stays put when all nodes are slow. */
+const ELIGIBLE_MARGIN = 4;
+
+export interface Fitness {
+  readonly stalled: "disk" | "stateMachine" | null;
+  /** Whether this node should be offered leadership. */
+  readonly isEligible: boolean;
+}
+
+/** How long an fsync or an apply may be pending before the node counts as stalled. */
+export function stallLimitMs({ electionMs }: Timing): number {
+  return Math.max(STALL_TIMEOUTS * electionMs, MIN_STALL_MS);
+}
+
+export function fitnessOf({ condition, isTieBreaker, timing }: View): Fitness {
+  const { hasAppliedDurable, isImpaired, syncingMs, unappliedMs } = condition;
+  const [pendingMs, limitMs] = [Math.max(syncingMs, unappliedMs), stallLimitMs(timing)];
+  // The state machine gets only durable entries, so it may be waiting for the disk.
+  const culprit = syncingMs > limitMs || hasAppliedDurable ? "disk" : "stateMachine";
+  return {
+    stalled: pendingMs > limitMs ? culprit : null,
+    isEligible: !isTieBreaker && !isImpaired && pendingMs < limitMs / ELIGIBLE_MARGIN,
+  };
+}

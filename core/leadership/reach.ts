@@ -1,0 +1,45 @@
+// How well the members reach each other, from this node's probes and the members' reports.
+import type { NodeId } from "../entry.ts";
+import { voteResult } from "../quorum.ts";
+import { hasLateTrip, type Link, linkOf, type LinkReport, PROBE_INTERVAL_MS } from "./links.ts";
+import type { Report, View } from "./view.ts";
+
+/** After this time, the answer to the next probe is overdue. */
+const REPORT_TTL_MS = 2 * PROBE_INTERVAL_MS;
+
+/** A member's latest report, however old it is. */
+export function reportOf({ peers }: View, id: NodeId): Report | undefined {
+  return peers.get(id)?.report;
+}
+
+export function currentReportOf({ now, peers }: View, id: NodeId): Report | undefined {
+  const peer = peers.get(id);
+  return peer !== undefined && now - peer.reportedAt < REPORT_TTL_MS ? peer.report : undefined;
+}
+
+export function linkTo(view: View, id: NodeId): Link {
+  return linkOf(view.peers.get(id)?.trips, view);
+}
+
+/** The worse direction of a link. A node whose reports do not arrive is judged by the other end alone. */
+export function linkBetween(view: View, a: NodeId, b: NodeId): LinkReport {
+  const reports = [[a, b], [b, a]].map(([from, to]) =>
+    from === view.id ? linkTo(view, to) : currentReportOf(view, from)?.links?.get(to)
+  );
+  const worst = (field: keyof LinkReport): number => Math.max(...reports.map((report) => report?.[field] ?? 0));
+  return { quickestMs: worst("quickestMs"), medianMs: worst("medianMs"), backlogBytes: worst("backlogBytes") };
+}
+
+/** Whether the members for which `isIncluded` holds form a quorum. */
+export function isQuorum({ configuration }: View, isIncluded: (id: NodeId) => boolean): boolean {
+  return voteResult(configuration, configuration.members.map(isIncluded)) === "won";
+}
+
+/** Whether no probe and no report shows any trouble. A healthy cluster needs no closer look than this. */
+export function isCalm({ now, peers, timing }: Pick<View, "now" | "peers" | "timing">): boolean {
+  for (const { report, trips } of peers.values()) {
+    if (hasLateTrip(trips, now, timing)) return false;
+    for (const { medianMs } of report?.links?.values() ?? []) if (medianMs > timing.lateMs) return false;
+  }
+  return true;
+}

@@ -1,0 +1,116 @@
+// What a node has measured when it asks who should lead, and what the answer can be. Times are monotonic milliseconds.
+import type { Option } from "fp-ts/lib/Option.js";
+import type { Configuration } from "../configuration.ts";
+import type { NodeId } from "../entry.ts";
+import type { LinkReport, Pause, Timing, Trip } from "./links.ts";
+import type { Defect, MoveReason } from "./reasons.ts";
+
+/** What a member has said about itself in its answer to a probe. */
+export interface Report {
+  readonly priority: number;
+  readonly applied: number;
+  /** The member's links, by peer. Absent before cluster version 6. */
+  readonly links?: ReadonlyMap<NodeId, LinkReport>;
+  /** Whether the member's program has ever called `whileLeader`. It is sent only with `links`. */
+  readonly hasLeaderWork?: boolean;
+}
+
+/** A probe with `bytes` of padding took `ms`. The test began at `at`. */
+export interface SpeedTest {
+  readonly bytes: number;
+  readonly ms: number;
+  readonly at: number;
+  readonly isRunning: boolean;
+}
+
+/** What this node's probes have shown about another member. */
+export interface Peer {
+  /** Oldest first. */
+  readonly trips: readonly Trip[];
+  readonly report?: Report | undefined;
+  readonly reportedAt: number;
+  /** The applied index in the report before that one. */
+  readonly previouslyApplied: number;
+}
+
+/** The state of this node's disk and state machine. */
+export interface Condition {
+  readonly applied: number;
+  /** For how long an fsync has been pending. */
+  readonly syncingMs: number;
+  /** For how long committed entries have waited without any being applied. */
+  readonly unappliedMs: number;
+  /** Whether every durable entry is applied. */
+  readonly hasAppliedDurable: boolean;
+  /** Whether the node is corrupt, has lost entries, is restoring a snapshot or has a full disk. */
+  readonly isImpaired: boolean;
+}
+
+/** What only a leader knows. */
+export interface Office {
+  readonly hasAppliedOwnTerm: boolean;
+  readonly isTransferring: boolean;
+  /** The other members that are connected and run the application. */
+  readonly available: readonly NodeId[];
+}
+
+export interface View {
+  readonly now: number;
+  readonly timing: Timing;
+  readonly id: NodeId;
+  readonly term: number;
+  readonly configuration: Configuration;
+  /** The leader, if this node is a follower. */
+  readonly following: Option<NodeId>;
+  readonly office: Option<Office>;
+  readonly condition: Condition;
+  readonly isTieBreaker: boolean;
+  /** Whether a recent stall keeps this node's priority from counting (`../priority.ts`). */
+  readonly isOnProbation: boolean;
+  /** Whether every member reports its links. */
+  readonly hasLinkReports: boolean;
+  /** The latest pauses of this process, oldest first. */
+  readonly pauses: readonly Pause[];
+  /** A member that has never been reached is absent. */
+  readonly peers: ReadonlyMap<NodeId, Peer>;
+  readonly speedTests: ReadonlyMap<NodeId, SpeedTest>;
+}
+
+/** The occasion for a decision. */
+export type LeadershipEvent =
+  | { readonly type: "Tick" }
+  /** This leader has applied the first entry of its term. */
+  | { readonly type: "TookOffice" }
+  | { readonly type: "PrioritySet"; readonly priority: number }
+  /** This process has a job, which adds `bonus` to its priority. */
+  | { readonly type: "JobAdded"; readonly bonus: number }
+  | { readonly type: "RunEnded"; readonly ms: number; readonly hasFailed: boolean }
+  /** A failed job is about to start again in this process. */
+  | { readonly type: "RestartDue" }
+  /** A run has outlasted its abort, or such a run has finally returned. */
+  | { readonly type: "RunStuck"; readonly isStuck: boolean }
+  /** The log was compacted past a member's snapshot while this node made it. */
+  | { readonly type: "SnapshotOutrun" }
+  /** Another follower has found that a majority should ignore the leader of `term`. */
+  | { readonly type: "IgnoreRequested"; readonly term: number };
+
+/** What the shell must do. */
+export type Action =
+  /** Transfer leadership to the voter that the reducer chooses. */
+  | { readonly type: "Resign"; readonly reason: MoveReason }
+  /** Show the operator that the leader should be replaced. */
+  | { readonly type: "Complain"; readonly leader: NodeId; readonly reason: Defect }
+  | { readonly type: "AskToLead"; readonly leader: NodeId; readonly reason: Defect }
+  /** Forget the leader, whose messages are dropped from now on, and ask `allies` to do the same. */
+  | { readonly type: "Ignore"; readonly leader: NodeId; readonly allies: readonly NodeId[] }
+  /** Continue `test` with ever larger probes, up to `bytes` or until one takes longer than `limitMs`. */
+  | {
+    readonly type: "TestSpeed";
+    readonly peer: NodeId;
+    readonly test: SpeedTest;
+    readonly bytes: number;
+    readonly limitMs: number;
+  };
+
+/** A value, and what the shell must do because of it. */
+export type Decided<A> = readonly [A, readonly Action[]];
