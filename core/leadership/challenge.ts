@@ -5,16 +5,18 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
-import { compare, type Verdict } from "./comparison.ts";
+import { compare, type TrackRecord, type Verdict } from "./comparison.ts";
 import { linkTo, reportOf } from "./reach.ts";
 import type { Defect } from "./reasons.ts";
 import type { Action, Decided, View } from "./view.ts";
+import { cannotRunWork } from "./work.ts";
 
 /** For how long a comparison must hold. After more than a probe interval, every report has been renewed. */
 const CONFIRM_MS: Readonly<Record<Defect, number>> = {
   SlowToMajority: 1_200,
   MissesMember: 3_200, // three probes, because the member may just be restarting
   AppliesLate: 1_200,
+  WorkInterrupted: 0, // the leader has confirmed it
 };
 
 /** A leader that applies entries this much later than its follower lags. Up to a second of it is the report's age. */
@@ -65,7 +67,7 @@ export const NO_CHALLENGE: Challenge = {
 };
 
 /** What this node could offer as the leader. */
-export interface Contender {
+export interface Contender extends Omit<TrackRecord, "appliedEarlier"> {
   readonly priority: number;
   readonly isEligible: boolean;
 }
@@ -75,7 +77,7 @@ export function tickChallenge(before: Challenge, view: View, self: Contender): D
   const challenge = age(before, view);
   const { configuration, following, hasLinkReports, id, now } = view;
   if (O.isNone(following) || !isVoter(configuration, id) || !hasLinkReports) return [challenge, []];
-  const [verdict, tests] = compare(view, following.value, challenge);
+  const [verdict, tests] = compare(view, following.value, { ...self, appliedEarlier: challenge.appliedEarlier });
   if (O.isNone(verdict)) {
     const suspect = O.filter(({ worseAt }: Suspect) => now - worseAt <= SUSPICION_MS)(challenge.suspect);
     return [{ ...challenge, suspect }, tests];
@@ -139,12 +141,14 @@ function replace(
   charge: Charge,
 ): Decided<Challenge> {
   const [{ allies, defect: reason, leader }, { now, timing: { electionMs } }] = [charge, view];
-  const mayLead = (rival: Rival | undefined): boolean => maySucceed(view, leader, rival);
-  if (!mayLead(self) && !allies.some((id) => mayLead(reportOf(view, id)))) return [challenge, []];
+  // A leader with a higher priority would only take leadership back, unless its successor runs work that it cannot.
+  const mayLead = ({ canWork, priority }: Rival): boolean =>
+    priority >= rivalOf(view, leader).priority || (canWork && cannotRunWork(view, leader));
+  if (!mayLead(self) && !allies.some((id) => mayLead(rivalOf(view, id)))) return [challenge, []];
   const asks = mayLead(self) && self.isEligible && isTimeToAsk(suspect, view, charge);
   // A transfer that fails blocks writes for an election timeout, so the pauses between requests grow.
   const askAt = asks ? now + Math.max(WAIT_TIMEOUTS * electionMs, suspect.worseMs) : suspect.askAt;
-  const mayIgnore = reason === "SlowToMajority";
+  const mayIgnore = reason === "SlowToMajority" || reason === "WorkInterrupted";
   const ignoreAt = mayIgnore ? Math.min(suspect.ignoreAt, now + electionMs) : suspect.ignoreAt;
   const asked = { ...challenge, suspect: O.some({ ...suspect, askAt, ignoreAt }) };
   // The majority must act together. A follower that ignores the leader alone only cuts itself off.
@@ -153,13 +157,11 @@ function replace(
   return [after, [{ type: "Complain", leader, reason }, ...requests, ...ignoring]];
 }
 
-interface Rival {
-  readonly priority: number;
-}
+type Rival = Pick<Contender, "canWork" | "priority">;
 
-/** A leader with a higher priority would only take leadership back. */
-function maySucceed(view: View, leader: NodeId, rival: Rival | undefined): boolean {
-  return (rival?.priority ?? 0) >= (reportOf(view, leader)?.priority ?? 0);
+function rivalOf(view: View, id: NodeId): Rival {
+  const { priority = 0, work } = reportOf(view, id) ?? {};
+  return { priority, canWork: work?.isFailing === false };
 }
 
 function isTimeToAsk({ askAt, worseMs }: Suspect, view: View, { defect, leader }: Charge): boolean {

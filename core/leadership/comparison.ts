@@ -10,6 +10,7 @@ import type { LinkReport } from "./links.ts";
 import { currentReportOf, isCalm, isQuorum, linkBetween, linkTo, reportOf } from "./reach.ts";
 import type { Defect } from "./reasons.ts";
 import type { Decided, SpeedTest, View } from "./view.ts";
+import { isInterruptedAlone } from "./work.ts";
 
 /** How many times quicker than the leader's a round trip must be. Equal links never differ by this much. */
 const ADVANTAGE = 4;
@@ -36,6 +37,10 @@ export interface Verdict {
 export interface TrackRecord {
   /** The index that it had applied long enough ago for the leader to have applied it too. */
   readonly appliedEarlier: number;
+  /** Whether it has leader work that is not failing. */
+  readonly canWork: boolean;
+  /** When it last had trouble that could have interrupted such work. */
+  readonly troubledAt: number;
 }
 
 /** A third member, the leader's link to it, and this node's slowest round trip to it. */
@@ -53,6 +58,19 @@ export function compare(view: View, leader: NodeId, own: TrackRecord): Decided<O
   const isLate = (ms: number): boolean => ms > lateMs;
   const routes = view.configuration.members.filter((id) => id !== view.id && id !== leader)
     .map((id) => ({ id, link: linkBetween(view, leader, id), ownMs: linkTo(view, id).slowestMs }));
+  if (own.canWork && isInterruptedAlone(view, leader, own.troubledAt)) {
+    // The leader's probes may miss its fault, so it is enough that this node carries the same bytes in time.
+    const asLate = (link: LinkReport): LinkReport => ({
+      ...link,
+      medianMs: Math.max(link.medianMs, ADVANTAGE * lateMs),
+    });
+    const [verdict, tests] = withMajority(
+      view,
+      "WorkInterrupted",
+      routes.map((one) => ({ ...one, link: asLate(one.link) })),
+    );
+    if (O.isSome(verdict) || tests.length > 0) return [verdict, tests];
+  }
   if (isLate(linkBetween(view, leader, view.id).medianMs)) {
     return withMajority(view, "SlowToMajority", routes.filter(({ link }) => isLate(link.medianMs)));
   }

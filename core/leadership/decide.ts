@@ -3,16 +3,22 @@
 // The reducer holds the elections and carries out transfers. This function supplies what the reducer cannot know:
 // whether a node is able to do what is asked of a leader. No answer of it can affect safety.
 import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../entry.ts";
 import type { Header } from "../message.ts";
 import { type Challenge, ignoreLeader, isPending, NO_CHALLENGE, tickChallenge } from "./challenge.ts";
 import { type Fitness, fitnessOf } from "./fitness.ts";
+import { PROBE_INTERVAL_MS } from "./links.ts";
 import { isCalm } from "./reach.ts";
 import { initialStanding, mustNotLead, priorityOf, reviewStanding, type Standing } from "./standing.ts";
 import type { Decided, LeadershipEvent, View } from "./view.ts";
+import { NO_HISTORY, probeIntervalOf, tickWork, unfitForWork, type WorkHistory } from "./work.ts";
 
 export interface LeadershipState extends Fitness {
   /** The priority to report to the reducer. */
   readonly priority: number;
+  /** The voters whose priority must be reported to the reducer as 0. */
+  readonly demoted: readonly NodeId[];
+  readonly probeIntervalMs: number;
   /**
    * The time of the next `Tick` that matters. Earlier ones may be skipped while the node stays idle and its cluster
    * {@linkcode isCalm}.
@@ -20,6 +26,7 @@ export interface LeadershipState extends Fitness {
   readonly nextAt: number;
   readonly standing: Standing;
   readonly challenge: Challenge;
+  readonly work: WorkHistory;
 }
 
 export function initialLeadership(priority: number, isTieBreaker: boolean): LeadershipState {
@@ -27,9 +34,12 @@ export function initialLeadership(priority: number, isTieBreaker: boolean): Lead
     stalled: null,
     isEligible: !isTieBreaker,
     priority,
+    demoted: [],
+    probeIntervalMs: PROBE_INTERVAL_MS,
     nextAt: -Infinity,
     standing: initialStanding(priority),
     challenge: NO_CHALLENGE,
+    work: NO_HISTORY,
   };
 }
 
@@ -54,14 +64,19 @@ function react(state: LeadershipState, event: LeadershipEvent, view: View): Deci
 
 function tick(state: LeadershipState, view: View): Decided<LeadershipState> {
   const fitness = fitnessOf(view);
-  const self = { priority: view.isOnProbation ? 0 : state.priority, isEligible: fitness.isEligible };
+  const work = tickWork(state.work, view);
+  const priority = view.isOnProbation ? 0 : state.priority;
+  const canWork = view.work.isPresent && !work.isFailing && !state.standing.isJobStuck;
+  const self = { priority, isEligible: fitness.isEligible, canWork, troubledAt: work.troubledAt };
   const [challenge, actions] = tickChallenge(state.challenge, view, self);
-  const after = { ...state, ...fitness, challenge };
+  const [demoted, probeIntervalMs] = [unfitForWork(view, priority), probeIntervalOf(work, view)];
+  const after = { ...state, ...fitness, challenge, demoted, probeIntervalMs, work };
   return [{ ...after, nextAt: isSettled(after, view) ? state.standing.suspensionEndsAt : view.now }, actions];
 }
 
-function isSettled({ challenge, standing }: LeadershipState, view: View): boolean {
+function isSettled({ challenge, demoted, standing, work }: LeadershipState, view: View): boolean {
   const { isImpaired, syncingMs, unappliedMs } = view.condition;
   const isLeaving = O.isSome(view.office) && mustNotLead(standing, view);
-  return !isImpaired && syncingMs + unappliedMs === 0 && !isLeaving && !isPending(challenge, view) && isCalm(view);
+  const isTroubled = isImpaired || syncingMs > 0 || unappliedMs > 0 || work.isFailing || demoted.length > 0;
+  return !isTroubled && !isLeaving && !isPending(challenge, view) && isCalm(view);
 }

@@ -38,7 +38,7 @@ export function isQuorum({ configuration }: View, isIncluded: (id: NodeId) => bo
 /** Whether no probe and no report shows any trouble. A healthy cluster needs no closer look than this. */
 export function isCalm({ now, peers, timing }: Pick<View, "now" | "peers" | "timing">): boolean {
   for (const { report, trips } of peers.values()) {
-    if (hasLateTrip(trips, now, timing)) return false;
+    if (hasLateTrip(trips, now, timing) || report?.work?.isFailing === true) return false;
     for (const { medianMs } of report?.links?.values() ?? []) if (medianMs > timing.lateMs) return false;
   }
   return true;

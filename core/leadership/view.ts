@@ -5,6 +5,14 @@ import type { NodeId } from "../entry.ts";
 import type { LinkReport, Pause, Timing, Trip } from "./links.ts";
 import type { Defect, MoveReason } from "./reasons.ts";
 
+/** How leader work fares on a member (`work.ts`). */
+export interface WorkReport {
+  /** Whether it was interrupted repeatedly, and the member has not recovered since. */
+  readonly isFailing: boolean;
+  /** If it has just been interrupted again, the time since the first of the interruptions that count. Otherwise 0. */
+  readonly interruptedForMs: number;
+}
+
 /** What a member has said about itself in its answer to a probe. */
 export interface Report {
   readonly priority: number;
@@ -13,6 +21,8 @@ export interface Report {
   readonly links?: ReadonlyMap<NodeId, LinkReport>;
   /** Whether the member's program has ever called `whileLeader`. It is sent only with `links`. */
   readonly hasLeaderWork?: boolean;
+  /** Absent unless the member has leader work now. Releases before 0.6.0 do not send it. */
+  readonly work?: WorkReport | undefined;
 }
 
 /** A probe with `bytes` of padding took `ms`. The test began at `at`. */
@@ -46,6 +56,15 @@ export interface Condition {
   readonly isImpaired: boolean;
 }
 
+/** This node's leader work: a job, or calls of `whileLeader`. */
+export interface Work {
+  readonly isPresent: boolean;
+  /** When it was last aborted because the lease lapsed. */
+  readonly lapsedAt: number;
+  /** For how long it has waited for a lease while this node leads. */
+  readonly waitingMs: number;
+}
+
 /** What only a leader knows. */
 export interface Office {
   readonly hasAppliedOwnTerm: boolean;
@@ -64,6 +83,7 @@ export interface View {
   readonly following: Option<NodeId>;
   readonly office: Option<Office>;
   readonly condition: Condition;
+  readonly work: Work;
   readonly isTieBreaker: boolean;
   /** Whether a recent stall keeps this node's priority from counting (`../priority.ts`). */
   readonly isOnProbation: boolean;

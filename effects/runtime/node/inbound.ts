@@ -196,6 +196,7 @@ export class Inbound implements WatchingHandler {
       disk,
       links: this.#parts.probes.links(),
       hasLeaderWork: this.#parts.leaderWork.hasHadWork,
+      work: this.#parts.leadership.work,
       job: this.#parts.job.report(),
     };
     // Only committed entries are claimed, since a later leader may truncate the others. A received snapshot

@@ -1,8 +1,10 @@
 // Runs the callbacks of `RaftNode.whileLeader` under a lease.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import { isFit } from "../../../../core/campaign.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
+import type { Work } from "../../../../core/leadership/view.ts";
 import type { Leader, Node } from "../../../../core/node.ts";
 import type { Cancel } from "../../clock/clock.ts";
 import { limitRepeats } from "../../logging/repeats.ts";
@@ -44,6 +46,9 @@ export class LeaderWork {
   /** Since when tasks have waited on this leader without a lease. */
   #starvedSince: number | null = null;
   #hasHadWork = false;
+  /** The calls of `run` that have not returned. */
+  #calls = 0;
+  #lapsedAt = -Infinity;
 
   constructor(parts: LeaderWorkParts) {
     this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
@@ -62,6 +67,10 @@ export class LeaderWork {
     return this.#hasHadWork;
   }
 
+  measure(now: number): Work {
+    return { isPresent: this.#calls > 0, lapsedAt: this.#lapsedAt, waitingMs: now - (this.#starvedSince ?? now) };
+  }
+
   async run<A>(
     work: (signal: AbortSignal, fence: number) => Promise<A>,
     signal?: AbortSignal,
@@ -75,12 +84,14 @@ export class LeaderWork {
       const abort = (): void => this.#abort(task);
       signal?.addEventListener("abort", abort);
       this.#tasks.add(task);
+      this.#calls++;
       engine.wake();
       try {
         await started;
         // Work that only listens for the abort event would never end if it were given an aborted signal.
         if (task.term !== null && this.#tasks.has(task)) return E.right(await work(task.controller.signal, task.term));
       } finally {
+        this.#calls--;
         this.#tasks.delete(task);
         signal?.removeEventListener("abort", abort);
       }
@@ -93,12 +104,16 @@ export class LeaderWork {
     if (this.#tasks.size === 0) return void (this.#starvedSince = null);
     const { clock, engine: { node }, lease, logger, readRounds, settings: { tickMs } } = this.#parts;
     const remainingMs = isFit(node) ? lease.remainingMs(WORK_SHARE) : 0;
-    const isStarved = node.role === "leader" && remainingMs === 0 && isFit(node) && !isLeaseRevoked(node);
+    const isStarved = node.role === "leader" && remainingMs === 0 && isFit(node) && !isLeaseRevoked(node) &&
+      O.isNone(node.own.transfer);
     this.#trackStarvation(isStarved);
     for (const task of [...this.#tasks]) {
       if (task.term !== null) {
-        // No election may follow, so nothing else would explain this abort.
-        if (isStarved && task.term === node.term) logger.log("warn", LEASE_LAPSED);
+        if (isStarved && task.term === node.term) {
+          // No election may follow, so nothing else would explain this abort.
+          logger.log("warn", LEASE_LAPSED);
+          this.#lapsedAt = clock.now();
+        }
         if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
       } else if (remainingMs > 0 && hasAppliedEarlierTerms(node)) {
         task.term = node.term;

@@ -12,7 +12,8 @@ import {
 } from "../../../../core/leadership/decide.ts";
 import { stallLimitMs } from "../../../../core/leadership/fitness.ts";
 import { isCalm } from "../../../../core/leadership/reach.ts";
-import type { Action, LeadershipEvent, Office, SpeedTest, View } from "../../../../core/leadership/view.ts";
+import type { Action, LeadershipEvent, Office, SpeedTest, View, WorkReport } from "../../../../core/leadership/view.ts";
+import { workReportOf } from "../../../../core/leadership/work.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Leader } from "../../../../core/node.ts";
 import { claimedPriority } from "../../../../core/priority.ts";
@@ -54,8 +55,8 @@ export class Leadership {
   readonly #isTieBreaker: boolean;
   readonly #speedTests = new Map<NodeId, SpeedTest>();
   #state: LeadershipState;
-  /** What the reducer knew at the last tick that was not skipped. */
-  #seen = { hasLeader: false, term: 0 };
+  /** The last tick that was not skipped, and what the reducer knew then. */
+  #seen = { at: -Infinity, hasLeader: false, term: 0 };
   /** The last term in which this node has taken office. */
   #officeTerm = 0;
 
@@ -78,6 +79,13 @@ export class Leadership {
     return claimedPriority(this.#parts.engine.node, this.#state.priority);
   }
 
+  /** How leader work fares here, for the answer to a probe. */
+  get work(): WorkReport | undefined {
+    const { clock, leaderWork, probes } = this.#parts;
+    const now = clock.now();
+    return leaderWork.measure(now).isPresent ? workReportOf(this.#state.work, now, probes.timing) : undefined;
+  }
+
   /** Whether the message is from a leader that this node has stopped listening to. */
   ignores(message: PeerMessage): boolean {
     const until = ignoredUntil(this.#state, message);
@@ -94,13 +102,11 @@ export class Leadership {
   }
 
   tick(now: number): void {
-    const { delays, engine: { node: { lead, term } }, probes: { peers, timing } } = this.#parts;
-    const hasLeader = O.isSome(lead);
-    const isIdle = delays.isIdle && term === this.#seen.term && hasLeader === this.#seen.hasLeader;
-    if (isIdle && now < this.#state.nextAt && !this.#isImpaired && isCalm({ now, peers, timing })) return;
-    this.#seen = { hasLeader, term };
-    const { stalled } = this.#state;
+    if (now < this.#state.nextAt && !this.#hasNews(now)) return;
+    const [{ engine: { node }, probes }, { stalled }] = [this.#parts, this.#state];
+    this.#seen = { at: now, hasLeader: O.isSome(node.lead), term: node.term };
     void this.notify({ type: "Tick" });
+    probes.follow(this.#state);
     this.#reportStall(stalled);
   }
 
@@ -137,6 +143,15 @@ export class Leadership {
     engine.step({ type: "OwnStatus", corrupt, stalled, priority, needsLease, ...flags });
   }
 
+  /** Whether anything has happened that the last decision could not foresee. */
+  #hasNews(now: number): boolean {
+    const { delays, engine: { node }, leaderWork, pauses, probes: { peers, timing } } = this.#parts;
+    const [{ at, hasLeader, term }, { lapsedAt, waitingMs }] = [this.#seen, leaderWork.measure(now)];
+    const wasInterrupted = waitingMs > 0 || Math.max(lapsedAt, pauses.endedAt) >= at;
+    const hasNewLeader = node.term !== term || O.isSome(node.lead) !== hasLeader;
+    return !delays.isIdle || wasInterrupted || hasNewLeader || this.#isImpaired || !isCalm({ now, peers, timing });
+  }
+
   get #isImpaired(): boolean {
     const { delays, disk, engine } = this.#parts;
     return !isFit(engine.node) || delays.isRestoring || disk.isExcused;
@@ -144,8 +159,9 @@ export class Leadership {
 
   #view(): View {
     const { applier: { index: applied }, clock, delays, engine: { node }, pauses, probes, system } = this.#parts;
+    const now = clock.now();
     return {
-      now: clock.now(),
+      now,
       timing: probes.timing,
       id: node.id,
       term: node.term,
@@ -159,6 +175,7 @@ export class Leadership {
         hasAppliedDurable: applied >= node.stable,
         isImpaired: this.#isImpaired,
       },
+      work: this.#parts.leaderWork.measure(now),
       isTieBreaker: this.#isTieBreaker,
       isOnProbation: node.election.probationMs !== undefined,
       hasLinkReports: supports(system.cluster.version, "linkReports"),

@@ -114,7 +114,7 @@ export class SelfWatch {
     const { now } = instant;
     const gapMs = now - this.#tickAt;
     // A node that was paused itself cannot blame its peers for that time.
-    if ((pauses.latest.at(-1)?.at ?? -Infinity) > this.#tickAt) this.#listensSince = this.#awakeSince = now;
+    if (pauses.endedAt > this.#tickAt) this.#listensSince = this.#awakeSince = now;
     else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs) journal.recordOngoing({ type: "Starved", times: 1 }, gapMs);
     this.#tickAt = now;
     if (this.#parts.cluster.local.isRemoved) return journal.recordOngoing({ type: "Removed" });

@@ -11,6 +11,7 @@ import {
   type Trip,
   withTrip,
 } from "../../../../core/leadership/links.ts";
+import type { LeadershipState } from "../../../../core/leadership/decide.ts";
 import type { Peer } from "../../../../core/leadership/view.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { type Instant, instantOf } from "../../clock/clock.ts";
@@ -33,6 +34,8 @@ interface PeerProbesParts extends NodeContext {
 const PROBES_SINCE_MINOR = 3;
 /** A tick or heartbeat may come this much early. Waiting for the next one would cost a keepalive. */
 const JITTER_MS = 20;
+
+type Directions = Pick<LeadershipState, "demoted" | "probeIntervalMs">;
 
 type Writable<A> = { -readonly [K in keyof A]: A[K] };
 
@@ -64,6 +67,7 @@ export class PeerProbes {
   readonly timing: Timing;
   /** Whether each peer's connection to this node is open, if the transport reports that. */
   readonly #inbound = new Map<NodeId, boolean>();
+  #directions: Directions = { demoted: [], probeIntervalMs: PROBE_INTERVAL_MS };
   #probeCount = 0;
   /** The date minus the monotonic time, at the last tick. */
   #offsetOfSamples = 0;
@@ -73,6 +77,12 @@ export class PeerProbes {
     this.#parts = parts;
     const { engine, settings: { electionMs, tickMs } } = parts;
     this.timing = timingOf(tickMs, electionMs, engine.node.options.promiseMs ?? 0);
+  }
+
+  /** Follows the latest decision on who should lead. */
+  follow(directions: Directions): void {
+    this.#directions = directions;
+    for (const id of directions.demoted) this.report(id);
   }
 
   /** Call when a peer connects. It may have restarted with other settings, so its report is discarded. */
@@ -144,7 +154,8 @@ export class PeerProbes {
   #report(peer: NodeId, promiseMs: number, now: number): void {
     const { cluster, engine, settings, signal } = this.#parts;
     const probed = this.#peers.get(peer);
-    const { isEligible = true, priority = 0 } = probed?.report ?? {};
+    const { isEligible = true, priority: claimed = 0 } = probed?.report ?? {};
+    const priority = this.#directions.demoted.includes(peer) ? 0 : claimed;
     // Only a leader hears from its peers in every heartbeat interval.
     const isSilent = engine.node.role === "leader" && now - cluster.heardAt(peer) >= settings.electionMs;
     const healthy = (isEligible || this.#isLastResort(peer)) && !isSilent && probed?.keepsUp !== false;
@@ -235,7 +246,7 @@ export class PeerProbes {
   async #probe(id: NodeId, peer: ProbedPeer, sentAt: number): Promise<void> {
     const { clock, cluster, engine, network, rpc } = this.#parts;
     const number = ++this.#probeCount;
-    peer.probeAt = sentAt + PROBE_INTERVAL_MS - JITTER_MS;
+    peer.probeAt = sentAt + this.#directions.probeIntervalMs - JITTER_MS;
     const type = cluster.speaks(id, PROBES_SINCE_MINOR) ? "Probe" : "Date";
     const sentBytes = network.sentBytes(id);
     const trip: Writable<Trip> = { sentAt, backlogBytes: sentBytes - peer.confirmedBytes, ms: null, isLost: false };

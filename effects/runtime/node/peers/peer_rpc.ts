@@ -13,7 +13,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type EntryId, type NodeId, payloadSize, type Proposal } from "../../../../core/entry.ts";
 import type { LinkReport } from "../../../../core/leadership/links.ts";
-import type { Report } from "../../../../core/leadership/view.ts";
+import type { Report, WorkReport } from "../../../../core/leadership/view.ts";
 import type { Tagged } from "../../../../core/message.ts";
 import { randomName } from "../../random/random.ts";
 import type { Address } from "../../storage/storage.ts";
@@ -22,6 +22,7 @@ import { readAddresses, writeAddresses } from "../../wire/configuration.ts";
 import { readProposal, writeProposal } from "../../wire/entry.ts";
 import { Enumeration } from "../../wire/enumeration.ts";
 import { REJECT_REASON_CODES } from "../../wire/names.ts";
+import { readOption, writeOption } from "../../wire/option.ts";
 import { decode, type Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
@@ -472,6 +473,7 @@ function writeProbeReport(writer: Writer, report: ProbeReport): void {
     for (const value of [peer, quickestMs, medianMs, backlogBytes]) writer.varint(Math.round(value));
   }
   writer.u8(Number(report.hasLeaderWork === true));
+  writeOption(writer, O.fromNullable(report.work), writeWork);
   if (report.job !== undefined) writer.string(JSON.stringify(report.job));
 }
 
@@ -486,15 +488,31 @@ function readProbeReport(reader: Reader): ProbeReport {
   const disk = reader.rest > 0 ? { freeBytes: reader.varint(), totalBytes: reader.varint() } : null;
   const links = reader.rest > 0 ? new Map(Array.from({ length: reader.count() }, () => readLink(reader))) : null;
   const linked = links !== null && { links, hasLeaderWork: reader.u8() === 1 };
+  const work = reader.rest > 0 ? O.toUndefined(readOption(reader, readWork)) : undefined;
   const job = reader.rest > 0 ? readJobReport(reader) : undefined;
   reader.remaining(); // later releases may append fields
-  return { ...report, ...disk !== null && disk.totalBytes > 0 && { disk }, ...linked, ...job && { job } };
+  return {
+    ...report,
+    ...disk !== null && disk.totalBytes > 0 && { disk },
+    ...linked,
+    ...work && { work },
+    ...job && { job },
+  };
 }
 
 /** Leases depend on the rest of the probe's report, so an unreadable job report counts as none. */
 function readJobReport(reader: Reader): JobReport | undefined {
   const parsed = O.toUndefined(O.tryCatch((): unknown => JSON.parse(reader.string())));
   return JobReport.is(parsed) ? parsed : undefined;
+}
+
+function writeWork(writer: Writer, { interruptedForMs, isFailing }: WorkReport): void {
+  writer.u8(Number(isFailing));
+  writer.varint(Math.round(interruptedForMs));
+}
+
+function readWork(reader: Reader): WorkReport {
+  return { isFailing: reader.u8() === 1, interruptedForMs: reader.varint() };
 }
 
 function readLink(reader: Reader): readonly [NodeId, LinkReport] {

@@ -80,6 +80,8 @@ export class Ticker {
 export class PauseDetector {
   /** The latest pause and those shortly before it, oldest first. */
   latest: readonly Pause[] = [];
+  /** When the latest pause ended. */
+  endedAt = -Infinity;
   readonly #parts: NodeContext;
   #lastSampleAt = Infinity;
   #pausedMs = 0;
@@ -98,6 +100,7 @@ export class PauseDetector {
     this.#lastSampleAt = now;
     if (ms > Math.max(electionMs / 2, 2 * tickMs)) {
       this.#pausedMs += ms;
+      this.endedAt = now;
       this.latest = [...recentPauses(this.latest, now), { ms, at: now }];
       journal.add({ type: "StoodStill", leader: this.#wasLeader }, ms);
     }

@@ -1,0 +1,100 @@
+// Whether a node can run leader work, which needs a lease without gaps. Pauses, slow links, loss and a busy process all
+// end in the same way, so the rule counts the interruptions and not their causes.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../entry.ts";
+import { PROBE_INTERVAL_MS, recentPauses, type Timing } from "./links.ts";
+import { currentReportOf, isCalm, isQuorum, linkBetween, linkTo, reportOf } from "./reach.ts";
+import type { View, WorkReport } from "./view.ts";
+
+/** Work runs for slightly less than this share of a promise after a renewal was sent, so a longer pause ends it. */
+const LEASE_SHARE = 0.7;
+
+/** Work fails on a node that has this many interruptions within this time. Fewer can happen on any machine. */
+const [FAILING_INTERRUPTIONS, WINDOW_MS] = [3, 60_000];
+
+/** Interruptions within this many election timeouts count as one. Waiting this long for a lease is one too. */
+const SPELL_TIMEOUTS = 1.5;
+
+/** A node is trusted with work again after this time without trouble. It is as long as the window. */
+const RECOVERY_MS = 60_000;
+
+/** Until then it probes this often, so that a fault which recurs every few seconds cannot hide between the probes. */
+const RECOVERY_PROBE_MS = 700;
+
+/**
+ * For this time plus an election timeout, an interruption is a reason to move the work. That is enough for a report and
+ * a speed test. A later move would itself abort a run that is going well.
+ */
+const ACUTE_MS = 3_000;
+
+export interface WorkHistory {
+  /** When the latest interruptions were, oldest first. A follower counts the pauses that would have been one. */
+  readonly interruptions: readonly number[];
+  /** When this node last had an interruption, a pause or late round trips to a quorum. */
+  readonly troubledAt: number;
+  readonly isFailing: boolean;
+}
+
+export const NO_HISTORY: WorkHistory = { interruptions: [], troubledAt: -Infinity, isFailing: false };
+
+export function tickWork(history: WorkHistory, view: View): WorkHistory {
+  const { now, pauses, timing, work: { lapsedAt, waitingMs } } = view;
+  const spellMs = SPELL_TIMEOUTS * timing.electionMs;
+  const pausedAt = pauses.findLast(({ ms }) => ms > LEASE_SHARE * timing.promiseMs)?.at ?? -Infinity;
+  const at = waitingMs >= spellMs ? now : Math.max(lapsedAt, pausedAt);
+  const troubledAt = isSteady(view) ? Math.max(history.troubledAt, at) : now;
+  const isFailing = history.isFailing && now - troubledAt < RECOVERY_MS;
+  const isNew = at > (history.interruptions.at(-1) ?? -Infinity) + spellMs;
+  if (!isNew) return { ...history, troubledAt, isFailing };
+  const recent = history.interruptions.filter((earlier) => at - earlier <= WINDOW_MS);
+  const interruptions = [...recent, at].slice(-FAILING_INTERRUPTIONS);
+  return { interruptions, troubledAt, isFailing: isFailing || interruptions.length === FAILING_INTERRUPTIONS };
+}
+
+/** What a node with leader work tells its peers. */
+export function workReportOf({ interruptions, isFailing }: WorkHistory, now: number, timing: Timing): WorkReport {
+  const lastAt = interruptions.at(FAILING_INTERRUPTIONS - 1) ?? -Infinity;
+  return { isFailing, interruptedForMs: now - lastAt <= ACUTE_MS + timing.electionMs ? now - interruptions[0] : 0 };
+}
+
+export function probeIntervalOf({ isFailing }: WorkHistory, { work }: View): number {
+  return isFailing && work.isPresent ? RECOVERY_PROBE_MS : PROBE_INTERVAL_MS;
+}
+
+/** Whether the leader's work keeps being interrupted, although this node has had no trouble since before that began. */
+export function isInterruptedAlone(view: View, leader: NodeId, troubledAt: number): boolean {
+  const ms = interruptedForMs(view, leader);
+  // The report may be a probe interval old, and a lease outlives the start of a fault by up to an election timeout.
+  return ms > 0 && view.now - troubledAt > ms + PROBE_INTERVAL_MS + view.timing.electionMs;
+}
+
+/** Whether the leader has work that demonstrably cannot run there now. Its priority then does not protect it. */
+export function cannotRunWork(view: View, leader: NodeId): boolean {
+  if (reportOf(view, leader)?.work === undefined) return false;
+  return interruptedForMs(view, leader) > 0 || !canRenewLease(view, leader, "quickestMs");
+}
+
+/** The voters that outrank this leader but could not run its work. Their priority does not count. */
+export function unfitForWork(view: View, ownPriority: number): readonly NodeId[] {
+  if (O.isNone(view.office) || !view.work.isPresent) return [];
+  return view.configuration.voters.filter((id) => {
+    const report = reportOf(view, id);
+    if (report === undefined || report.priority <= ownPriority) return false;
+    return report.work?.isFailing === true || !canRenewLease(view, id, "medianMs");
+  });
+}
+
+function interruptedForMs(view: View, id: NodeId): number {
+  return currentReportOf(view, id)?.work?.interruptedForMs ?? 0;
+}
+
+/** A renewal starts when the previous one has returned, so a lease must last for two round trips to a quorum. */
+function canRenewLease(view: View, node: NodeId, measure: "quickestMs" | "medianMs"): boolean {
+  const limitMs = Math.max(view.timing.lateMs, LEASE_SHARE * view.timing.promiseMs / 2);
+  return isQuorum(view, (id) => linkBetween(view, node, id)[measure] <= limitMs);
+}
+
+function isSteady(view: View): boolean {
+  if (recentPauses(view.pauses, view.now).length > 0) return false;
+  return isCalm(view) || isQuorum(view, (id) => id === view.id || linkTo(view, id).slowestMs <= view.timing.lateMs);
+}
