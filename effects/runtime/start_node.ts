@@ -7,11 +7,12 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { NO_MEMBERS } from "../../core/configuration.ts";
 import type { NodeId } from "../../core/entry.ts";
+import type { Config } from "../../core/forming/state.ts";
 import type { Options } from "../../core/options.ts";
 import type { Outbox } from "../../core/outbox.ts";
 import { start, type StartError } from "../../core/start.ts";
 import type { Step } from "../../core/step.ts";
-import { type Clock, dateOf } from "./clock/clock.ts";
+import { type Clock, dateOf, systemClock } from "./clock/clock.ts";
 import {
   adaptClock,
   adaptMachine,
@@ -34,10 +35,10 @@ import {
 import type { LocalNode } from "./transport/transport.ts";
 import { NodeHandle } from "./node/api.ts";
 import { SUPPORTED_VERSION } from "./node/state/cluster_record.ts";
-import type { IsChange } from "./node/forming/discovery_server.ts";
+import { formingConfig } from "./node/forming/discovery.ts";
+import { type CommandReader, OPAQUE_COMMANDS } from "./node/forming/node_view.ts";
 import { REPLACE_NODE_ADVICE, StartFailure } from "./node/contract/failures.ts";
 import {
-  gaveWayIn,
   identify,
   loadMetadata,
   type NodeMetadata,
@@ -47,7 +48,7 @@ import {
 } from "./node/state/metadata.ts";
 import { type RecoveredNode, RunningNode } from "./node/node.ts";
 import type { RaftNode } from "./node/contract/raft_node.ts";
-import { GivenWayFailure, mayHaveRival, raiseTerm } from "./node/forming/rejoin.ts";
+import { reportMisplaced, reportOpened } from "./node/forming/start_over.ts";
 import {
   checkSettings,
   type CompleteSettings,
@@ -87,10 +88,10 @@ export function startNode<Command, Reply, Query, Answer>(
 
 /** What the layers of this package know about a node, besides its settings. */
 export interface InternalSettings {
-  /** Recognizes the commands that changed nothing. By default, every command is a change. */
-  readonly isChange?: IsChange;
-  /** How many processes a job's `cluster` lists, if that is more than the initial members. */
-  readonly grownSize?: number;
+  /** By default, every command is a change. */
+  readonly commands?: CommandReader;
+  /** How the entry point differs from `startNode`. */
+  readonly entry?: Partial<Config>;
 }
 
 /** `startNode` for the layers of this package, which also use the methods that `RaftNode` does not have. */
@@ -129,6 +130,13 @@ export async function startNodeHandle<Command, Reply, Query, Answer>(
   throw served.left;
 }
 
+/** A program with its own clock may await its start before it advances that clock, so it must not wait. */
+export function mayWait(
+  { address, clock = systemClock }: { readonly address?: string; readonly clock?: Clock },
+): boolean {
+  return clock === systemClock || address !== undefined;
+}
+
 /** Loads the code of the `monitor` option. Rejects with a `StartFailure` if the option is invalid. */
 export async function loadMonitor(settings: MonitorSettings): Promise<Monitor> {
   const { Monitor } = await import("./monitor/monitor.ts");
@@ -136,6 +144,7 @@ export async function loadMonitor(settings: MonitorSettings): Promise<Monitor> {
 }
 
 function asStartFailure(cause: unknown): StartFailure {
+  if (cause instanceof StartFailure) return cause;
   if (!(cause instanceof StorageFailure)) throw cause;
   return new StartFailure({ type: "Storage", error: cause.reason, message: cause.message });
 }
@@ -171,7 +180,7 @@ function startOn<Command, Reply, Query, Answer>(
   storage: OpenStorage,
   settings: CompleteSettings<Command, Reply, Query, Answer>,
   options: Options,
-  { grownSize = 0, isChange }: InternalSettings,
+  { commands = OPAQUE_COMMANDS, entry }: InternalSettings,
 ): TaskEither<StartFailure, RunningNode<Command, Reply, Query, Answer>> {
   const { logger, memoryBytes, stateMachine: { durability } } = settings;
   for (const notice of [...durability?.notices ?? [], ...storage.found.notices]) logger.log("warn", notice);
@@ -179,17 +188,24 @@ function startOn<Command, Reply, Query, Answer>(
     logger.log("info", "The node has a memory budget", { mib: Math.round(memoryBytes / 2 ** 20) });
   }
   const system = new SystemState(settings.sessions);
+  const { acceptJoins: acceptsJoins, electionMs, join: isAddedByOperator, seeds } = settings;
+  const config = formingConfig({
+    acceptsJoins,
+    electionMs,
+    isAddedByOperator,
+    seeds,
+    mayWait: mayWait(settings),
+    ...entry,
+  }, settings);
   return pipe(
-    identityOf(storage, settings),
+    identityOf(storage, settings, config),
     TE.map((identity) => ({ identity })),
     TE.tap(() => TE.fromEither(checkVersions(loadMetadata(storage.found), settings.appVersion))),
-    TE.tap(() => TE.fromEither(checkNotGivenWay(loadMetadata(storage.found)))),
-    TE.bindW("found", () => {
-      const isRaised = mayHaveRival(storage.found, settings.id, grownSize);
-      return TE.fromEither(
-        E.tryCatch(() => isRaised ? raiseTerm(storage, settings.clock) : storage.found, asStartFailure),
-      );
-    }),
+    TE.bindW(
+      "opened",
+      ({ identity }) =>
+        TE.fromEither(E.tryCatch(() => reportOpened(config, storage, identity, settings.clock), asStartFailure)),
+    ),
     TE.bindW("metadata", ({ identity }) => TE.tryCatch(() => writeStart(storage, identity, settings), asStartFailure)),
     TE.bindW("applied", ({ identity }) => {
       const voters = [...identity.members.keys()];
@@ -201,14 +217,15 @@ function startOn<Command, Reply, Query, Answer>(
     }),
     TE.bindW(
       "reducer",
-      ({ applied, found }) => TE.fromEither(startReducer(found, { id: settings.id, options }, { applied, system })),
+      ({ applied, opened: { found } }) =>
+        TE.fromEither(startReducer(found, { id: settings.id, options }, { applied, system })),
     ),
-    TE.flatMap(({ applied, identity, metadata, reducer: [node, outbox] }) => {
+    TE.flatMap(({ applied, identity, metadata, opened, reducer: [node, outbox] }) => {
       // Entries lost to corruption are not a rollback, because the node still votes as if it had them.
       const last = Math.max(node.log.last.index, storage.found.lost?.index ?? 0);
       const start = { metadata: withRecord(metadata, system.cluster, applied), last };
       settings.recorder?.begin(node, outbox);
-      return run({ settings, identity, storage, system, applied, start, node }, outbox, isChange);
+      return run({ settings, identity, storage, system, applied, start, node, commands, forming: opened.step }, outbox);
     }),
   );
 }
@@ -216,10 +233,11 @@ function startOn<Command, Reply, Query, Answer>(
 function identityOf<Command, Reply, Query, Answer>(
   storage: OpenStorage,
   { cluster: members, id, join, random }: CompleteSettings<Command, Reply, Query, Answer>,
+  config: Config,
 ): TaskEither<StartFailure, Identity> {
   return pipe(
     TE.fromEither(identify({ id, members, join }, storage.found, random)),
-    TE.mapLeft((message) => new StartFailure({ type: "Identity", message })),
+    TE.mapLeft((message) => reportMisplaced(config, { id, founders: members }, storage.found, message)),
   );
 }
 
@@ -235,11 +253,6 @@ function checkVersions(stored: NodeMetadata, appVersion: number): Either<StartFa
     : `application version ${stored.appVersion}, but \`appVersion\` is ${appVersion}`;
   const message = `Cannot start: the data directory requires ${problem}. Upgrade the node.`;
   return E.left(new StartFailure({ type: "Identity", message }));
-}
-
-function checkNotGivenWay(metadata: NodeMetadata): Either<StartFailure, void> {
-  const gaveWay = gaveWayIn(metadata);
-  return gaveWay === undefined ? E.right(undefined) : E.left(new GivenWayFailure(gaveWay));
 }
 
 /** Makes this start durable, together with the node's identity if the data directory is new. */
@@ -294,13 +307,11 @@ function describeContradiction(error: StartError): string {
 function run<Command, Reply, Query, Answer>(
   recovered: RecoveredNode<Command, Reply, Query, Answer>,
   outbox: Outbox,
-  isChange: IsChange | undefined,
 ): TaskEither<StartFailure, RunningNode<Command, Reply, Query, Answer>> {
   const { identity, settings, start: { last, metadata: { starts } }, system } = recovered;
   const { clock, logger, random, recorder, transport } = settings;
   const running = new RunningNode(recovered);
-  const { cluster, discovery, inbound, network } = running;
-  if (isChange !== undefined) discovery.isChange = isChange;
+  const { cluster, forming, inbound, network } = running;
   const { id, incarnation } = identity;
   const formerAddress = system.addresses.get(id);
   const local: LocalNode = {
@@ -310,10 +321,13 @@ function run<Command, Reply, Query, Answer>(
     called: (name) => cluster.local.adoptName(name),
     profile: (to) => cluster.profile(to),
     refusedBy: (peer) => cluster.refusedBy(peer),
-    probed: (payload) => discovery.probed(payload),
-    met: (id, address) => network.announced(id, address),
+    probed: (payload) => forming.probed(payload),
+    met(id, address) {
+      network.announced(id, address);
+      forming.observe({ type: "Dialed", address });
+    },
     get address() {
-      return O.fromNullable(discovery.address ?? formerAddress);
+      return O.fromNullable(forming.address ?? formerAddress);
     },
     formerAddress,
     last,

@@ -153,6 +153,7 @@ export const serveOptions = {
     "how many nodes bootstrap the cluster; default: all of a list, or 3 for one DNS name",
     positive,
   ),
+  ephemeralMember: flag("this node may never return with its data: it leaves when it stops; needs --discover"),
   data: required("<folder>", "the data directory (required)", text),
   listen: optional("<host:port>", "the listen address for peers; default: this node's address in --cluster", address),
   advertise: optional("<host:port>", "the address that peers dial, if it differs from --listen", dialableAddress),

@@ -189,7 +189,7 @@ function clientTlsOf(
 
 /** Checks that the node is placed either by `--id` and `--cluster` or by `--discover`, and picks its listen address. */
 function placementOf(
-  { advertise, cluster, discover, expect, id, join, listen }: ServeOptions,
+  { advertise, cluster, discover, ephemeralMember, expect, id, join, listen }: ServeOptions,
 ): Either<Problem, Pick<RaftKvSettings, "listen" | "placement">> {
   if (discover !== undefined) {
     if (id !== undefined || cluster !== undefined || join) {
@@ -197,8 +197,9 @@ function placementOf(
     }
     const at = listen ?? advertise;
     if (at === undefined) return refused("--discover requires --listen, such as --listen 0.0.0.0:7001.");
-    return E.right({ listen: at, placement: { peers: discover, expect } });
+    return E.right({ listen: at, placement: { peers: discover, expect, ...ephemeralMember && { ephemeralMember } } });
   }
+  if (ephemeralMember) return refused("--ephemeral-member requires --discover.");
   if (expect !== undefined) return refused("--expect requires --discover.");
   if (id === undefined || cluster === undefined) {
     return refused("Either --id and --cluster, or --discover, is required.");

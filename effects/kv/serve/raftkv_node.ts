@@ -6,7 +6,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { existsSync, renameSync } from "node:fs";
+import { readdirSync, renameSync, rmSync } from "node:fs";
+import { hasGrown } from "../../../core/forming/addresses.ts";
+import type { Config } from "../../../core/forming/state.ts";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import { expiryAlarm } from "../../runtime/diagnosis/observation.ts";
 import { allowedHosts, announcedAddresses, withConfiguredHost } from "../../runtime/http/announced_addresses.ts";
@@ -15,18 +17,17 @@ import { createDataDir } from "../../runtime/input/data_dir.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { expiryGauge, NodeHistograms } from "../../runtime/monitor/node_metrics.ts";
 import { whileServingReason } from "../../runtime/monitor/while_waiting.ts";
-import { claimId, discoverCluster, isStoredClusterSmaller } from "../../runtime/node/forming/discovery.ts";
-import type { IsChange } from "../../runtime/node/forming/discovery_server.ts";
+import { discover, findPlace } from "../../runtime/node/forming/discovery.ts";
 import { memoryShares } from "../../runtime/node/contract/memory_budget.ts";
 import type { ClientAddresses, RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Meters, NodeSettings, Recorder } from "../../runtime/node/contract/settings.ts";
-import type { GaveWay } from "../../runtime/node/state/metadata.ts";
-import { GivenWayFailure, hasGrown, startOver } from "../../runtime/node/forming/rejoin.ts";
+import { moveAside, StartOver, suffixOf } from "../../runtime/node/forming/start_over.ts";
 import { startNodeHandle } from "../../runtime/start_node.ts";
+import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { volumeSpace } from "../../runtime/disk/volume.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
-import { ASIDE_SUFFIX, isResettable } from "../../runtime/storage/set_aside.ts";
+import { isResettable, REMOVED_SUFFIX } from "../../runtime/storage/set_aside.ts";
 import type { Address, Storage } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
 import type { NodeTracer } from "../../runtime/telemetry/trace.ts";
@@ -43,9 +44,9 @@ import { respServer } from "../redis/mod.ts";
 import { keepSharingBudget } from "../share_budget.ts";
 import { memoryStore } from "../store/memory_store.ts";
 import { sqliteStore } from "../store/sqlite_store.ts";
-import { COLUMN_FAMILIES } from "../store/pair.ts";
 import type { KvStore } from "../store/store.ts";
 import { ClientLimit, openFiles } from "./client_limit.ts";
+import { kvCommandReader } from "./command_reader.ts";
 import { limitGarbage } from "./garbage_limit.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
 
@@ -62,7 +63,7 @@ export interface RaftKvNode {
   readonly resp: Option<Address>;
   /** The bound HTTP address, if enabled. */
   readonly http: Option<Address>;
-  /** Whether the node has stopped in a premature cluster, and its next start joins the original one. */
+  /** Whether the node has stopped so that its next start can join a cluster under a new id. */
   readonly mustRejoin?: () => boolean;
   /** Shuts down gracefully: stops serving clients, transfers leadership and flushes the store. */
   close(): Promise<void>;
@@ -74,7 +75,7 @@ export interface NodeContext {
   readonly recorder?: Recorder;
   /** Aborts a start that is waiting for DNS or discovery. */
   readonly signal?: AbortSignal;
-  /** Set after the data of a premature cluster has been moved aside. */
+  /** Set after a `StartOver`. */
   readonly isRejoining?: boolean;
   /** Replaces the real machine in a simulation, which uses the memory store and no client servers. */
   readonly host?: Required<Pick<KvNodeSettings, "clock" | "random" | "storage" | "transport">>;
@@ -89,8 +90,8 @@ export function startRaftKvNode(settings: RaftKvSettings, context: NodeContext):
       if (E.isRight(started)) return started;
       for (const part of opened.reverse()) await part.close();
       const { left: failure } = started;
-      const emptied = failure instanceof GivenWayFailure && canRejoin(settings, failure.gaveWay)
-        ? await attempt(() => setDataAside(settings, failure.gaveWay, context))()
+      const emptied = failure instanceof StartOver
+        ? await attempt(() => setDataAside(settings, failure, context))()
         : started;
       if (E.isRight(emptied)) continue;
       await context.recorder?.close();
@@ -99,31 +100,45 @@ export function startRaftKvNode(settings: RaftKvSettings, context: NodeContext):
   };
 }
 
-/** A cluster with fixed ids accepts new nodes only if its `--cluster` has grown. */
-function canRejoin({ placement }: RaftKvSettings, gaveWay: GaveWay | undefined): boolean {
-  return gaveWay !== undefined && (!("id" in placement) || gaveWay.isGrowth === true);
+/** How RaftKV differs from a plain node. A cluster with fixed ids accepts new nodes only if its `--cluster` has grown. */
+function entryOf({ placement }: RaftKvSettings): Partial<Config> {
+  return "id" in placement
+    ? { startsOver: "AfterGrowth", claim: O.some({ id: placement.id, founders: placement.cluster }) }
+    : {
+      startsOver: "Always",
+      expect: O.fromNullable(placement.expect),
+      isEphemeral: placement.ephemeralMember ?? false,
+    };
 }
 
 /** The store goes first, because the log records why both are moved. */
-async function setDataAside(settings: RaftKvSettings, gaveWay: GaveWay, { host, logger }: NodeContext): Promise<void> {
-  const [store, storage] = [`${settings.data}/kv`, host?.storage ?? storageOf(settings)];
-  if (!host && existsSync(store)) renameSync(store, `${store}${ASIDE_SUFFIX}${gaveWay.clusterId}-${Date.now()}`);
-  if (isResettable(storage)) await startOver(storage, gaveWay, { clock: host?.clock ?? systemClock, logger });
+async function setDataAside(
+  settings: RaftKvSettings,
+  { move }: StartOver,
+  { host, logger }: NodeContext,
+): Promise<void> {
+  const { clock, storage } = host ?? { clock: systemClock, storage: storageOf(settings) };
+  if (O.isNone(move) || !isResettable(storage)) return;
+  if (!host) setStoreAside(settings.data, suffixOf(move.value, clock));
+  await moveAside(storage, move.value, { clock, logger });
+}
+
+function setStoreAside(data: string, suffix: string): void {
+  const names = readdirSync(data);
+  if (!names.includes("kv")) return;
+  const isRemoved = REMOVED_SUFFIX.test(suffix);
+  const target = isRemoved ? `kv${suffix}` : `kv${suffix}-${Date.now()}`;
+  // If the target exists, a start after a kill has created an empty store.
+  if (names.includes(target)) rmSync(`${data}/kv`, { recursive: true });
+  else renameSync(`${data}/kv`, `${data}/${target}`);
+  const isSuperseded = (name: string): boolean =>
+    name !== "kv" && name !== target && name.replace(REMOVED_SUFFIX, "") === "kv";
+  for (const name of isRemoved ? names.filter(isSuperseded) : []) rmSync(`${data}/${name}`, { recursive: true });
+  systemDisk(data).syncFolder("");
 }
 
 function storageOf({ compactBytes, data }: RaftKvSettings): Storage {
   return fileStorage(`${data}/raft`, { segmentBytes: segmentBytesOf(compactBytes) });
-}
-
-/** Blocking pops, limits and loaded scripts are in the log too, so only the data shows whether a client has written. */
-function changesOf(store: KvStore): IsChange {
-  let hasData = false;
-  return (_, isApplied) => {
-    if (hasData || !isApplied) return hasData || undefined;
-    const counts = COLUMN_FAMILIES.map((family) => store.count(family));
-    for (const count of counts) Promise.resolve(count).then((count) => hasData ||= count > 0, () => {});
-    return counts.some((count) => typeof count !== "number") ? undefined : counts.some((count) => count !== 0);
-  };
 }
 
 /** Components that are created before the Raft node. */
@@ -153,12 +168,11 @@ export async function place(
   };
   if ("id" in placement) {
     const { cluster: members, id } = placement;
-    if (!isRejoining && !isStoredClusterSmaller(local.storage, members)) return { ...local, ...placement };
-    const address = advertise ?? members.get(id);
-    const claimed = await claimId({ id, members }, { ...local, address, logger, onWait, signal });
-    return { ...local, ...claimed, acceptJoins: hasGrown(claimed.cluster, members) };
+    const options = { ...local, address: advertise ?? members.get(id), logger, onWait, signal };
+    const { address: _, ...placed } = await findPlace(options, entryOf(settings), isRejoining ?? false);
+    return { ...local, ...placed, ...hasGrown(placed.cluster, members) && { acceptJoins: true } };
   }
-  const discovered = await discoverCluster({ ...local, ...placement, logger, onWait, signal });
+  const discovered = await discover({ ...local, ...placement, logger, onWait, signal }, entryOf(settings));
   // A restart must not replace the recorded DNS name with the listen address.
   const isListed = discovered.address !== undefined && placement.peers.includes(discovered.address);
   return { ...discovered, address: advertise ?? (isListed ? discovered.address : undefined) };
@@ -258,7 +272,8 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       return keep(
         attempt(() =>
           startNodeHandle({ ...host, ...placed, ...nodeSettings(settings, { ...context, ...parts, clients }) }, {
-            isChange: changesOf(parts.store),
+            commands: kvCommandReader(parts.store),
+            entry: entryOf(settings),
           })
         ),
       );
@@ -317,7 +332,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       node,
       resp: resp.address,
       http: http.address,
-      mustRejoin: () => canRejoin(settings, node.gaveWay),
+      mustRejoin: () => node.forming.restarts,
       async close(): Promise<void> {
         garbageLimit.close();
         budget.close();

@@ -17,7 +17,11 @@ export interface FixedPlacement {
 /** Validated `serve` options. See docs/reference/serve-options.md. */
 export interface RaftKvSettings {
   /** The node's id and cluster, or the peers from which to discover them. */
-  readonly placement: FixedPlacement | { readonly peers: readonly Address[]; readonly expect?: number };
+  readonly placement: FixedPlacement | {
+    readonly peers: readonly Address[];
+    readonly expect?: number;
+    readonly ephemeralMember?: boolean;
+  };
   readonly data: string;
   /** The listen address for peers. */
   readonly listen: Address;

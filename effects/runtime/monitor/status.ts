@@ -50,9 +50,12 @@ export function getReady(call: NodeCall): HttpResult {
     getHealth(call),
     TE.flatMapTask(() => call.service.isCaughtUp),
     TE.flatMap((isCaughtUp) => {
-      const { id, members } = call.service.node.status();
+      const { forming, id, members } = call.service.node.status();
       const notReady = (why: string) => TE.left(problem(503, "Unhealthy", `Not ready: ${why}.`));
       if (!isCaughtUp) return notReady("the node is catching up or cannot reach a quorum");
+      if (forming?.waitsFor) {
+        return notReady(`the node is in the state ${forming.state}, and waits for ${forming.waitsFor}`);
+      }
       // A rollout restarts the next node once this one is ready, so this one must count towards the quorum by then.
       const isPromised = members.some((member) => member.id === id && member.promised);
       return isPromised

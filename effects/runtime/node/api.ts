@@ -17,7 +17,7 @@ import type { SnapshotFile } from "../storage/storage.ts";
 import { QueryTimeout } from "./replica/apply.ts";
 import { ClientSession } from "./requests/client_session.ts";
 import { supports } from "./state/cluster_record.ts";
-import { deadlineOf, leaderOf } from "./state/engine.ts";
+import { deadlineOf, extendTimeout, leaderOf } from "./state/engine.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";
@@ -38,7 +38,7 @@ import type {
   WatchEvent,
   WatchOptions,
 } from "./contract/raft_node.ts";
-import type { GaveWay } from "./state/metadata.ts";
+import type { NodeForming } from "./forming/node_forming.ts";
 import { statusOf } from "./status.ts";
 import { watch } from "./requests/watch.ts";
 
@@ -66,9 +66,9 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return O.isSome(leaderOf(this.#node.node));
   }
 
-  /** Set if the node has stopped because its cluster was premature. It is not part of `RaftNode`. */
-  get gaveWay(): GaveWay | undefined {
-    return this.#node.discovery.gaveWay;
+  /** For the entry points that close or restart their node. It is not part of `RaftNode`. */
+  get forming(): Pick<NodeForming, "delayMs" | "outage" | "restarts"> {
+    return this.#node.forming;
   }
 
   /** Declares that this process has a job, and returns the record of its runs. It is not part of `RaftNode`. */
@@ -99,7 +99,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   propose(command: Command, options: RequestOptions = {}): Promise<Either<ProposeError, Reply>> {
     const { writeQueue, requests } = this.#node;
     try {
-      return writeQueue.addCommand(command, options, requests.reply);
+      return writeQueue.addCommand(command, this.#afterListening(options), requests.reply);
     } catch (error) {
       return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
     }
@@ -109,7 +109,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const { reads, requests } = this.#node;
     try {
       if (options?.consistency === "stale") return Promise.resolve(this.#query(query, options));
-      return reads.whenReady(options, () => this.#query(query, options));
+      return reads.whenReady(this.#afterListening(options), () => this.#query(query, options));
     } catch (error) {
       return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
     }
@@ -119,7 +119,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const { applier, reads } = this.#node;
     return this.#answered(
       pipe(
-        () => reads.ready(options),
+        () => reads.ready(this.#afterListening(options)),
         TE.filterOrElseW(
           () => applier.corruption === null,
           (): ReadError => ({ type: "Unknown", message: "This node's state is corrupt and awaits repair." }),
@@ -135,7 +135,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const open = (options: RequestOptions): Promise<Either<ProposeError, number>> =>
       writeQueue.add(proposal(encodeEnvelope({ type: "Open", nonce: random.bytes(8) })), options, requests.session);
     return pipe(
-      () => this.#answered(() => open(options)),
+      () => this.#answered(() => open(this.#afterListening(options))),
       TE.map((id) =>
         new ClientSession<Command, Reply>(id, {
           clock,
@@ -200,7 +200,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   changeMembers(changes: MemberChanges, options: RequestOptions = {}): Promise<Either<ProposeError, ConfigurationIds>> {
-    return this.#answered(this.#changeMembers(changes, options));
+    return this.#answered(this.#changeMembers(changes, this.#afterListening(options)));
   }
 
   compact(): Promise<number> {
@@ -210,7 +210,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   backup(options: RequestOptions = {}): Promise<Either<ReadError, SnapshotFile>> {
     const { reads, snapshots } = this.#node;
     return pipe(
-      () => this.#answered(() => reads.ready(options)),
+      () => this.#answered(() => reads.ready(this.#afterListening(options))),
       TE.flatMap(() => async () =>
         E.fromOption((): ReadError => ({
           type: "Unknown",
@@ -234,6 +234,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     } = {},
   ): Promise<void> {
     const { context: { engine, signal }, settings, transfers } = this.#node;
+    const leaving = transferLeadership ? this.#node.forming.closing() : undefined;
+    if (leaving !== undefined) await leaving;
     if (transferLeadership && !signal.aborted && engine.node.role === "leader") {
       const transferred = transfers.transfer(O.none, { timeoutMs: settings.electionMs });
       if (O.isSome(engine.node.own.transfer)) {
@@ -244,6 +246,12 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     }
     this.#node.stop({ type: "Closed" });
     await this.stopped;
+  }
+
+  /** Extends a request's timeout by the time for which this founder still listens. */
+  #afterListening<Options extends RequestOptions>(options: Options): Options {
+    const { forming: { delayMs }, settings } = this.#node;
+    return delayMs === 0 ? options : extendTimeout(options, settings.requestTimeoutMs, delayMs);
   }
 
   /** Queries the state machine, without allocating a promise if it answers synchronously. */

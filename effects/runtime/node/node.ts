@@ -16,6 +16,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryId, Proposal } from "../../../core/entry.ts";
+import type { FormingStep } from "../../../core/forming/action.ts";
 import type { Message, PeerMessage, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Outbox, Rejected, RoleChanged } from "../../../core/outbox.ts";
@@ -33,7 +34,8 @@ import { ChangeHistory } from "./requests/change_history.ts";
 import { ClientDirectory } from "./peers/client_directory.ts";
 import { supports } from "./state/cluster_record.ts";
 import { Connections } from "./leadership/connections.ts";
-import { DiscoveryServer } from "./forming/discovery_server.ts";
+import { NodeForming } from "./forming/node_forming.ts";
+import type { CommandReader } from "./forming/node_view.ts";
 import { Arrivals, type LocalArrival } from "../session/log_time.ts";
 import { DiskWatch } from "./replica/disk_space.ts";
 import type { AppendResult, CloseConnection, Engine, NodeContext } from "./state/engine.ts";
@@ -77,6 +79,9 @@ export interface RecoveredNode<Command, Reply, Query, Answer> {
   readonly start: Start;
   /** The reducer's initial state. */
   readonly node: Node;
+  /** The step with which forming has let the node run. */
+  readonly forming: FormingStep;
+  readonly commands: CommandReader;
 }
 
 /** A message that waits to be stepped. Only messages from peers have a connection. */
@@ -129,7 +134,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly leadership: Leadership;
   readonly membership: Membership<Reply>;
   readonly addressChanges: AddressChanges;
-  readonly discovery: DiscoveryServer;
+  readonly forming: NodeForming;
   readonly selfWatch: SelfWatch;
   readonly inbound: Inbound;
 
@@ -152,7 +157,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   #stopReason: StopReason | null = null;
 
   constructor(recovered: RecoveredNode<Command, Reply, Query, Answer>) {
-    const { applied, identity, node, settings, start, storage, system } = recovered;
+    const { applied, commands, identity, node, settings, start, storage, system } = recovered;
     const { clock, logger, meters, skipEntries: skip, stateMachine: machine, tickMs } = settings;
     this.node = node;
     this.settings = settings;
@@ -226,7 +231,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     // Membership, diagnosis and incoming traffic.
     const membership = this.membership = new Membership<Reply>({ ...context, cluster, probes, queue, requests });
     this.addressChanges = new AddressChanges({ ...context, membership, network, rpc });
-    this.discovery = new DiscoveryServer({ ...context, cluster, membership, network });
+    this.forming = new NodeForming(
+      { ...context, cluster, commands, connections, membership, network, persistence, transfers },
+      recovered.forming,
+    );
     const selfWatch = this.selfWatch = new SelfWatch({
       ...context,
       ...{ applier, cluster, delays, network, pauses, probes, queue, rpc },
@@ -244,11 +252,14 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.network.open(transport);
     for (const [peer, there] of peers) this.network.announced(peer, there);
     if (address !== undefined) this.network.announced(id, address);
-    const deliver = (message: Message): void => void this.#inbox.push({ message, closeConnection: null });
+    const deliver = (message: Message): void => {
+      if (this.forming.admitsTick()) this.#inbox.push({ message, closeConnection: null });
+    };
     this.#ticker = new Ticker({ engine: this, deliver, clock, random, tickMs, onTick: () => this.#tick() });
     // A handshake can stop the node while its transport is still opening.
     if (this.#stopReason !== null) return void this.#shutDown(this.#stopReason);
     for (const effect of outbox) this.#runEffect(effect);
+    this.forming.begin();
     this.lease.reportInheritedPromise();
     this.#promises.start();
     this.leadership.reportLostEntries();
@@ -446,6 +457,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.context.events.emit(changed);
     this.clients.reportLeader();
     this.cluster.updateRecord();
+    if (to === "leader") this.forming.observe({ type: "Tick", elapsedMs: 0 });
     this.writes.requeueRetries();
     this.wake(); // submits requests that were waiting for a leader
   }
@@ -476,8 +488,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.network.updateAddresses();
     this.cluster.recordChanged();
     if (!system.changedMembership) return;
-    // The commit index is not synced by itself. If a power failure took it back, the old quorum would be needed again.
-    this.persistence.wantSync(() => {});
+    this.forming.view.syncRoster();
     events.emit({ type: "MembershipChanged", configuration, index });
   }
 
@@ -489,6 +500,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.snapshots.restored(snapshot);
     this.network.updateAddresses();
     this.cluster.recordChanged();
+    this.forming.view.syncRoster();
   }
 
   // ---- 4. Tick ----
@@ -526,7 +538,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       void this.addressChanges.replicate();
       void this.membership.promoteLearners(now);
       this.cluster.tick();
-      this.discovery.tick(now);
+      this.forming.tick(awakeMs);
 
       this.selfWatch.tick(instant);
       this.job.tick(now);

@@ -38,6 +38,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       disk: running.disk.own,
       diskFull: running.disk.full.length > 0 ? running.disk.full : undefined,
       certificateExpiresAt: transport?.certificate?.()?.to,
+      forming: running.forming.status,
       integrity: running.integrity.status,
       job: running.job.status(),
     }),

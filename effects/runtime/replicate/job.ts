@@ -21,6 +21,13 @@ export interface Job {
   readonly fenceBase: FenceBase;
   /** Added to `leaderPriority` while this process can run the job, so that it outranks processes without the job. */
   readonly priorityBonus: number;
+  readonly latestRun: LatestRun;
+}
+
+/** Shared by the successive nodes of one process, because a run may outlast its node. */
+export class LatestRun {
+  /** Aborts when the run has returned. */
+  returned: AbortSignal = AbortSignal.abort();
 }
 
 type JobNode = Pick<
@@ -41,8 +48,6 @@ export class JobRunner {
   readonly #closing = new AbortController();
   /** Gives up the lease. */
   readonly #closed = new AbortController();
-  /** Aborts when the latest run has returned. */
-  #returned = AbortSignal.abort();
   /** The term of the latest run, and the last log index when it ended. */
   #previous = { term: 0, last: 0 };
 
@@ -60,11 +65,14 @@ export class JobRunner {
   /** Aborts the job, and gives it a moment to return. */
   async close(): Promise<void> {
     this.#closing.abort();
-    await wait(ABORT_GRACE_MS, this.#clock, this.#returned);
+    await wait(ABORT_GRACE_MS, this.#clock, this.#job.latestRun.returned);
     this.#closed.abort();
   }
 
   async #runWhileLeader(): Promise<void> {
+    // The previous node has already given its run the time to return.
+    const { returned } = this.#job.latestRun;
+    if (!returned.aborted) await this.#reportIfStuck(returned, 0);
     const lead = (leading: AbortSignal, term: number): Promise<void> => this.#lead(leading, term);
     const { signal } = this.#closed;
     while (!this.#closing.signal.aborted && E.isRight(await this.#node.whileLeader(lead, { signal })));
@@ -113,7 +121,7 @@ export class JobRunner {
     });
     returned.signal.addEventListener("abort", () => this.#record.returned());
     this.#record.started();
-    this.#returned = returned.signal;
+    this.#job.latestRun.returned = returned.signal;
     void aborted.then(() => this.#reportIfStuck(returned.signal));
     try {
       await this.#job.run(run.signal, fence, leading.signal);
@@ -132,8 +140,8 @@ export class JobRunner {
   }
 
   /** No second run starts beside a stuck one, so this process must not keep the leadership meanwhile. */
-  async #reportIfStuck(returned: AbortSignal): Promise<void> {
-    await wait(ABORT_GRACE_MS, this.#clock, returned);
+  async #reportIfStuck(returned: AbortSignal, graceMs = ABORT_GRACE_MS): Promise<void> {
+    await wait(graceMs, this.#clock, returned);
     if (returned.aborted) return;
     this.#logger.log("error", STUCK_RUN, { id: this.#node.id });
     void this.#node.notifyLeadership({ type: "RunStuck", isStuck: true });

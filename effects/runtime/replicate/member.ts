@@ -5,6 +5,9 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
 import type { NodeId } from "../../../core/entry.ts";
+import type { Exclusion } from "../../../core/forming/action.ts";
+import { LOST_MAJORITY } from "../../../core/forming/search.ts";
+import type { Config } from "../../../core/forming/state.ts";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { adaptOptions, adaptStorage } from "../node/contract/later_members.ts";
@@ -12,19 +15,13 @@ import { errorLogger } from "../logging/writers.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import type { NodeHandle } from "../node/api.ts";
-import {
-  claimId,
-  discoverCluster,
-  type DiscoveredSettings,
-  type DiscoveryOptions,
-  isStoredClusterSmaller,
-} from "../node/forming/discovery.ts";
+import { discover, type DiscoveredSettings, type DiscoveryOptions, findPlace } from "../node/forming/discovery.ts";
 import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import { describeStop, StartFailure } from "../node/contract/failures.ts";
 import type { RaftNode, Status } from "../node/contract/raft_node.ts";
-import { GivenWayFailure, hasGrown, startOver } from "../node/forming/rejoin.ts";
+import { moveAside, StartOver } from "../node/forming/start_over.ts";
 import { NODE_SETTINGS, type NodeSettings } from "../node/contract/settings.ts";
-import { loadMonitor, startNodeHandle } from "../start_node.ts";
+import { loadMonitor, mayWait, startNodeHandle } from "../start_node.ts";
 import type { StateMachine } from "../node/contract/state_machine.ts";
 import type { OptionNames } from "../own_fields.ts";
 import { Problem } from "../problem.ts";
@@ -34,7 +31,7 @@ import type { Address, Storage } from "../storage/storage.ts";
 import { decodeRefusal } from "../transport/refusal.ts";
 import { tcpTransport, type TcpTransportOptions } from "../transport/tcp/tcp_transport.ts";
 import type { Transport } from "../transport/transport.ts";
-import { isProgramChange } from "./own_commands.ts";
+import { PROGRAM_COMMANDS } from "./own_commands.ts";
 
 /**
  * Options of `runOnLeader` and `replicate`. The other settings of `startNode`, `tls` and `insecure` are passed on.
@@ -81,12 +78,20 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
   readonly cluster: readonly Address[];
   /** The initial cluster size. Default: the length of `cluster`, or 3 for one DNS name. */
   readonly expect?: number;
+  /**
+   * Declares that this process may never return with its data, as in a rolling deploy without volumes. It leaves the
+   * cluster when it closes, which takes up to 15 seconds after its job has ended. It is removed after ten silent seconds
+   * while there are more than `expect` voters. The state survives only while a majority of the current voters keeps its
+   * data, so one or two voters tolerate no crash. Default: false.
+   */
+  readonly ephemeralMember?: boolean;
 }
 
 export const MEMBER_OPTIONS: OptionNames<DiscoveringMemberOptions> = {
   ...NODE_SETTINGS,
   closeOnSignal: true,
   dataDir: true,
+  ephemeralMember: true,
   expect: true,
   insecure: true,
   listen: true,
@@ -154,25 +159,51 @@ export async function startMember<Command, Reply, Query, Answer>(
   const { acceptJoins = true, appVersion = 0, clock = systemClock, logger = errorLogger } = options;
   // A recording covers one cluster, and the previous member has closed it.
   const recorder = restart === undefined ? options.recorder : undefined;
-  for (let isRejoining = false;; isRejoining = true) {
+  const entry = entryOf(options, cluster, ownStorage);
+  // Over the default transport, earlier members dial in real time, which a program's own clock does not measure.
+  const mayListen = id === undefined || clock === systemClock || (entry.mayWait && options.transport !== undefined);
+  for (let isRepeated = false;; isRepeated = true) {
     const place = (onWait?: (reason: string) => void): ReturnType<typeof placeMember> =>
-      placeMember(
-        { ...settings, appVersion, onWait, signal: restart?.signal, storage, transport },
-        cluster,
-        isRejoining,
-      );
+      placeMember({ ...settings, appVersion, onWait, signal: restart?.signal, storage, transport }, entry, isRepeated);
     const placed = await (options.monitor === undefined ? place() : (await loadMonitor(options)).whileWaiting(place));
-    const grownSize = id !== undefined && hasGrown(placed.cluster, cluster) ? cluster.size : undefined;
     try {
       return await startNodeHandle({ ...settings, ...placed, acceptJoins, recorder, stateMachine }, {
-        grownSize,
-        isChange: isProgramChange,
+        commands: PROGRAM_COMMANDS,
+        entry: { ...entry, mayWait: mayListen },
       });
     } catch (error) {
-      if (!(error instanceof GivenWayFailure) || !isResettable(ownStorage)) throw error;
-      await startOver(ownStorage, error.gaveWay, { clock, logger });
+      if (!(error instanceof StartOver) || !isResettable(ownStorage)) throw error;
+      if (O.isSome(error.move)) await moveAside(ownStorage, error.move.value, { clock, logger });
     }
   }
+}
+
+/** How a program's process differs from a plain node while a cluster forms. */
+function entryOf(
+  options: MemberOptions | DiscoveringMemberOptions,
+  founders: ReadonlyMap<NodeId, Address>,
+  storage: Storage,
+): Partial<Config> {
+  const { acceptJoins = true, id, join = false } = options;
+  const isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
+  if (isEphemeral && (id !== undefined || join || !acceptJoins)) {
+    throw invalidSetting("ephemeralMember needs a cluster that assigns the ids. Leave out id, join and acceptJoins.");
+  }
+  if (isEphemeral && !isResettable(storage)) {
+    throw invalidSetting(
+      "ephemeralMember must be able to move its data aside. Use dataDir, fileStorage or memoryStorage.",
+    );
+  }
+  return {
+    ...options.id === undefined
+      ? { expect: O.fromNullable(options.expect) }
+      : { claim: O.some({ id: options.id, founders }) },
+    isAddedByOperator: join,
+    isEphemeral,
+    isProgram: true,
+    mayWait: mayWait(options),
+    startsOver: isResettable(storage) ? "Always" : "Never",
+  };
 }
 
 const URL_WITH_CREDENTIALS = /:\/\/[^"]*@/;
@@ -195,11 +226,6 @@ function defaultDirectory(
     return stored !== null && (i === 0 || stored.members.get(stored.id) === own);
   };
   return paths.find(isOwn) ?? paths[0];
-}
-
-/** A program with its own clock may await its start before it advances that clock, so it must not wait. */
-function mayWait({ address, clock = systemClock }: Omit<MemberOptions, "id">): boolean {
-  return clock === systemClock || address !== undefined;
 }
 
 const MAX_PREDECESSOR_MS = 30_000;
@@ -260,19 +286,17 @@ async function placeMember(
   options:
     & (MemberOptions | DiscoveringMemberOptions)
     & Pick<DiscoveryOptions, "onWait" | "signal" | "storage" | "transport">,
-  cluster: ReadonlyMap<NodeId, Address>,
-  isRejoining: boolean,
+  entry: Partial<Config>,
+  isRepeated: boolean,
 ): Promise<Omit<DiscoveredSettings, "acceptJoins">> {
-  const { address, clock = systemClock, id, logger = errorLogger, storage, transport } = options;
+  const { address, clock = systemClock, id, logger = errorLogger, transport } = options;
+  const cluster = membersById(options.cluster);
   if (id === undefined) {
     const once = limitRepeats(logger, { clock, everyMs: Infinity });
-    return await discoverCluster({ ...options, peers: [...cluster.values()], logger: once });
+    return await discover({ ...options, peers: [...cluster.values()], logger: once }, entry);
   }
-  const mayAsk = mayWait(options) || isRejoining || isStoredClusterSmaller(storage, cluster);
-  if (!mayAsk || options.join || !cluster.has(id) || cluster.size === 1) {
-    return { id, cluster, storage, transport };
-  }
-  return { ...await claimId({ id, members: cluster }, { ...options, address: address ?? cluster.get(id) }), transport };
+  const placed = await findPlace({ ...options, address: address ?? cluster.get(id) }, entry, isRepeated);
+  return { ...placed, address, transport };
 }
 
 function describeMissingAddress(
@@ -330,14 +354,16 @@ const CHECK_INTERVAL_MS = 1_000;
 /** A process reports an outage after this many election timeouts without a leader, and at least ten seconds. */
 const OUTAGE_TIMEOUTS = 10;
 
-type MemberNode = ClusterMember["node"] & { readonly hasLeader: boolean; close(): Promise<void> };
+type MemberNode =
+  & ClusterMember["node"]
+  & Pick<NodeHandle<never, unknown, never, unknown>, "close" | "forming" | "hasLeader">;
 
 /** Watches over a running node. */
 export class Member {
   readonly #node: MemberNode;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #isJoining: boolean;
+  readonly #isEphemeral: boolean;
   readonly #finishWork: () => Promise<void>;
   readonly #stopped: Promise<void>;
   #closing: Promise<void> | undefined;
@@ -349,7 +375,7 @@ export class Member {
     this.#node = node;
     this.#clock = clock;
     this.#logger = logger;
-    this.#isJoining = options.join ?? false;
+    this.#isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
     this.#finishWork = finishWork;
     const stopping = new AbortController();
     this.#stopped = node.stopped.then((reason) => {
@@ -407,7 +433,7 @@ export class Member {
     let reportedRemedy: string | null = null;
     let changedMs = 0;
     const { configuration, id, last } = this.#node.status();
-    let founderCheckMs = last === 0 && configuration.voters.includes(id) ? limitMs : Infinity;
+    let founderCheckMs = last === 0 && configuration.voters.includes(id) && !this.#isEphemeral ? limitMs : Infinity;
     for (;;) {
       await wait(CHECK_INTERVAL_MS, this.#clock, stopping);
       if (stopping.aborted) return;
@@ -421,8 +447,17 @@ export class Member {
         founderCheckMs = Infinity;
       }
       if (leaderlessMs < limitMs) continue;
-      const { cause, isFinal, remedy } = explainOutage(this.#node.status(), this.#refusals(), this.#isJoining);
-      if (isFinal) return this.fail(`${cause} ${remedy}`);
+      const refusals = this.#refusals();
+      const own = refusals.map((one) => decodeRefusal(one)).find((one) =>
+        one?.node === id && one.code !== "OtherHistory"
+      );
+      const exclusion = this.#node.forming.outage(
+        O.fromNullable(own && (own.code === "Outdated" ? own.code : "WrongData")),
+      );
+      if (exclusion !== undefined) {
+        return this.fail(`${EXCLUSIONS[exclusion]} ${exclusion === "Outdated" ? own?.message : REJOIN_REMEDY}`);
+      }
+      const { cause, remedy } = explainOutage(this.#node.status(), refusals, this.#isEphemeral);
       // The cause also changes while the cluster recovers, so a second one must last before it is reported.
       changedMs = remedy === reportedRemedy ? 0 : changedMs + CHECK_INTERVAL_MS;
       if (reportedRemedy !== null && changedMs < limitMs) continue;
@@ -456,22 +491,23 @@ const PER_NODE_REMEDY =
 const REJOIN_REMEDY =
   `To rejoin, delete this process's data directory and start it while a majority of the others runs. ${PER_NODE_REMEDY}`;
 
-/** Why a process has no leader. The outage is final if waiting cannot end it. */
+const EXCLUSIONS: Readonly<Record<Exclusion, string>> = {
+  Removed: "It was removed from the cluster.",
+  Outdated: "Its peers refuse its version.",
+  WrongData: "Its peers refuse it: its data directory was lost or is an old copy, or another process has its id.",
+};
+
+/** Why a process has no leader. */
 function explainOutage(
-  { id, members, removed = [] }: Status,
+  { forming, id, members }: Status,
   refusals: readonly string[],
-  isJoining: boolean,
-): { readonly cause: string; readonly remedy: string; readonly isFinal?: true } {
-  // A process that was started with `join` may be waiting to be added again.
-  if (removed.includes(id) && !isJoining) {
-    return { cause: "It was removed from the cluster.", remedy: REJOIN_REMEDY, isFinal: true };
-  }
-  for (const refusal of refusals) {
-    const { code, message = refusal, node } = decodeRefusal(refusal) ?? {};
-    if (node !== id || code === "OtherHistory") continue;
-    if (code === "Outdated") return { cause: "Its peers refuse its version.", remedy: message, isFinal: true };
-    const cause = "Its peers refuse it: its data directory was lost or is an old copy, or another process has its id.";
-    return { cause, remedy: REJOIN_REMEDY, isFinal: true };
+  isEphemeral: boolean,
+): { readonly cause: string; readonly remedy: string } {
+  // The addresses of ephemeral members pass to other processes, so refusals are normal among them.
+  if (isEphemeral) {
+    const silent = members.filter(({ connected }) => !connected).map(({ id }) => id).join(", ") || "none";
+    const cause = forming?.state === "Rejoining" ? EXCLUSIONS.Removed : `Members that it cannot reach: ${silent}.`;
+    return { cause, remedy: `${LOST_MAJORITY}.` };
   }
   if (refusals.length > 0) {
     return {

@@ -1,11 +1,11 @@
-// Keeps a program's handle valid when its process leaves a premature cluster. The member is closed, which ends its job,
-// and a new one is started, which moves the data aside and joins the original cluster (`node/forming/rejoin.ts`).
+// Keeps a program's handle valid when its process starts over: it has left a premature cluster, lost its data, or was
+// removed as an ephemeral member. The member is closed, which ends its job, and a new one is started, which joins.
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { NodeHandle } from "../node/api.ts";
+import { extendTimeout } from "../node/state/engine.ts";
 import { plainOptions } from "../own_fields.ts";
 import { reasonOf } from "../problem.ts";
-import { isResettable } from "../storage/set_aside.ts";
 import type { ClusterMember, MemberOptions, Restart } from "./member.ts";
 import { DEFAULT_TIMEOUT_MS, StoreError, type StoreRequestOptions } from "./store_request.ts";
 
@@ -76,6 +76,8 @@ export class Rejoining<Handle extends ClusterMember> {
     send: (member: Handle, options: Options) => Promise<A>,
   ): Promise<A> {
     const [member, { signal: ended }, startedAt] = [this.#current, this.#ended, this.#clock.now()];
+    const delayMs = member.node instanceof NodeHandle ? member.node.forming.delayMs : 0;
+    if (delayMs > 0) options = extendTimeout(options, this.#options.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS, delayMs);
     return send(member, options).catch(async (error) => {
       const { signal, timeoutMs = this.#options.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS } = options;
       if (!this.#isLeaving(member) || !(error instanceof StoreError) || error.reason !== "Aborted") throw error;
@@ -89,8 +91,7 @@ export class Rejoining<Handle extends ClusterMember> {
   }
 
   #isLeaving({ node }: Handle): boolean {
-    const { storage } = this.#options;
-    return node instanceof NodeHandle && node.gaveWay !== undefined && (storage === undefined || isResettable(storage));
+    return node instanceof NodeHandle && node.forming.restarts;
   }
 
   async #supervise(start: Start<Handle>): Promise<void> {
@@ -120,4 +121,4 @@ export class Rejoining<Handle extends ClusterMember> {
   }
 }
 
-const STILL_JOINING = "This process has left a premature cluster, and has not joined the original one yet.";
+const STILL_JOINING = "This process has set its data aside, and has not joined its cluster yet.";

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { errorLogger } from "../logging/writers.ts";
 import { plainOptions } from "../own_fields.ts";
 import { attemptNow } from "../problem.ts";
-import { JobRunner } from "./job.ts";
+import { JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, invalidSetting, Member, MEMBER_OPTIONS, type Restart, startMember } from "./member.ts";
 import { Rejoining } from "./rejoining.ts";
 import { type DispatchOptions, type ReplicateOptions, Store } from "./store.ts";
@@ -94,7 +94,11 @@ export async function replicate<State, Action>(
   if (migrate !== undefined && (typeof migrate !== "function" || !options.appVersion)) {
     throw invalidSetting("migrate must be a function, and needs an appVersion of at least 1.");
   }
-  const members = await Rejoining.start(options, (restart) => startStore(options, reducer, initialState, job, restart));
+  const latestRun = new LatestRun();
+  const members = await Rejoining.start(
+    options,
+    (restart) => startStore(options, reducer, initialState, job, latestRun, restart),
+  );
   const subscriptions = new Set<{ readonly listener: (state: State) => unknown; unsubscribe: () => void }>();
   members.replaced = (next) => subscriptions.forEach((one) => one.unsubscribe = next.subscribe(one.listener));
   return members.handle<Omit<ReplicatedStore<State, Action>, keyof ClusterMember>>({
@@ -120,6 +124,7 @@ async function startStore<State, Action>(
   reducer: (state: State, action: Action) => State,
   initialState: State,
   job: StoreJob<State, Action> | undefined,
+  latestRun: LatestRun,
   restart: Restart | undefined,
 ): Promise<ReplicatedStore<State, Action>> {
   const { migrate: _, ...settings } = options;
@@ -137,6 +142,7 @@ async function startStore<State, Action>(
   const runner: JobRunner | undefined = job && new JobRunner(node, {
     run: (signal, fence, leading) => job(signal, fence, handle(leading)),
     fenceBase: { get: () => store.machine.fenceBase, propose: (base, signal) => store.proposeFenceBase(base, signal) },
+    latestRun,
     priorityBonus: JOB_PRIORITY_BONUS,
   }, options);
   await node.replayed();

@@ -1,7 +1,7 @@
 // Leader election for a job: runs it in one process of a cluster.
 import { plainOptions } from "../own_fields.ts";
 import { FenceMachine } from "./fence.ts";
-import { JobRunner } from "./job.ts";
+import { JobRunner, LatestRun } from "./job.ts";
 import {
   type ClusterMember,
   type DiscoveringMemberOptions,
@@ -48,12 +48,14 @@ export async function runOnLeader(
 ): Promise<ClusterMember> {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);
   options = plainOptions(options, MEMBER_OPTIONS);
-  return (await Rejoining.start(options, (restart) => startJob(options, job, restart))).handle({});
+  const latestRun = new LatestRun();
+  return (await Rejoining.start(options, (restart) => startJob(options, job, latestRun, restart))).handle({});
 }
 
 async function startJob(
   options: MemberOptions | DiscoveringMemberOptions,
   job: LeaderJob,
+  latestRun: LatestRun,
   restart?: Restart,
 ): Promise<ClusterMember> {
   const machine = new FenceMachine();
@@ -61,6 +63,7 @@ async function startJob(
   const runner = new JobRunner(node, {
     run: (signal, fence) => job(signal, fence),
     fenceBase: { get: () => machine.base, propose: (base, signal) => node.propose(base, { signal }) },
+    latestRun,
     priorityBonus: 0, // every process has the job, except a tie-breaker, which never stays leader
   }, options);
   return new Member(node, options, () => runner.close()).handle({});

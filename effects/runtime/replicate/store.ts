@@ -92,6 +92,8 @@ const MAX_BATCH_MS = 20;
 const MAX_PART_LENGTH = 256 * 1024;
 const MAX_HEADER_BYTES = 200;
 
+const MAX_FORMER_WRITERS = 16;
+
 /** The bounds of a turn. A writer that falls silent during its turn delays the others by that long. */
 const MIN_TURN_MS = 250;
 const MAX_TURN_MS = 10_000;
@@ -364,7 +366,7 @@ export class Store {
     }
     const text = JSON.stringify({ version, expiredKeys: 0, keys: [], patches: [] });
     const header = { writer: FENCE_WRITER, token: `${fenceBase}`, base, turnMs: MIN_TURN_MS };
-    await this.#node.propose({ ...header, index: 0, count: 1, text }, { signal });
+    await this.#node.propose({ ...header, index: 0, count: 1, noOps: 0, text }, { signal });
   }
 
   /** Refuses new dispatches, and gives those in flight a moment to finish. */
@@ -557,7 +559,9 @@ export class Store {
     }
     if (draft.outcomes.size === 0 && !this.#needsUpgrade()) return;
     const keys = `"expiredKeys":${this.#countExpiredKeys()},"keys":${JSON.stringify([...draft.keys.values()])}`;
-    const text = `{${initial}"version":${version},${keys},"patches":[${draft.patches.join(",")}]}`;
+    const text = `{${initial}${this.#formerWritersField()}"version":${version},${keys},"patches":[${
+      draft.patches.join(",")
+    }]}`;
     const texts = split(text, this.#maxPartLength());
     const { patches, states } = draft;
     // Reads wait for the initial state, so a full disk must not hold it back.
@@ -567,7 +571,9 @@ export class Store {
         : from !== undefined || states.length > 0;
     machine.expected = { token: header.token, from, states, addsData };
     const again = this.#isBusy && header.turnMs > 0 && !this.#isClosing && supports(clusterVersion, "keptTurns");
-    const parts = texts.map((text, index) => ({ ...header, again, index, count: texts.length, text }));
+    const isChange = patches.length > 0 || draft.keys.size > 0;
+    const noOps = isChange ? undefined : [...draft.outcomes.values()].filter(E.isRight).length;
+    const parts = texts.map((text, index) => ({ ...header, again, noOps, index, count: texts.length, text }));
     await this.#send(parts, draft.outcomes, leading);
     machine.expected = null;
     const tookMs = this.#clock.now() - began;
@@ -614,6 +620,16 @@ export class Store {
     draft.patches.push(text);
     draft.length += text.length;
     draft.states.push(draft.state = after);
+  }
+
+  /** Every deploy of ephemeral members leaves tokens behind. The newest stay, because their writers may still run. */
+  #formerWritersField(): string {
+    const { tokens } = this.machine;
+    if (tokens.size <= MAX_FORMER_WRITERS) return "";
+    const { clusterVersion, members, removed = [] } = this.#node.status();
+    const kept = [FENCE_WRITER, ...members.map(({ id }) => id), ...removed];
+    const former = [...tokens.keys()].filter((id) => !kept.includes(id)).slice(0, -MAX_FORMER_WRITERS);
+    return former.length > 0 && supports(clusterVersion, "ephemeralMembers") ? `"formerWriters":[${former}],` : "";
   }
 
   /** Keys follow the rules of the node's own: the newest are kept, and all that are younger than `rememberMs`. */

@@ -36,6 +36,8 @@ export interface Commit {
   /** How many of the oldest idempotency keys expire. The writer decides, so replicas need no common settings. */
   readonly expiredKeys: number;
   readonly keys: readonly KeyRecord[];
+  /** Former ephemeral members whose tokens are dropped, from cluster version 7. */
+  readonly formerWriters?: readonly NodeId[];
 }
 
 /** An action that was applied with an idempotency key. */
@@ -62,6 +64,8 @@ export interface Part {
   readonly turnMs: number;
   /** Whether the writer of this commit keeps a place in the queue of turns, from cluster version 6. */
   readonly again?: boolean;
+  /** Marks a commit that changes nothing, with the number of its acknowledged actions. The store's own commits have 0. */
+  readonly noOps?: number;
   readonly text: string;
 }
 
@@ -241,7 +245,7 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
     return texts.length === count ? texts.join("") : null;
   }
 
-  #commit({ token, writer }: Part, { expiredKeys, initial, keys, patches, version }: Commit): void {
+  #commit({ token, writer }: Part, { expiredKeys, formerWriters, initial, keys, patches, version }: Commit): void {
     const known = this.expected?.token === token && this.expected.from === this.state ? this.expected.states : null;
     if (initial !== undefined) {
       const event = this.state === undefined ? "initialized" : "changed";
@@ -264,6 +268,7 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
     this.revision++;
     this.version = version;
     this.distrust = null;
+    for (const former of formerWriters ?? []) this.tokens.delete(former);
     this.tokens.set(writer, token);
     this.#staged.clear();
   }
@@ -295,18 +300,18 @@ const LEGACY_CODEC = jsonCodec<LegacyAction>(
 const HEADER_CODEC = jsonCodec<Omit<Part, "text">>(
   t.intersection([
     t.type({ writer: t.number, token: t.string, base: t.number, index: t.number, count: t.number, turnMs: t.number }),
-    t.partial({ again: t.boolean }),
+    t.partial({ again: t.boolean, noOps: t.number }),
   ]),
 );
 
 const NEWLINE = 10;
 
 /** A part is a line of JSON and then its text. A legacy action is JSON without a newline. */
-const COMMAND_CODEC: Codec<StoreCommand> = {
+export const COMMAND_CODEC: Codec<StoreCommand> = {
   encode(command) {
     if (!("writer" in command)) return LEGACY_CODEC.encode(command);
-    const { again, base, count, index, text, token, turnMs, writer } = command;
-    const header = { writer, token, base, index, count, turnMs, again: again || undefined };
+    const { again, base, count, index, noOps, text, token, turnMs, writer } = command;
+    const header = { writer, token, base, index, count, turnMs, again: again || undefined, noOps };
     return ENCODER.encode(`${JSON.stringify(header)}\n${text}`);
   },
   decode(bytes) {

@@ -5,8 +5,8 @@ import { systemDisk } from "../disk/system_disk.ts";
 import type { Disk } from "../disk/disk.ts";
 import { method, withoutCollisions } from "../own_fields.ts";
 import { Folder } from "./folder.ts";
-import { openFolder } from "./open_folder.ts";
-import { type ResettableStorage, SET_ASIDE, setFolderAside } from "./set_aside.ts";
+import { LOCK, openFolder } from "./open_folder.ts";
+import { isBeingSetAside, planSetAside, type ResettableStorage, SET_ASIDE } from "./set_aside.ts";
 import type { Storage } from "./storage.ts";
 import { readSyncMark } from "./log/recover_log.ts";
 
@@ -55,8 +55,9 @@ export function fileStorage(folder: string, options: FileStorageOptions = {}): S
   const storage: ResettableStorage = {
     open: (repair) =>
       openFolder(place, { segmentBytes: Math.max(segmentBytes, MIN_SEGMENT_BYTES), recordBytes, pause, repair })(),
-    peekIdentity: () => O.flatten(O.tryCatch(() => readSyncMark(place)?.metadata.owner ?? O.none)),
-    [SET_ASIDE]: (label) => setFolderAside(place, label),
+    peekIdentity: () =>
+      O.flatten(O.tryCatch(() => isBeingSetAside(place) ? O.none : readSyncMark(place)?.metadata.owner ?? O.none)),
+    [SET_ASIDE]: (plan) => planSetAside(place, LOCK, plan),
   };
   return storage;
 }

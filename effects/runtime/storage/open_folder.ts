@@ -20,6 +20,7 @@ import { type RecoveredLog, recoverLog, repairFolder, SyncMarkWriter } from "./l
 import { segmentName } from "./log/segment.ts";
 import { type ClosedSegment, createLog, type CurrentSegment, Segments } from "./log/segments.ts";
 import { finishRebuild, loadFormerLog, rebuildFolder } from "./rebuild_folder.ts";
+import { finishSetAside, resumeSetAside } from "./set_aside.ts";
 import {
   completeName,
   type Pause,
@@ -93,6 +94,12 @@ async function openOrRebuild(
 ): Promise<Either<StorageError, OpenStorage>> {
   const corruption = settings.repair?.isStateLost ? ["The state machine's data was corrupt and will be rebuilt."] : [];
   finishRebuild(folder);
+  const plan = resumeSetAside(folder);
+  if (plan !== undefined) {
+    const fresh = await openLocked(folder, { ...settings, repair: undefined }, () => {}, [])();
+    if (E.isLeft(fresh)) return fresh;
+    await finishSetAside(folder, plan, fresh.right);
+  }
   const opened = await openLocked(folder, settings, unlock, corruption)();
   if (E.isRight(opened) || opened.left.type !== "Damaged" || settings.repair === undefined) return opened;
   const { message } = opened.left;

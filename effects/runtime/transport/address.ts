@@ -6,6 +6,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Address } from "../storage/storage.ts";
 
+export { isHostName } from "../../../core/forming/addresses.ts";
+
 /** A parsed address. */
 export interface HostAndPort {
   /** A name, an IPv4 address, or an IPv6 address without brackets, which may have a zone: `fe80::1%eth0`. */
@@ -57,11 +59,6 @@ export function parseReachable(address: Address): Either<string, HostAndPort> {
 /** Formats `host:port`, with an IPv6 host in brackets. */
 export function formatAddress({ hostname, port }: HostAndPort): Address {
   return hostname.includes(":") ? `[${hostname}]:${port}` : `${hostname}:${port}`;
-}
-
-/** Whether the host in `address` is a name, as opposed to an IP address. */
-export function isHostName(address: Address): boolean {
-  return !/^(\[.*\]|[\d.]+):\d+$/.test(address);
 }
 
 export function isLoopback(hostname: string): boolean {

@@ -221,6 +221,20 @@ export const SCENARIOS: Readonly<Record<Feature, Scenario>> = {
     return result._tag === "Right";
   },
 
+  async ephemeralMembers(cluster) {
+    const stores = await cluster.start((release, options) => {
+      const discovering = {
+        id: undefined,
+        cluster: Object.values(options.cluster),
+        address: options.cluster[options.id],
+      };
+      const settings = { ...options, ...discovering, ephemeralMember: options.id !== OLD };
+      return release.raft.replicate(settings, (sum: number, by: number) => sum + by, 0);
+    });
+    await cluster.run(stores[0].dispatch(1));
+    return logContains(cluster, '"ephemeral"');
+  },
+
   async kvMemoryDefault(cluster) {
     const ask = (await startRaftKv(cluster, { memoryBytes: 1 << 30 }))();
     assertEquals(await ask("RPUSH jobs first"), ":1");

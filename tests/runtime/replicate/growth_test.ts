@@ -1,7 +1,7 @@
 // Growing in one deploy, and which of two clusters gives way.
 import { assertEquals, assertGreater, assertRejects, assertStringIncludes } from "@std/assert";
 import * as raft from "../../../mod.ts";
-import { isProgramChange } from "../../../effects/runtime/replicate/own_commands.ts";
+import { PROGRAM_COMMANDS } from "../../../effects/runtime/replicate/own_commands.ts";
 import { addressOf, IDS, range, right, World } from "../../compat/manual/ec0f4964/world.ts";
 import { longTest } from "../../long.ts";
 
@@ -216,7 +216,7 @@ for (const size of [1, 3]) {
 
 Deno.test("only the last part of a commit with changes or keys is a program's change", () => {
   const part = (index: number, count: number, text: string) =>
-    `${JSON.stringify({ writer: 1, index, count })}\n${text}`;
+    `${JSON.stringify({ writer: 1, token: "a", base: 0, index, count, turnMs: 0 })}\n${text}`;
   const commands = [
     "fence base 5",
     part(0, 0, ""),
@@ -226,7 +226,7 @@ Deno.test("only the last part of a commit with changes or keys is a program's ch
     part(0, 1, '{"keys":[{}],"patches":[]}'),
     '{"id":"a","action":1}',
   ];
-  assertEquals(commands.map((text) => isProgramChange(new TextEncoder().encode(text))), [
+  assertEquals(commands.map((text) => PROGRAM_COMMANDS.isChange(new TextEncoder().encode(text), true)), [
     false,
     false,
     false,

@@ -195,7 +195,7 @@ describe("appending processes to cluster", () => {
       const stores = await run(Promise.all([2, 3, ...withOriginal ? [1] : []].map((id) => start(id, 3))));
       await run(stores[0].dispatch(1));
       await clock.advance(40_000);
-      assertEquals(errors.splice(0).filter((error) => error.includes(report)).length, 2);
+      assertEquals(errors.splice(0).filter((error) => error.includes(report)).length, stores.length);
       for (const store of stores) await run(store.close());
     }
   });

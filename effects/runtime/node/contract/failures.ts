@@ -1,4 +1,5 @@
 // Why a node did not start or has stopped, and what its operator should do about it.
+import { REPLACE_NODE_ADVICE } from "../../../../core/forming/running.ts";
 import type { FaultReason } from "../../../../core/outbox.ts";
 import type { StartError } from "../../../../core/start.ts";
 import { Problem, reasonOf } from "../../problem.ts";
@@ -39,9 +40,7 @@ export class StartFailure extends Problem {
   }
 }
 
-/** The advice for a node whose data is unusable. */
-export const REPLACE_NODE_ADVICE =
-  "remove the node from the cluster, and add it under a new id with an empty data directory.";
+export { REPLACE_NODE_ADVICE };
 
 /** Describes why a node stopped and what to do about it. */
 export function describeStop(reason: StopReason): string {

@@ -18,6 +18,7 @@ const LATER_OPTIONS: Readonly<Record<string, readonly [requirement: string, isOu
     (value) => /^[^\s/@]*:\d+$/.test(typeof value === "string" ? value : String(Object(value).listen)),
   ],
   onLeaderChange: ["a function", (value) => typeof value === "function"],
+  ephemeralMember: ["true or false", (value) => typeof value === "boolean"],
   fastFailover: ["true or false", (value) => typeof value === "boolean"],
 };
 

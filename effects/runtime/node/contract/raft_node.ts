@@ -211,7 +211,12 @@ export interface Status {
   readonly appVersion?: number;
   /** 0 until a restore or recovery, and different after each. Log indexes are comparable only within an epoch. */
   readonly epoch?: number;
-  /** The ids of former members. */
+  /**
+   * Present while the node is not an ordinary member. `state` is `Listening` in a sole founder, and `Settling`,
+   * `Rejoining` or `Leaving` in an ephemeral member. `waitsFor` is a description for people.
+   */
+  readonly forming?: { readonly state: string; readonly waitsFor: string };
+  /** The ids of former members, except ephemeral ones. */
   readonly removed?: readonly NodeId[];
   /** The node's id. */
   readonly id: NodeId;

@@ -1,37 +1,30 @@
-// Gives a node without an id its place, so that all nodes can share one configuration. `discovery_server.ts` is the side
-// of the running nodes.
-//
-// The founders bootstrap only when every one of them answers without data and all propose the same cluster. One
-// surviving founder, even an unreachable one, therefore prevents a second cluster. Any other empty node gets an unused
-// id from the leader, because under an old id it could repeat a vote that it has forgotten.
+// The shell of forming (`core/forming`) until a process has its place in a cluster. It reports what the storage and the
+// probes show and carries out actions, and decides nothing. `node_forming.ts` does the same in the running node.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
+import type { Action } from "../../../../core/forming/action.ts";
+import { isStatic } from "../../../../core/forming/addresses.ts";
+import type { Observation } from "../../../../core/forming/observation.ts";
+import type { Probe, Sighting } from "../../../../core/forming/probe.ts";
+import { type Config, type Forming, idle } from "../../../../core/forming/state.ts";
+import { listedFounders } from "../../../../core/forming/search.ts";
+import { stepForming } from "../../../../core/forming/step.ts";
 import { type Clock, dateOf, systemClock, wait } from "../../clock/clock.ts";
-import { groupBy } from "../../group_by.ts";
 import { adaptOpenTransport, adaptStorage } from "../contract/later_members.ts";
 import { errorLogger } from "../../logging/writers.ts";
 import { type Logger, silentLogger } from "../../logging/logger.ts";
 import { type Random, randomName, systemRandom } from "../../random/random.ts";
-import type { Address, Identity, Incarnation, OpenStorage, Storage } from "../../storage/storage.ts";
+import type { Address, Identity, OpenStorage, Storage } from "../../storage/storage.ts";
 import { DISCOVERING } from "../../transport/refusal.ts";
 import { UNASSIGNED_ID } from "../../transport/tcp/handshake.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../../transport/transport.ts";
-import { FEATURE_VERSIONS, parseJson, SUPPORTED_VERSION } from "../state/cluster_record.ts";
-import {
-  encodeAnswer,
-  isListedCluster,
-  isStatic,
-  PROBE_REQUEST,
-  probeAll,
-  type ProbeAnswer,
-  type ProbeRequest,
-  sharedNameOf,
-  type Sighting,
-} from "./discovery_probe.ts";
+import { FEATURE_VERSIONS, SUPPORTED_VERSION } from "../state/cluster_record.ts";
+import { answerProbe, probeAll } from "./discovery_probe.ts";
 import { StartFailure } from "../contract/failures.ts";
-import { clusterOf, knownPeer, loadMetadata, saveMetadata } from "../state/metadata.ts";
-import { hasGrown } from "./rejoin.ts";
+import { clusterOf, knownPeer, loadMetadata, type NodeMetadata, saveMetadata, withStored } from "../state/metadata.ts";
+import { OVERDUE_MS } from "./node_forming.ts";
+import { placeOf } from "./start_over.ts";
 
 /** Options for {@linkcode discoverCluster}. */
 export interface DiscoveryOptions {
@@ -87,18 +80,6 @@ export interface DiscoveredSettings {
   readonly transport: Transport;
 }
 
-const PROBE_INTERVAL_MS = 250;
-const REPORT_INTERVAL_MS = 30_000;
-
-/** How long an unreachable peer may delay the first start of a node with a configured id. */
-const MAX_CLAIM_MS = 1_000;
-
-/** How long an appended node waits for a leader to add it. Each side may first use a stale DNS answer for its TTL. */
-const MAX_ADDED_WAIT_MS = 120_000;
-
-/** Two groups of three cannot miss each other among five nodes, whatever the name servers tell each node. */
-const DEFAULT_SHARED_EXPECT = 3;
-
 /**
  * Waits until this node has an id in the cluster formed by `peers`. The first nodes bootstrap the cluster exactly once,
  * later ones join as learners and are promoted, and a node with an empty data directory replaces the member that had
@@ -119,59 +100,65 @@ const DEFAULT_SHARED_EXPECT = 3;
  * @category Running a node
  */
 export function discoverCluster(options: DiscoveryOptions): Promise<DiscoveredSettings> {
-  return place(options, null);
+  return discover(options, {});
 }
 
-/**
- * Discovery for a listed member with a configured id. An empty node keeps that id, without waiting for its peers, unless
- * one of them reports that another data directory has used it, or that the list has grown. Then the node joins under a
- * new id, or rejects with a `StartFailure` if no leader adds it in time. A node that has an id returns it.
- */
-export async function claimId(
-  claim: Pick<Identity, "id" | "members">,
-  options: Omit<DiscoveryOptions, "peers" | "expect">,
-): Promise<Pick<DiscoveredSettings, "id" | "cluster" | "storage">> {
-  const found = await place({ ...options, peers: [...claim.members.values()] }, claim);
-  // If the list has only grown, the initial members stay as they were, and the added nodes join them.
-  const cluster = hasGrown(found.cluster, claim.members) ? found.cluster : claim.members;
-  // Another initial member's id means a wrong data directory, which `startNode` reports.
-  return { id: cluster.has(found.id) ? claim.id : found.id, cluster, storage: found.storage };
-}
-
-/** Whether `storage` belongs to a cluster that began with only some of the `listed` members. */
-export function isStoredClusterSmaller(storage: Storage, listed: ReadonlyMap<NodeId, Address>): boolean {
-  const stored = adaptStorage(storage).peekIdentity?.() ?? O.none;
-  return O.isSome(stored) && hasGrown(stored.value.members, listed);
-}
-
-type Claim = Parameters<typeof claimId>[0];
-
-async function place(options: DiscoveryOptions, claim: Claim | null): Promise<DiscoveredSettings> {
+/** `discoverCluster` for an entry point of this package. */
+export async function discover(options: DiscoveryOptions, entry: Partial<Config>): Promise<DiscoveredSettings> {
   const invalid = invalidOption(options);
   if (invalid !== null) throw new StartFailure({ type: "Settings", message: `Cannot start discovery: ${invalid}` });
-  const { address, peers: seeds, storage, transport } = options;
-  const settingsOf = ({ id, members: cluster }: Claim): DiscoveredSettings => ({
-    id,
-    cluster,
-    address,
-    acceptJoins: true,
-    seeds,
+  const { expect, peers: seeds, transport } = options;
+  const placed = await findPlace(options, { ...entry, seeds, expect: O.fromNullable(expect) }, false);
+  return { ...placed, acceptJoins: true, seeds, transport };
+}
+
+/** The configuration of a plain `startNode`, with the fields in which an entry point differs from it. */
+export function formingConfig(
+  entry: Partial<Config>,
+  { address, appVersion }: Pick<PlaceOptions, "address" | "appVersion">,
+): Config {
+  return {
+    ...{ claim: O.none, seeds: [], expect: O.none, startsOver: "Never", mayWait: true, electionMs: 0 },
+    ...{ isAddedByOperator: false, isProgram: false, isEphemeral: false, acceptsJoins: false },
+    address: O.fromNullable(address),
+    versions: { appVersion, version: SUPPORTED_VERSION },
+    ...entry,
+  };
+}
+
+type PlaceOptions = Omit<DiscoveryOptions, "peers" | "expect">;
+
+type StartNode = Extract<Action, { type: "StartNode" }>;
+
+/** Resolves with the place at which the node must start. `isRepeated` is set after a `StartOver`. */
+export async function findPlace(
+  options: PlaceOptions,
+  entry: Partial<Config>,
+  isRepeated: boolean,
+): Promise<Pick<DiscoveredSettings, "address" | "cluster" | "id" | "storage">> {
+  const [{ storage }, config] = [options, formingConfig(entry, options)];
+  const startWith = (identity: O.Option<Identity>): StartNode | undefined => {
+    const place = O.map(placeOf)(identity);
+    return stepForming(idle(config), { type: "Started", place, isRepeated })[1].find((one) => one.type === "StartNode");
+  };
+  const settingsOf = ({ address, place }: StartNode, storage: Storage) => ({
+    id: place.id,
+    cluster: place.founders,
+    address: O.toUndefined(address),
     storage,
-    transport,
   });
   // Leave opening to `startNode` if possible, because only it can repair a corrupt log.
-  const known = O.toNullable(adaptStorage(storage).peekIdentity?.() ?? O.none);
-  if (known !== null) return settingsOf(known);
+  const known = startWith(adaptStorage(storage).peekIdentity?.() ?? O.none);
+  if (known !== undefined) return settingsOf(known, storage);
   const opened = await storage.open();
   if (E.isLeft(opened)) throw new StartFailure({ type: "Storage", error: opened.left, message: opened.left.message });
   const open = opened.right;
   try {
-    if (O.isSome(open.found.identity)) {
-      return { ...settingsOf(open.found.identity.value), storage: reusing(open, storage) };
-    }
-    const [identity, own] = await assignIdentity(open, options, claim);
+    const stored = startWith(open.found.identity);
+    if (stored !== undefined) return settingsOf(stored, reusing(open, storage));
+    const found = await new Search(open, options, config).run();
     await open.close();
-    return { ...settingsOf(identity), address: own };
+    return settingsOf(found, storage);
   } catch (error) {
     await open.close().catch(() => {});
     throw error;
@@ -206,122 +193,138 @@ function invalidOption({ expect, peers, storage, transport }: DiscoveryOptions):
   return isComplete ? null : "`storage` and `transport` are required.";
 }
 
-/** Probes in rounds until the node has a place, and stores it. Resolves with the identity and the node's address. */
-async function assignIdentity(
-  storage: OpenStorage,
-  options: DiscoveryOptions,
-  claim: Claim | null,
-): Promise<[Claim, Address?]> {
-  const { clock = systemClock, logger = errorLogger, random = systemRandom, signal } = options;
-  // Peers reserve an id for the incarnation that they have seen, so it must survive a restart.
-  const stored = loadMetadata(storage.found);
-  const incarnation = stored.incarnation ?? randomName(random);
-  saveMetadata(storage, { ...stored, incarnation });
-  await storage.sync();
+/** Carries out the action `Search`, and those that follow it until the node may start. */
+class Search {
+  readonly #storage: OpenStorage;
+  readonly #options: PlaceOptions;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #beganAt: number;
+  #state: Forming;
+  #metadata: NodeMetadata;
+  #transport: OpenTransport | undefined;
+  /** The results of the last round, for the log. */
+  #sightings: readonly Sighting[] = [];
+  #reported: { readonly reason: string; readonly at: number };
 
-  const search = new Search(options, { incarnation, sawCluster: stored.sawCluster });
-  const opened = await options.transport.open({
-    ...{ id: UNASSIGNED_ID, cluster: clusterOf(search.answer.founders), incarnation, address: O.none, clock, random },
-    logger: silentLogger,
-    probed: (payload) => search.probed(payload),
-  }, REFUSE_ALL);
-  const mayKeepId = claim !== null && !stored.sawCluster;
-  // A per-node certificate is valid only for its id, so the node cannot ask. `startNode` reports any other cause.
-  if (E.isLeft(opened) && mayKeepId) return [claim, options.address];
-  if (E.isLeft(opened)) throw new StartFailure({ type: "Transport", message: opened.left.message });
-  const transport = adaptOpenTransport(opened.right);
-  try {
-    if (mayKeepId && !await isTaken(claim, incarnation, transport, clock)) {
-      return [claim, options.address];
-    }
-    const began = clock.now();
-    let isAdded = false;
-    const needed = transport.probe === undefined
-      ? "probe"
-      : transport.resolve === undefined && (options.expect ?? 0) > options.peers.length
-      ? "resolve"
-      : null;
-    if (needed !== null) {
-      const message = `Cannot start discovery: the transport has no \`${needed}\` method.`;
-      throw new StartFailure({ type: "Transport", message });
-    }
-    for (let reported = { reason: "", at: clock.now() };; await wait(PROBE_INTERVAL_MS, clock, signal)) {
-      signal?.throwIfAborted();
-      const { sawCluster } = search.answer;
-      const sightings = await untilAborted(search.probe(transport), signal);
-      const step = search.decide(sightings, transport);
-      if (typeof step !== "string") {
-        const { founders: members, id, incarnations } = step;
-        const peers = new Map(
-          [...incarnations].map(([id, one]) => [id, { ...knownPeer(one, 0), version: FEATURE_VERSIONS.record }]),
-        );
-        saveMetadata(storage, {
-          ...stored,
-          incarnation,
-          foundedAt: dateOf(clock),
-          sawCluster: !members.has(id),
-          peers,
-        });
-        const identity = { cluster: clusterOf(members), id, incarnation, members };
-        await storage.identify(identity);
-        logger.log("info", members.has(id) ? "Bootstrapping a new cluster." : "Joining an existing cluster.", {
-          id,
-          founders: [...members].map(([id, address]) => `${id}=${address}`).join(","),
-          answers: describeSightings(sightings),
-        });
-        return [identity, search.answer.address ?? undefined];
-      }
-      if (search.answer.sawCluster && !sawCluster) {
-        saveMetadata(storage, { ...stored, incarnation, sawCluster: true });
-        await storage.sync();
-      }
-      if (claim !== null) {
-        isAdded ||= sightings.some(({ answer }) => answer?.leader && hasGrown(answer.founders, claim.members));
-        if (clock.now() - began >= (isAdded ? MAX_ADDED_WAIT_MS : REPORT_INTERVAL_MS)) {
-          throw cannotJoin(claim, step, isAdded);
-        }
-      }
-      options.onWait?.(step);
-      const isOverdue = clock.now() - reported.at >= REPORT_INTERVAL_MS;
-      if (step !== reported.reason || isOverdue) {
-        reported = { reason: step, at: clock.now() };
-        const errors = sightings.flatMap(({ address, error }) => error === undefined ? [] : `${address}: ${error}`);
-        logger.log(isOverdue ? "error" : "info", `Waiting for discovery: ${step}.`, { errors: errors.join("; ") });
-      }
-    }
-  } finally {
-    await transport.close();
+  constructor(storage: OpenStorage, options: PlaceOptions, config: Config) {
+    this.#storage = storage;
+    this.#options = options;
+    this.#clock = options.clock ?? systemClock;
+    this.#logger = options.logger ?? errorLogger;
+    this.#beganAt = this.#clock.now();
+    this.#state = idle(config);
+    this.#metadata = loadMetadata(storage.found);
+    this.#reported = { reason: "", at: this.#beganAt };
   }
-}
 
-function cannotJoin({ id }: Claim, why: string, isAdded: boolean): StartFailure {
-  const message = isAdded
-    ? `Node ${id} was appended to the list of a running cluster, but cannot join it: ${why}. Check that the members ` +
-      "reach this address and accept joining nodes."
-    : `Node ${id} has lost its data, and cannot rejoin: ${why}. Start a majority of the other nodes. If their data is ` +
-      "lost too, restore a backup, or empty all data directories to start afresh.";
-  return new StartFailure({ type: "Identity", message });
-}
-
-/** A mistaken "no" is safe: the peers then refuse the node, and it gives way if the list has grown. */
-async function isTaken(
-  { id, members }: Claim,
-  incarnation: Incarnation,
-  transport: OpenTransport,
-  clock: Clock,
-): Promise<boolean> {
-  const done = new AbortController();
-  let isTaken = false;
-  const probes = [...members].filter(([peer]) => peer !== id).map(async ([, name]) => {
-    for (const { answer } of await probeAll(transport, name, { incarnation, address: null, claimedId: id })) {
-      if (!answer?.hasId || [...answer.founders].some(([id, address]) => members.get(id) !== address)) continue;
-      // With fewer founders, the list has grown since that cluster began, so this node must join it.
-      isTaken ||= answer.founders.size < members.size || (answer.isIdTaken ?? answer.incarnations.has(id));
+  async run(): Promise<StartNode> {
+    try {
+      for (let actions: readonly Action[] = [{ type: "Search" }];;) {
+        const [action, ...rest] = actions;
+        if (action.type === "StartNode") return action;
+        const observation = await this.#run(action);
+        actions = observation ? [...rest, ...this.#observe(observation)] : rest;
+      }
+    } finally {
+      await this.#transport?.close();
     }
-  });
-  void Promise.all(probes).then(() => done.abort());
-  await wait(MAX_CLAIM_MS, clock, done.signal);
-  return isTaken;
+  }
+
+  #observe(observation: Observation): readonly Action[] {
+    const [state, actions] = stepForming(this.#state, observation);
+    this.#state = state;
+    return actions;
+  }
+
+  async #run(action: Action): Promise<Observation | void> {
+    const { signal } = this.#options;
+    switch (action.type) {
+      case "Search":
+        return await this.#open();
+      case "Store":
+        saveMetadata(this.#storage, this.#metadata = withStored(this.#metadata, action.stored));
+        return await this.#storage.sync();
+      case "Ask":
+      case "Probe": {
+        signal?.throwIfAborted();
+        const round = action.type === "Ask" ? this.#ask(action.probes, action.ms) : this.#probe(action.probes);
+        this.#sightings = await untilAborted(round, signal);
+        return { type: "Round", sightings: this.#sightings, waitedMs: this.#clock.now() - this.#beganAt };
+      }
+      case "Wait":
+        this.#reportWait(action.state, action.reason);
+        return await wait(action.ms, this.#clock, signal);
+      case "Identify":
+        return await this.#identify(action);
+      case "Fail":
+        throw new StartFailure({ type: action.cause, message: action.message });
+    }
+  }
+
+  async #open(): Promise<Observation> {
+    const { random = systemRandom, transport } = this.#options;
+    const { contacts, sawCluster } = this.#metadata;
+    // Peers reserve an id for the incarnation that they have seen, so it must survive a restart.
+    const incarnation = this.#metadata.incarnation ?? randomName(random);
+    await this.#run({ type: "Store", stored: { incarnation } });
+    const opened = await transport.open({
+      ...{ id: UNASSIGNED_ID, incarnation, address: O.none, clock: this.#clock, random, logger: silentLogger },
+      cluster: clusterOf(listedFounders(this.#state.config)),
+      probed: (payload) => answerProbe(payload, (contact) => this.#observe(contact)),
+      met: (_, address) => void this.#observe({ type: "Dialed", address }),
+    }, REFUSE_ALL);
+    if (E.isLeft(opened)) return { type: "CannotSearch", sawCluster, message: opened.left.message };
+    const { address: boundAddress, probe, resolve } = this.#transport = adaptOpenTransport(opened.right);
+    const { expect, seeds } = this.#state.config;
+    const canResolve = resolve !== undefined;
+    if (probe !== undefined && (canResolve || (O.toUndefined(expect) ?? 0) <= seeds.length)) {
+      return { type: "SearchBegan", stored: { contacts, incarnation, sawCluster }, boundAddress, canResolve };
+    }
+    const message = `Cannot start discovery: the transport has no \`${probe ? "resolve" : "probe"}\` method.`;
+    return { type: "CannotSearch", sawCluster, message };
+  }
+
+  async #probe(probes: readonly Probe[]): Promise<readonly Sighting[]> {
+    return (await Promise.all(probes.map((probe) => probeAll(this.#transport ?? {}, probe)))).flat();
+  }
+
+  async #ask(probes: readonly Probe[], ms: number): Promise<readonly Sighting[]> {
+    const sightings: Sighting[] = probes.map(({ name }) => ({ name, address: name }));
+    const done = new AbortController();
+    void Promise.all(probes.map(async (probe) => sightings.push(...await this.#probe([probe])))).then(() =>
+      done.abort()
+    );
+    await wait(ms, this.#clock, done.signal);
+    return [...sightings];
+  }
+
+  #reportWait(state: string, reason: string): void {
+    this.#options.onWait?.(reason);
+    const isOverdue = this.#clock.now() - this.#reported.at >= OVERDUE_MS;
+    if (reason === this.#reported.reason && !isOverdue) return;
+    this.#reported = { reason, at: this.#clock.now() };
+    const errors = this.#sightings.flatMap(({ address, error }) => error === undefined ? [] : `${address}: ${error}`);
+    this.#logger.log(isOverdue ? "error" : "info", `Waiting for discovery: ${reason}.`, {
+      state,
+      errors: errors.join("; "),
+    });
+  }
+
+  async #identify({ incarnation, incarnations, place }: Extract<Action, { type: "Identify" }>): Promise<void> {
+    const { founders: members, id } = place;
+    const peers = new Map(
+      [...incarnations].map(([id, one]) => [id, { ...knownPeer(one, 0), version: FEATURE_VERSIONS.record }]),
+    );
+    const foundedAt = dateOf(this.#clock);
+    saveMetadata(this.#storage, { ...this.#metadata, foundedAt, sawCluster: !members.has(id), peers });
+    await this.#storage.identify({ cluster: clusterOf(members), id, incarnation, members });
+    this.#logger.log("info", members.has(id) ? "Bootstrapping a new cluster." : "Joining an existing cluster.", {
+      id,
+      founders: [...members].map(([id, address]) => `${id}=${address}`).join(","),
+      answers: describeSightings(this.#sightings),
+    });
+  }
 }
 
 /** A slow lookup must not delay a shutdown. */
@@ -347,240 +350,3 @@ const REFUSE_ALL: TransportHandler = {
   snapshotReceived: () => {},
   unreachable: () => {},
 };
-
-// ---- Decisions ----
-
-/** A node's place in a cluster. */
-interface Placement extends Pick<ProbeAnswer, "founders" | "incarnations"> {
-  readonly id: NodeId;
-}
-
-/** A sighting with an answer. */
-type Answered = Sighting & { readonly answer: ProbeAnswer };
-
-/** What a node without an id has learned so far. */
-class Search {
-  /** What this node tells its probers. `founders` and `incarnations` are the cluster that it proposes. */
-  answer: ProbeAnswer;
-  readonly #options: DiscoveryOptions;
-  /** The join request, once the cluster is identified. Until then no leader may add this node. */
-  #request: ProbeRequest;
-  /** The addresses of that cluster's nodes, which alone receive the request. */
-  #members: readonly Address[] = [];
-  #leaders: readonly Address[] = [];
-  /** The nodes that the listed addresses led to in the last round. */
-  #found: readonly Incarnation[] = [];
-  /**
-   * The nodes that this one has proposed as founders under a shared name. Any of them may have acted on the proposal,
-   * so it must answer once more, even if the name has stopped resolving to it.
-   */
-  readonly #proposed = new Map<Incarnation, Address>();
-
-  constructor(options: DiscoveryOptions, self: Pick<ProbeAnswer, "incarnation" | "sawCluster">) {
-    const { appVersion, peers, expect = peers.length } = this.#options = options;
-    this.#request = { incarnation: self.incarnation, address: null, appVersion, version: SUPPORTED_VERSION };
-    this.answer = {
-      ...self,
-      ...{ hasId: false, assignedId: null, leader: null, address: null, names: peers },
-      founders: numbered(peers.slice(0, expect)),
-      incarnations: new Map(),
-    };
-  }
-
-  probed(payload: string): string {
-    const prober = parseJson(PROBE_REQUEST, payload)?.incarnation ?? "";
-    return encodeAnswer({ ...this.answer, hasFoundProber: this.#found.includes(prober) });
-  }
-
-  async probe(transport: OpenTransport): Promise<readonly Sighting[]> {
-    const { address, peers } = this.#options;
-    const own = address !== undefined && sharedNameOf(peers, transport) !== undefined ? [address] : [];
-    const names = new Set([...peers, ...own, ...this.#leaders, ...this.#proposed.values()]);
-    const inquiry = { incarnation: this.answer.incarnation, address: null };
-    const probes = [...names].map((name) =>
-      probeAll(transport, name, this.#members.includes(name) ? this.#request : inquiry)
-    );
-    return (await Promise.all(probes)).flat();
-  }
-
-  /** Returns the node's place, or the reason to keep waiting. Throws a `StartFailure` if waiting cannot help. */
-  decide(sightings: readonly Sighting[], transport: OpenTransport): Placement | string {
-    const { address: configured = transport.address, appVersion = Infinity, peers } = this.#options;
-    const shared = sharedNameOf(peers, transport);
-    const answered = sightings.filter((one): one is Answered => one.answer !== undefined);
-    const address = this.#ownAddress(answered, shared);
-    this.answer = { ...this.answer, address };
-    this.#found = answered.filter(({ name }) => peers.includes(name)).map(({ answer }) => answer.incarnation);
-    for (const { answer: { assignedId: id, founders, hasId, incarnation, incarnations } } of answered) {
-      if (id !== null) return { id, founders, incarnations: founders.has(id) ? incarnations : new Map() };
-      if (hasId || !this.#found.includes(incarnation)) this.#proposed.delete(incarnation);
-    }
-
-    const clusters = clustersIn(answered).filter((cluster) => cluster.some(({ name }) => peers.includes(name)));
-    const [ours, rival] = clusters.filter((cluster) => isListedCluster(cluster, peers, this.#options.address));
-    this.#leaders = ours?.flatMap(({ answer }) => answer.leader ?? []) ?? [];
-    this.#members = ours === undefined || rival !== undefined
-      ? []
-      : [...ours.map(({ name }) => name), ...this.#leaders];
-    if (ours === undefined) {
-      const foreign = clusters.flat().map(({ address }) => address);
-      const step = this.#bootstrap(
-        sightings.map((one) => one.answer?.hasId ? { ...one, answer: undefined } : one),
-        shared,
-      );
-      return typeof step !== "string" || foreign.length === 0
-        ? step
-        : `${foreign[0]} belongs to a cluster that does not go by the listed addresses. Either DNS is stale, or the ` +
-          `list must name that cluster's members (${[...clusters[0][0].answer.founders.values()].join(", ")})`;
-    }
-    // Other namespaces may use the same shared name, so it counts only if it leads the cluster back to this node.
-    if (shared === undefined || ours.some(({ answer }) => answer.hasFoundProber !== false)) {
-      this.answer = { ...this.answer, sawCluster: true };
-    }
-    const cluster = clusterOf(ours[0].answer.founders);
-    this.#request = { ...this.#request, address, cluster, isConfigured: address === configured };
-    if (rival !== undefined) {
-      return `${ours[0].address} and ${rival[0].address} belong to different clusters; stop the one that is wrong`;
-    }
-    // As a member, the node would be refused by its peers and still hold back every later rollout.
-    const required = Math.max(...ours.map(({ answer }) => answer.minAppVersion ?? 0));
-    if (appVersion < required) {
-      const versions = `application version ${required}, but \`appVersion\` is ${appVersion}`;
-      const message = `Cannot start: the cluster at ${ours[0].address} requires ${versions}. Upgrade the node.`;
-      throw new StartFailure({ type: "Identity", message });
-    }
-    if (address === null) {
-      return "a cluster exists, but this node's own address is not certain: exactly one listed address must reach " +
-        "it, or it must advertise an address that does";
-    }
-    if (this.#leaders.length === 0) {
-      return `a cluster exists, but has no leader to add this node. Run \`raftfold status\` on a member (${
-        ours[0].name
-      }) for the next step`;
-    }
-    return ours.find(({ answer }) => answer.objection !== undefined)?.answer.objection ??
-      `a cluster exists but has not added this node yet; its leader must use discovery and reach ${address}`;
-  }
-
-  /** A configured name outranks the listed names that lead here, since those may be stale. */
-  #ownAddress(answered: readonly Answered[], shared: Address | undefined): Address | null {
-    const { address, expect, peers } = this.#options;
-    const self = answered.filter(({ answer }) => answer.incarnation === this.answer.incarnation);
-    if (shared === undefined) {
-      if (address !== undefined && (!isStatic(address) || peers.includes(address))) return address;
-      const listed = peers.filter((peer) => self.some(({ name }) => name === peer));
-      return listed.length > 1 ? null : listed.at(0) ?? address ?? null;
-    }
-    const underName = self.find(({ name }) => name === shared);
-    if (address !== undefined && address !== shared) {
-      if (!isStatic(address) || underName === undefined || self.some(({ name }) => name === address)) return address;
-    }
-    const isAlone = expect === 1 && answered.every((one) => one.name !== shared || self.includes(one));
-    return underName === undefined ? null : isAlone ? shared : underName.address;
-  }
-
-  #bootstrap(sightings: readonly Sighting[], shared: Address | undefined): Placement | string {
-    const before = this.answer;
-    this.answer = { ...before, incarnations: new Map() };
-    const nodes = shared === undefined ? this.#listedFounders(sightings) : this.#sharedFounders(sightings, shared);
-    if (typeof nodes === "string") return nodes;
-    for (const [address, { sawCluster }] of nodes) {
-      if (sawCluster) {
-        return `${address} has met an existing cluster; start that cluster, or stop all nodes and empty their data directories`;
-      }
-    }
-    const founders = numbered([...nodes.keys()]);
-    const incarnations = new Map([...founders].map(([id, address]) => [id, nodes.get(address)?.incarnation ?? ""]));
-    if (new Set(incarnations.values()).size < founders.size) return "two listed addresses reach the same node";
-    const id = [...incarnations].find(([, incarnation]) => incarnation === before.incarnation)?.[0];
-    if (id === undefined) return "the initial members are bootstrapping";
-    this.answer = { ...before, founders, incarnations };
-
-    // This node's own proposal must have stood for the whole round. Otherwise two nodes could each see the other's
-    // previous proposal, and start different clusters.
-    const isAgreed = (other: ProbeAnswer): boolean =>
-      clusterOf(other.founders) === clusterOf(founders) &&
-      (other.names === undefined || clusterOf(other.incarnations) === clusterOf(incarnations));
-    if (![before, ...nodes.values()].every(isAgreed)) return "the initial members do not all reach the same nodes yet";
-    return { id, founders, incarnations };
-  }
-
-  /** The first `expect` listed addresses, each of which must lead to exactly one empty node. */
-  #listedFounders(sightings: readonly Sighting[]): ReadonlyMap<Address, ProbeAnswer> | string {
-    const { founders } = this.answer;
-    const nodes = new Map<Address, ProbeAnswer>();
-    for (const name of founders.values()) {
-      const [answer, ...others] = sightings.flatMap((one) => one.name === name ? one.answer ?? [] : []);
-      if (answer === undefined) return `all ${founders.size} initial members must answer, and ${name} has not`;
-      if (others.some(({ incarnation }) => incarnation !== answer.incarnation)) {
-        return `${name} leads to several nodes; list one address per node, or a single name for all of them`;
-      }
-      if (answer.address && isOtherNode(answer.address, name, this.#options.peers)) {
-        return `${name} leads to the node that advertises ${answer.address}; DNS is stale, or that address is wrong`;
-      }
-      if (clusterOf(answer.founders) !== clusterOf(founders)) {
-        return `${name} has a different peer list or expected size`;
-      }
-      nodes.set(name, answer);
-    }
-    return nodes;
-  }
-
-  /** Every node that the shared name leads to, by its own address. A silent one could be a member with data. */
-  #sharedFounders(sightings: readonly Sighting[], shared: Address): ReadonlyMap<Address, ProbeAnswer> | string {
-    const { expect = DEFAULT_SHARED_EXPECT } = this.#options;
-    const found = sightings.filter(({ name }) => name === shared);
-    // A node that listens on one IP version only is silent at its address of the other.
-    const versions = new Set(found.flatMap(({ address, answer }) => answer ? isIpv6(address) : []));
-    const silent = found.find(({ address, answer }) =>
-      !answer && (versions.size === 0 || versions.has(isIpv6(address)))
-    );
-    if (silent !== undefined) return `every address of ${shared} must answer, and ${silent.address} has not`;
-    const answers = new Map(
-      found.flatMap(({ address, answer }) => answer ? [[answer.incarnation, { address, answer }]] : []),
-    );
-    for (const [incarnation, address] of this.#proposed) {
-      if (answers.has(incarnation)) continue;
-      return `${address} may have started the cluster and no longer answers; if it is gone for good, restart this node`;
-    }
-    if (answers.size < expect) {
-      return `${shared} leads to ${answers.size} of the ${expect} expected nodes` +
-        (this.#options.expect === undefined ? "; for a smaller cluster, set the expected size (--expect)" : "");
-    }
-    const nodes = new Map<Address, ProbeAnswer>();
-    for (const { address, answer } of answers.values()) {
-      if (answer.names?.[0] !== shared) return `${address} has a different peer list, or runs an older release`;
-      if (!answer.address || !answer.hasFoundProber) return `${address} has not found this node at ${shared} yet`;
-      if (nodes.has(answer.address)) return `two nodes advertise ${answer.address}`;
-      nodes.set(answer.address, answer);
-    }
-    for (const [incarnation, { address }] of answers) this.#proposed.set(incarnation, address);
-    return nodes;
-  }
-}
-
-/** Whether `advertised` cannot be an alias of the DNS name `listed`: it is listed too, or has another ordinal. */
-function isOtherNode(advertised: Address, listed: Address, peers: readonly Address[]): boolean {
-  if (advertised === listed || isStatic(listed)) return false;
-  const [a, b] = [advertised, listed].map((address) => address.replace(/:\d+$/, ""));
-  return peers.includes(advertised) || (a !== b && a.replace(/\d+/g, "") === b.replace(/\d+/g, ""));
-}
-
-/** Groups the nodes that have an id by cluster. One that does not know its cluster's id yet fits any of that name. */
-function clustersIn(answered: readonly Answered[]): readonly (readonly Answered[])[] {
-  const byName = groupBy(answered.filter(({ answer }) => answer.hasId), ({ answer }) => clusterOf(answer.founders));
-  return [...byName.values()].flatMap((same) => {
-    const anyId = same.find(({ answer }) => answer.standing)?.answer.standing?.clusterId;
-    return [...groupBy(same, ({ answer }) => answer.standing?.clusterId ?? anyId).values()];
-  });
-}
-
-/** Numbers the founders from 1 in natural order, so that nodes agree even if their lists are ordered differently. */
-function numbered(addresses: readonly Address[]): ReadonlyMap<NodeId, Address> {
-  const key = (address: Address): string => address.replace(/\d+/g, (digits) => digits.padStart(8, "0"));
-  return new Map(addresses.toSorted((a, b) => key(a) < key(b) ? -1 : 1).map((address, i) => [i + 1, address]));
-}
-
-function isIpv6(address: Address): boolean {
-  return address.startsWith("[");
-}

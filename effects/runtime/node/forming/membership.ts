@@ -7,13 +7,14 @@ import { type Change, changeConfiguration } from "../../../../core/conf_change.t
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { type ConfigurationIds, isJoint, isVoter, NO_MEMBERS, positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
+import type { JoinRequest } from "../../../../core/forming/observation.ts";
 import type { Leader } from "../../../../core/node.ts";
 import { majority } from "../../../../core/quorum.ts";
 import { wait } from "../../clock/clock.ts";
-import type { Address, Incarnation } from "../../storage/storage.ts";
+import type { Address } from "../../storage/storage.ts";
 import { parseAddress, parseReachable } from "../../transport/address.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
-import { memberChange, type RecordUpdate } from "../state/cluster_record.ts";
+import { memberChange, type RecordUpdate, supports } from "../state/cluster_record.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
@@ -131,8 +132,13 @@ export class Membership<Reply> {
   }
 
   /** Adds a discovered node as a learner that is promoted once it has caught up. */
-  addDiscovered(id: NodeId, address: Address, incarnation: Incarnation): Promise<Either<ProposeError, unknown>> {
+  addDiscovered(
+    id: NodeId,
+    { address, ephemeralExpect = 0, incarnation }: JoinRequest,
+  ): Promise<Either<ProposeError, unknown>> {
+    const isEphemeral = ephemeralExpect > 0 && supports(this.#parts.system.cluster.version, "ephemeralMembers");
     const update = {
+      ...isEphemeral && { ephemeral: new Map([[id, ephemeralExpect]]) },
       addresses: new Map([[id, address]]),
       incarnations: new Map([[id, incarnation]]),
       promised: new Set([id]),

@@ -1,6 +1,7 @@
 // Tracks the connections of a node whose transport reports them, so that the reducer can hold an election without
 // waiting for its timer (`core/early_election.ts`). A node on another transport, or without `fastFailover`, reports nothing.
 import type { NodeId } from "../../../../core/entry.ts";
+import { LISTEN_MS } from "../../../../core/forming/start.ts";
 import type { ConnectionWatcher } from "../../transport/connection_watcher.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { NodeContext } from "../state/engine.ts";
@@ -17,15 +18,11 @@ interface ConnectionsParts extends NodeContext {
   readonly writes: Pick<Writes<never, never>, "reconnected">;
 }
 
-/**
- * How long the only initial member listens before it founds a cluster. If it has lost its data, it looks like a new node,
- * and only the members that joined it later can reveal that the cluster exists. They dial it twice in this time.
- */
-const FOUNDER_WAIT_MS = 300;
-
 export class Connections implements ConnectionWatcher {
+  /** Set by forming, which lets a sole founder listen for an existing cluster first. */
+  mayCampaign = false;
   readonly #parts: ConnectionsParts;
-  #watchedSince: number | null = null;
+  #areWatched = false;
   /** The commit index that the node found in its storage. */
   #storedCommit = 0;
 
@@ -34,7 +31,7 @@ export class Connections implements ConnectionWatcher {
   }
 
   get areWatched(): boolean {
-    return this.#watchedSince !== null;
+    return this.#areWatched;
   }
 
   /**
@@ -42,22 +39,23 @@ export class Connections implements ConnectionWatcher {
    * `replicate` resolves only after the replay, so its program would miss the events of an earlier election.
    */
   get isListening(): boolean {
-    const { clock, engine: { node } } = this.#parts;
-    if (this.#watchedSince === null || node.applied < this.#storedCommit) return false;
-    return node.term > 0 || !this.#isSoleFounder(node.id) || clock.now() - this.#watchedSince >= FOUNDER_WAIT_MS;
+    return this.#areWatched && this.mayCampaign && this.#parts.engine.node.applied >= this.#storedCommit;
   }
 
   /** Call when a transport offers to report connections. */
   watch(): ConnectionWatcher | undefined {
-    const { clock, engine, settings: { fastFailover } } = this.#parts;
+    const { engine, settings: { fastFailover } } = this.#parts;
     if (!fastFailover) return undefined;
-    this.#watchedSince = clock.now();
+    this.#areWatched = true;
     this.#storedCommit = engine.node.commit;
     return this;
   }
 
+  /** Whichever member has a sole founder's address would start as that founder if it lost its data. */
   maxRedialMs(peer: NodeId): number {
-    return this.#isSoleFounder(peer) ? FOUNDER_WAIT_MS / 2 : Infinity;
+    const { identity: { members }, system: { addresses } } = this.#parts;
+    const [[founder, address]] = members;
+    return members.size === 1 && (peer === founder || addresses.get(peer) === address) ? LISTEN_MS / 2 : Infinity;
   }
 
   /** Call after each handshake. Does at once what would otherwise wait for the next tick. */
@@ -96,11 +94,5 @@ export class Connections implements ConnectionWatcher {
   #beat(): void {
     const { engine, signal } = this.#parts;
     if (engine.node.role === "leader" && !signal.aborted) engine.runNow(() => engine.deliver({ type: "Beat" }));
-  }
-
-  /** A founder that accepts joins on port 0 is exempt, because no earlier member could dial it. */
-  #isSoleFounder(id: NodeId): boolean {
-    const { identity: { members }, settings: { acceptJoins } } = this.#parts;
-    return members.size === 1 && members.has(id) && !(acceptJoins && members.get(id)?.endsWith(":0"));
   }
 }

@@ -6,12 +6,14 @@ import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { isJoint, positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
+import type { NodeEvent } from "../../../../core/forming/observation.ts";
 import { randomName } from "../../random/random.ts";
-import type { Address } from "../../storage/storage.ts";
 import { encodeRefusal, type Refusal } from "../../transport/refusal.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
 import {
   FEATURE_VERSIONS,
+  isFormerMember,
+  isRedeclared,
   isRelatedName,
   memberChange,
   planUpdate,
@@ -21,7 +23,7 @@ import {
   supports,
 } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
-import { REPLACE_NODE_ADVICE, stopReason } from "../contract/failures.ts";
+import { stopReason } from "../contract/failures.ts";
 import {
   decodePeer,
   encodeMetadata,
@@ -102,14 +104,9 @@ export function admit(local: LocalView, peer: Peer): Admission {
   return { refusal: null, metadata: foundedAt < (metadata.foundedAt ?? 0) ? { ...remembered, foundedAt } : remembered };
 }
 
-/** Learns from a peer's handshake, even a refused one, that a cluster exists or that this node was rolled back. */
-export function observe({ isEmpty, metadata }: LocalView, { last = 0, profile }: Peer): NodeMetadata {
-  const hasCluster = profile ? profile.applied > 0 || (!profile.isEmpty && profile.lineage.id !== null) : last > 0;
-  return {
-    ...metadata,
-    sawCluster: metadata.sawCluster || (isEmpty && hasCluster),
-    rolledBack: metadata.rolledBack || (profile !== undefined && profile.refusedToken === metadata.startTokens[0]),
-  };
+/** Whether a peer's handshake, even a refused one, shows that a cluster exists. */
+function hasCluster({ last = 0, profile }: Peer): boolean {
+  return profile ? profile.applied > 0 || (!profile.isEmpty && profile.lineage.id !== null) : last > 0;
 }
 
 /** An empty node has no history to protect, so it takes the lineage of the peer that is about to supply its log. */
@@ -178,9 +175,19 @@ function isRolledBack(known: KnownPeer, peer: Peer): boolean {
 /** How long a request to join holds back higher versions. It spans several rounds of probes. */
 const JOINER_HOLD_MS = 10_000;
 
+/** How long a former ephemeral member is remembered after its last message. */
+const FORMER_CONTACT_MS = 60_000;
+
 interface ClusterGuardParts extends LocalStateParts {
   readonly network: PeerNetwork;
   readonly rpc: PeerClient;
+}
+
+/** Forming, as far as handshakes concern it. */
+export interface HandshakeObserver {
+  /** The `expect` that this node declares if it is ephemeral, and otherwise 0. */
+  readonly ephemeralExpect: number;
+  observe(event: NodeEvent): unknown;
 }
 
 /** A peer that was admitted at its last handshake. */
@@ -200,11 +207,8 @@ interface Contact {
 export class ClusterGuard {
   readonly local: LocalState;
   readonly counters = { peersRefused: 0 };
-  /**
-   * The addresses of nodes that were refused for belonging to another cluster, for `DiscoveryServer` to follow up.
-   * `clusterId` is set if that cluster has the same initial members as this one.
-   */
-  readonly strangers = new Map<Address, { readonly at: number; readonly clusterId: string | null }>();
+  /** Set before the transport opens. */
+  observer: HandshakeObserver | undefined;
   readonly #parts: ClusterGuardParts;
   /** Until when each cluster version and each `appVersion` is in use by a node that is about to join. */
   readonly #joiners = { version: new Map<number, number>(), appVersion: new Map<number, number>() };
@@ -299,7 +303,8 @@ export class ClusterGuard {
   }
 
   profile(to: NodeId): string {
-    return JSON.stringify(this.local.profile(to, this.#refusedTokens.get(to)));
+    const ephemeralExpect = this.observer?.ephemeralExpect || undefined;
+    return JSON.stringify({ ...this.local.profile(to, this.#refusedTokens.get(to)), ephemeralExpect });
   }
 
   /** Decides on a handshake. Returns the admitted peer, or the reason for a refusal. */
@@ -364,12 +369,16 @@ export class ClusterGuard {
     const before = this.local.metadata.peers;
     this.local.applyRecord();
     for (const id of before.keys()) if (!this.local.metadata.peers.has(id)) this.#parts.network.forget(id);
+    const { clock, system } = this.#parts;
+    for (const [id, { heardAt, peer, refusal }] of this.#contacts) {
+      const isGone = isFormerMember(system.cluster, id) && clock.now() - heardAt > FORMER_CONTACT_MS;
+      if (isGone && refusal === null && peer.profile?.ephemeralExpect) this.#contacts.delete(id);
+    }
     this.#reviewAll();
   }
 
   /** Call on every tick. */
   tick(): void {
-    this.#stopIfBootstrappingAlone();
     this.updateRecord();
     const { isEmpty, isRecorded, metadata: { lineage, rolledBack } } = this.local;
     const summary = `${isEmpty} ${isRecorded} ${lineage.id} ${lineage.origin} ${rolledBack}`;
@@ -405,14 +414,26 @@ export class ClusterGuard {
     const { engine: { node: { configuration: { members }, id } }, settings, system: { cluster } } = this.#parts;
     return cluster.version >= SUPPORTED_VERSION && cluster.appVersion >= settings.appVersion &&
       cluster.lineage.id !== null && members.includes(id) &&
-      members.every((member) => cluster.incarnations.has(member));
+      members.every((member) =>
+        cluster.incarnations.has(member) && !isRedeclared(cluster, member, this.#declaredBy(member))
+      );
+  }
+
+  /** Undefined for a silent member, which may have restarted with other options since its last handshake here. */
+  #declaredBy(id: NodeId): number | undefined {
+    const { clock, identity, settings } = this.#parts;
+    if (id === identity.id) return this.observer?.ephemeralExpect;
+    const isLive = clock.now() - this.heardAt(id) < settings.electionMs;
+    return isLive ? this.#contacts.get(id)?.peer.profile?.ephemeralExpect ?? 0 : undefined;
   }
 
   #seenMembers(): readonly SeenMember[] {
     const { engine: { node }, identity } = this.#parts;
     return node.configuration.members.flatMap((id) => {
       const known = id === node.id ? identity : this.local.metadata.peers.get(id);
-      return known ? [{ id, version: 0, appVersion: 0, ...known, ...this.versionsOf(id) }] : [];
+      return known
+        ? [{ id, version: 0, appVersion: 0, ...known, ...this.versionsOf(id), ephemeralExpect: this.#declaredBy(id) }]
+        : [];
     });
   }
 
@@ -431,11 +452,15 @@ export class ClusterGuard {
   }
 
   #observe(peer: Peer): void {
-    const { view } = this.local;
-    this.local.save(observe(view, peer));
-    if (this.local.metadata.rolledBack && !view.metadata.rolledBack) this.#reviewAll();
-    this.#stopIfBootstrappingAlone();
+    const { isRemoved: wasRemoved, metadata } = this.local;
+    const isOldCopy = !metadata.rolledBack && peer.profile?.refusedToken === metadata.startTokens[0];
+    if (isOldCopy) {
+      this.local.save({ ...metadata, rolledBack: true });
+      this.#reviewAll();
+    }
+    if (hasCluster(peer)) this.observer?.observe({ type: "MetCluster", address: peer.address });
     this.#noteRemoval(peer);
+    if (isOldCopy || this.local.isRemoved !== wasRemoved) this.observer?.observe({ type: "Tick", elapsedMs: 0 });
   }
 
   /** Learns from a peer that has applied at least as much whether this node was removed. */
@@ -445,7 +470,7 @@ export class ClusterGuard {
     if (profile === undefined || (profile.cluster ?? name) !== name) return;
     // A node of another history knows nothing about this one's members. It may be a recovered copy of one of them.
     if (profile.applied < Math.max(view.applied, this.local.removedAt) || checkHistory(view, peer) !== null) return;
-    if (profile.recipientRemoved && !this.local.isRemoved) {
+    if (profile.recipientRemoved && !this.local.isRemoved && !this.observer?.ephemeralExpect) {
       const message = "This node's id was removed from the cluster. It serves no requests until it is added again.";
       this.#parts.settings.logger.log("warn", message, { reportedBy: peer.id });
     }
@@ -458,7 +483,7 @@ export class ClusterGuard {
     const [{ address, profile }, { name, view }] = [peer, this.local];
     if (O.isNone(address) || profile === undefined || checkHistory(view, peer) === null) return;
     const clusterId = (profile.cluster ?? name) === name && !view.isEmpty ? profile.lineage.id : null;
-    this.strangers.set(address.value, { at: this.#parts.clock.now(), clusterId });
+    this.observer?.observe({ type: "MetStranger", address: address.value, clusterId: O.fromNullable(clusterId) });
   }
 
   #decide(peer: Peer): string | null {
@@ -495,16 +520,6 @@ export class ClusterGuard {
     const position = positionOf(node.configuration, id);
     if (node.role !== "leader" || position < 0) return;
     this.holds(id, Math.min(node.own.progress[position].match, node.commit));
-  }
-
-  /** A sole voter elects itself without sending a message, so withholding votes cannot stop it. */
-  #stopIfBootstrappingAlone(): void {
-    const { engine, identity: { id, members } } = this.#parts;
-    if (members.size > 1 || !members.has(id) || !this.local.metadata.sawCluster || !this.local.isEmpty) return;
-    engine.stop({
-      type: "Failed",
-      message: `Node ${id} has lost its data, but its cluster still exists: ${REPLACE_NODE_ADVICE}`,
-    });
   }
 
   async #sendProfile(contact: Contact, summary: string): Promise<void> {
@@ -555,7 +570,7 @@ export class LocalState {
 
   get isRemoved(): boolean {
     const { applier, identity, system } = this.#parts;
-    return system.cluster.removed.has(identity.id) || applier.index < this.removedAt;
+    return isFormerMember(system.cluster, identity.id) || applier.index < this.removedAt;
   }
 
   /** The cluster name used in handshakes. */
@@ -618,7 +633,7 @@ export class LocalState {
       foundedAt: this.#metadata.foundedAt ?? 0,
       cluster: this.name,
       isRecorded: this.isRecorded,
-      recipientRemoved: cluster.removed.has(to),
+      recipientRemoved: isFormerMember(cluster, to),
     };
   }
 

@@ -113,6 +113,7 @@ export class PeerNetwork {
   /** Discards the announced address of a removed member. */
   forget(id: NodeId): void {
     this.#announced.delete(id);
+    this.#lastAppends.delete(id);
   }
 
   /** Passes the current members and their addresses to the transport. */

@@ -5,6 +5,8 @@ import * as t from "io-ts";
 import type { Change, ConfChange } from "../../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
+import type { Removed } from "../../../../core/forming/observation.ts";
+import { wasMember } from "../../../../core/forming/view.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import { readAddresses, writeAddresses } from "../../wire/configuration.ts";
 import { decode, type Reader } from "../../wire/reader.ts";
@@ -72,6 +74,8 @@ export const FEATURE_VERSIONS = {
   fullMinority: 6,
   /** The disk allowance of RaftKV's calls. */
   kvDiskAllowance: 6,
+  /** The ephemeral members in the cluster record, and the commits of `replicate` that forget former ones. */
+  ephemeralMembers: 7,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */
@@ -119,8 +123,20 @@ export interface ClusterRecord {
   readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
   /** Learners that any leader promotes once they have caught up. */
   readonly promised: ReadonlySet<NodeId>;
-  /** Former members. Automatic id assignment skips them. */
+  /** Former members that were not ephemeral. Automatic id assignment skips them. */
   readonly removed: ReadonlySet<NodeId>;
+  /** The `expect` of each ephemeral member, if there is one. In an update, 0 makes a member permanent. */
+  readonly ephemeral?: ReadonlyMap<NodeId, number>;
+  /** The highest id of a former ephemeral member, if there is one. Every deploy adds some, so they are not listed. */
+  readonly removedUpTo?: NodeId;
+}
+
+export function removedIn({ removed, removedUpTo = 0 }: ClusterRecord): Removed {
+  return { ids: removed, upTo: removedUpTo };
+}
+
+export function isFormerMember(record: ClusterRecord, id: NodeId): boolean {
+  return !record.addresses.has(id) && wasMember(removedIn(record), id);
 }
 
 /** Fields to merge into the record. `promised` applies only to the members listed in `addresses`. */
@@ -153,6 +169,9 @@ export function updateRecord(
     : [...record.removed, ...update.removed ?? [], ...record.addresses.keys()];
   const { lineage = record.lineage } = update;
   const isFixed = record.lineage.id !== null && lineage.origin === record.lineage.origin;
+  const wasEphemeral = record.ephemeral ?? new Map<NodeId, number>();
+  const ephemeral = new Map([...merge(wasEphemeral, update.ephemeral)].filter(([, expect]) => expect > 0));
+  const removedUpTo = Math.max(record.removedUpTo ?? 0, ...[...wasEphemeral.keys()].filter((id) => !members.has(id)));
   return {
     lineage: isFixed ? record.lineage : lineage,
     version,
@@ -160,7 +179,10 @@ export function updateRecord(
     addresses: merge(record.addresses, update.addresses),
     incarnations: merge(record.incarnations, update.incarnations),
     promised: new Set(learners.filter((id) => (update.addresses?.has(id) ? update : record).promised?.has(id))),
-    removed: new Set(known.filter((id) => !members.has(id))),
+    removed: new Set(known.filter((id) => !members.has(id) && !wasEphemeral.has(id))),
+    // Replicas compare their encoded records, and older releases do not have these fields.
+    ...ephemeral.size > 0 && { ephemeral },
+    ...removedUpTo > 0 && { removedUpTo },
   };
 }
 
@@ -186,6 +208,17 @@ export interface SeenMember {
   readonly incarnation: Incarnation;
   readonly version: number;
   readonly appVersion: number;
+  /** What a connected member declares: its `expect` if it is ephemeral, and otherwise 0. */
+  readonly ephemeralExpect?: number;
+}
+
+/** Whether a member's declaration differs from the record. */
+export function isRedeclared(
+  { ephemeral }: ClusterRecord,
+  id: NodeId,
+  declared: number | undefined,
+): declared is number {
+  return declared !== undefined && declared !== (ephemeral?.get(id) ?? 0);
 }
 
 /**
@@ -205,7 +238,11 @@ export function planUpdate(
   const hasApplication = members.some((member) => member.appVersion !== TIE_BREAKER_APP_VERSION);
   const unrecorded = members.filter(({ id }) => !record.incarnations.has(id));
   const hasRecord = supports(version, "record");
+  const ephemeral = new Map(
+    members.flatMap(({ ephemeralExpect: expect, id }) => isRedeclared(record, id, expect) ? [[id, expect]] : []),
+  );
   const update: RecordUpdate = {
+    ...supports(version, "ephemeralMembers") && ephemeral.size > 0 ? { ephemeral } : {},
     ...hasRecord && record.lineage.id === null ? { lineage: newLineage() } : {},
     ...raisesVersion(record, members) ? { version } : {},
     ...hasRecord && hasApplication && appVersion > record.appVersion ? { appVersion } : {},
@@ -266,6 +303,8 @@ const UPDATE: t.Type<RecordUpdate, unknown> = t.partial({
   incarnations: byNode(t.string),
   promised: NODE_SET,
   removed: NODE_SET,
+  ephemeral: byNode(NATURAL),
+  removedUpTo: NATURAL,
 });
 
 /** Parses and validates JSON; undefined if it is malformed. Unknown fields are allowed, for later versions. */

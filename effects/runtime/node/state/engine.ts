@@ -77,3 +77,16 @@ export function leaderOf({ configuration, id, lead, role }: Node): Option<NodeId
 export function deadlineOf(clock: Pick<Clock, "now">, { timeoutMs }: RequestOptions, defaultMs: number): number {
   return clock.now() + (typeof timeoutMs !== "number" || Number.isNaN(timeoutMs) ? defaultMs : timeoutMs);
 }
+
+/** Adds `ms` to a valid timeout. The other options are read from `options` itself, because they may be getters. */
+export function extendTimeout<Options extends { readonly timeoutMs?: number }>(
+  options: Options,
+  defaultMs: number,
+  ms: number,
+): Options {
+  const { timeoutMs = defaultMs } = options;
+  if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) return options;
+  return new Proxy({ ...options, timeoutMs }, {
+    get: (_, name) => name === "timeoutMs" ? timeoutMs + ms : Reflect.get(options, name),
+  });
+}

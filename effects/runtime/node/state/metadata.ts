@@ -6,6 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { createHash } from "node:crypto";
 import type { NodeId } from "../../../../core/entry.ts";
+import type { GaveWay, Stored } from "../../../../core/forming/state.ts";
 import { Problem } from "../../problem.ts";
 import { type Random, randomName } from "../../random/random.ts";
 import type { Address, Found, Identity, Incarnation, OpenStorage } from "../../storage/storage.ts";
@@ -88,22 +89,13 @@ export interface NodeMetadata {
    * field `superseded` of older releases is ignored, because they also stopped clusters that held writes.
    */
   readonly gaveWay?: GaveWay;
+  /** Addresses of the cluster that this node must join. */
+  readonly contacts?: readonly Address[];
 }
 
 /** The node's decision to give way, while it is in force. A recovery gives the cluster a new id, which lifts it. */
 export function gaveWayIn({ gaveWay, lineage }: NodeMetadata): GaveWay | undefined {
   return gaveWay?.clusterId === (lineage.id ?? "") ? gaveWay : undefined;
-}
-
-/** The decision to give way to another cluster. Release 0.4.0 stored neither of the optional fields. */
-export interface GaveWay {
-  /** Empty if the node had not learned an id yet. */
-  readonly clusterId: string;
-  readonly message: string;
-  /** Whether the original cluster began with fewer members than this node lists. */
-  readonly isGrowth?: boolean;
-  /** Whether the premature cluster held an election, and so may have issued a fence. */
-  readonly hadTerms?: boolean;
 }
 
 const METADATA_KEY = Number.MAX_SAFE_INTEGER;
@@ -140,9 +132,10 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
     copiedAt: NATURAL,
     unpromisedStart: NATURAL,
     foundedAt: t.number,
+    contacts: t.readonlyArray(t.string),
     gaveWay: t.intersection([
       t.type({ clusterId: t.string, message: t.string }),
-      t.partial({ isGrowth: t.boolean, hadTerms: t.boolean }),
+      t.partial({ isGrowth: t.boolean, hadTerms: t.boolean, acknowledged: NATURAL, successor: t.string }),
     ]),
   }),
 ]);
@@ -202,6 +195,17 @@ export function encodeMetadata(metadata: NodeMetadata): string {
 /** Writes the metadata. It is durable after the next sync. */
 export function saveMetadata(storage: Pick<OpenStorage, "rememberPeer">, metadata: NodeMetadata): void {
   storage.rememberPeer(METADATA_KEY, O.some(encodeMetadata(metadata)));
+}
+
+/** Merges in what forming stores. */
+export function withStored(metadata: NodeMetadata, stored: Stored): NodeMetadata {
+  return { ...metadata, ...stored, incarnation: stored.incarnation ?? metadata.incarnation };
+}
+
+/** The peer table of a new data directory that holds only `stored`. */
+export function peerTableWith(stored: Stored): readonly (readonly [NodeId, string])[] {
+  const empty = loadMetadata({ hardState: O.none, identity: O.none, peers: new Map() });
+  return [[METADATA_KEY, encodeMetadata(withStored(empty, stored))]];
 }
 
 /** Records a start. The result must be durable before any handshake, or a crash would look like a rollback. */
@@ -273,6 +277,8 @@ export interface Profile {
   readonly foundedAt?: number;
   /** The cluster name, which differs from the recipient's only in a refusal. Older releases do not send it. */
   readonly cluster?: string;
+  /** The `expect` of an ephemeral member. Other nodes do not send it. */
+  readonly ephemeralExpect?: number;
 }
 
 /** A peer's handshake in decoded form. Older versions send no profile. */
@@ -295,7 +301,7 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
     refusedToken: t.union([t.string, t.null]),
     recipientRemoved: t.boolean,
   }),
-  t.partial({ foundedAt: t.number, cluster: t.string }),
+  t.partial({ foundedAt: t.number, cluster: t.string, ephemeralExpect: NATURAL }),
 ]);
 
 /** The cluster version implied by each minor version of the handshake. */
@@ -349,7 +355,9 @@ export function identify(claim: Claim, found: Found, random: Random): Either<str
       `Cannot start node ${id}: it is not an initial member. Start it with join, and add it to the cluster.`,
     );
   }
-  return E.right({ cluster: clusterOf(members), id, incarnation: randomName(random), members });
+  // Peers that have seen this directory ask for its id must recognize it as a member.
+  const incarnation = loadMetadata(found).incarnation ?? randomName(random);
+  return E.right({ cluster: clusterOf(members), id, incarnation, members });
 }
 
 /** After the first start, the settings must match the stored identity. */

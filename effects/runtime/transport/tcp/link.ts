@@ -162,8 +162,8 @@ export class Link implements LinkState {
     this.refusal = refused ? reason : undefined;
     const message = refused ? "The handshake with a peer was refused." : "Cannot connect to a peer.";
     log.log("warn", message, { peer: id, address: this.#target, reason });
-    const maxMs = Math.min(limits.longestBackoffMs, watcher?.maxRedialMs(id) ?? Infinity);
-    this.#connectLater(refused ? limits.refusedBackoffMs : maxMs);
+    const maxMs = refused ? limits.refusedBackoffMs : limits.longestBackoffMs;
+    this.#connectLater(Math.min(maxMs, watcher?.maxRedialMs(id) ?? Infinity));
   }
 
   #lost(service: MessageSender, reason: string): void {

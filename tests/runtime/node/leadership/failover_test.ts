@@ -328,7 +328,7 @@ describe("at the start", () => {
       cluster.kill(1);
       cluster.disks.delete(1);
       await cluster.clock.advance(downMs);
-      await cluster.start([1]);
+      await cluster.start([1], acceptJoins ? { address: "node-1:1" } : {});
       assertEquals((await cluster.clock.waitFor(cluster.node(1).propose(1)))._tag, "Left");
       assertEquals((await cluster.clock.waitFor(cluster.node(1).stopped)).type, "Failed");
     }

@@ -2,8 +2,8 @@
 import type { Simulation } from "../detector.ts";
 import type { Mutant } from "../mutant.ts";
 
-const CLIENT = "effects/runtime/node/forming/discovery.ts";
-const SERVER = "effects/runtime/node/forming/discovery_server.ts";
+const JOINS = "core/forming/joins.ts";
+const RIVALS = "core/forming/rivals.ts";
 
 const DEPLOYMENTS: Simulation = { by: "simulator", profile: "calm", deployments: true, limit: 60 };
 
@@ -11,7 +11,7 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "shared-name-is-one-node",
     area: "shell",
-    file: CLIENT,
+    file: "core/forming/founding.ts",
     find: "const DEFAULT_SHARED_EXPECT = 3;",
     replace: "const DEFAULT_SHARED_EXPECT = 1;",
     description: "A node that finds only itself under the name of all nodes bootstraps a cluster of its own.",
@@ -21,10 +21,10 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "joins-any-cluster-that-answers",
     area: "shell",
-    file: CLIENT,
-    find: "isListedCluster(cluster, peers, this.#options.address)",
+    file: "core/forming/search.ts",
+    find: "isListedCluster(cluster, list, O.toUndefined(config.address))",
     replace: "true",
-    also: [{ file: SERVER, find: "shared !== undefined && !isSeedMember &&", replace: "false &&" }],
+    also: [{ file: JOINS, find: "listsEveryNode &&", replace: "false &&" }],
     description: "An empty node follows a stale DNS answer into another cluster.",
     detector: DEPLOYMENTS,
     expected: ["Nodes join only their own cluster", "The cluster recovers"],
@@ -32,9 +32,9 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "stale-name-replaces-a-member",
     area: "shell",
-    file: SERVER,
-    find: "return isProven ?",
-    replace: "return true ?",
+    file: JOINS,
+    find: "provesLoss(state, former, request)",
+    replace: "true",
     description: "A silent member is removed because its name or IP address leads to an empty node.",
     detector: DEPLOYMENTS,
     expected: ["No member with data is removed"],
@@ -42,9 +42,9 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "second-cluster-keeps-serving",
     area: "shell",
-    file: SERVER,
-    find: "if (!isCertain) return;",
-    replace: "return;",
+    file: RIVALS,
+    find: "return isCertain &&",
+    replace: "return false &&",
     description: "A sole founder that lost its volume serves an empty cluster beside the original.",
     detector: DEPLOYMENTS,
     expected: ["A cluster without writes gives way"],
@@ -52,9 +52,9 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "cluster-with-writes-gives-way",
     area: "shell",
-    file: SERVER,
-    find: "isChange: IsChange = () => true;",
-    replace: "isChange: IsChange = () => false;",
+    file: "effects/runtime/node/forming/node_view.ts",
+    find: "isChange: () => true",
+    replace: "isChange: () => false",
     description: "A second cluster stops although it has acknowledged writes.",
     detector: DEPLOYMENTS,
     expected: ["A cluster with writes never stops"],
@@ -62,9 +62,9 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "added-processes-never-look-again",
     area: "shell",
-    file: SERVER,
-    find: "if (isOriginal && this.#hasChanges() === false)",
-    replace: "if (false)",
+    file: RIVALS,
+    find: "if (hasId && hasGrown(",
+    replace: "if (false && hasGrown(",
     description: "Processes that start before the original one never join it.",
     detector: { by: "tests", file: "tests/runtime/replicate/growth_test.ts", filter: "in one deploy" },
     expected: ["a job grows in one deploy if the original process starts last"],
@@ -72,9 +72,9 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "two-clusters-go-unnoticed",
     area: "shell",
-    file: SERVER,
-    find: "else journal.raise(",
-    replace: "else void (",
+    file: "effects/runtime/node/forming/node_forming.ts",
+    find: "return journal.raise(",
+    replace: "return void (",
     description: "Two clusters with writes serve side by side without an alarm.",
     detector: DEPLOYMENTS,
     expected: ["Two clusters raise the alarm"],
@@ -93,7 +93,7 @@ export const DISCOVERY: readonly Mutant[] = [
     name: "restart-announces-an-old-address",
     area: "shell",
     file: "effects/runtime/start_node.ts",
-    find: "discovery.address ?? formerAddress",
+    find: "forming.address ?? formerAddress",
     replace: "settings.address ?? formerAddress",
     description: "A member that goes by its IP address keeps announcing the one that it had before a restart.",
     detector: DEPLOYMENTS,

@@ -39,8 +39,8 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "",
     also: [{
       file: "effects/runtime/node/peers/admission.ts",
-      find: "(isEmpty && hasCluster)",
-      replace: "false",
+      find: "if (hasCluster(peer))",
+      replace: "if (false)",
     }],
     description:
       "After scaling down to one node, the removed nodes return empty, elect a leader and are followed by the survivor.",

@@ -1,0 +1,86 @@
+// What `stepForming` asks the shell to do. Actions run in order, and the process may be killed between any two.
+import type { Option } from "fp-ts/lib/Option.js";
+import type { NodeId } from "../entry.ts";
+import type { Address, Incarnation } from "./addresses.ts";
+import type { JoinRequest } from "./observation.ts";
+import type { Probe, ProbeAnswer, ProbeRequest } from "./probe.ts";
+import type { Forming, Place, Stored } from "./state.ts";
+
+export type FormingStep<State extends Forming = Forming> = readonly [State, readonly Action[]];
+
+export type Action =
+  /** Makes these fields durable. */
+  | { readonly type: "Store"; readonly stored: Stored }
+  | { readonly type: "Answer"; readonly answer: ProbeAnswer }
+  | StartAction
+  | NodeAction;
+
+/** The actions before a node runs. */
+type StartAction =
+  /** Opens the transport without an id, and reports `SearchBegan`. */
+  | { readonly type: "Search" }
+  /** Reports a `Round` after at most `ms`. */
+  | { readonly type: "Ask"; readonly probes: readonly Probe[]; readonly ms: number }
+  /** Reports a `Round` when every probe has ended. */
+  | { readonly type: "Probe"; readonly probes: readonly Probe[] }
+  | { readonly type: "Wait"; readonly state: "Proposing" | "Joining"; readonly reason: string; readonly ms: number }
+  /** Stores the place, the founders' incarnations, and as `sawCluster` whether the node is not a founder. */
+  | {
+    readonly type: "Identify";
+    readonly place: Place;
+    readonly incarnation: Incarnation;
+    readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
+  }
+  /** Opens the storage for a node, and reports `Opened`. */
+  | { readonly type: "StartNode"; readonly place: Place; readonly address: Option<Address> }
+  /** Raises the stored term to the date, which outranks every fence that was issued before. */
+  | { readonly type: "RaiseTerm" }
+  | StartOver
+  | { readonly type: "Fail"; readonly cause: "Identity" | "Transport"; readonly message: string };
+
+/** Closes the storage, moves the data aside if there is any, and reports `Started` again. */
+export interface StartOver {
+  readonly type: "StartOver";
+  readonly move: Option<MoveAside>;
+}
+
+/** Replaces the contents of the data directory in one atomic step, and keeps the former files. */
+export interface MoveAside {
+  readonly cause: "Premature" | "LostData" | "Removed";
+  /** Distinguishes the former files from those of earlier moves. Empty if only the date can. */
+  readonly label: string;
+  /** The number of acknowledged requests that are discarded, which the process must report. */
+  readonly acknowledged: number;
+  readonly stored: Stored;
+  readonly raisesTerm: boolean;
+}
+
+type NodeAction =
+  /** Reports `Listened` after `ms`. */
+  | { readonly type: "Listen"; readonly ms: number }
+  /** A node does not campaign before this action. */
+  | { readonly type: "AllowCampaign" }
+  /** Reports `Surveyed`. */
+  | { readonly type: "Survey"; readonly probe: Probe }
+  /** Probes `names`, and reports `Verified`. */
+  | { readonly type: "Verify"; readonly request: JoinRequest; readonly names: readonly Address[] }
+  /** Keeps the cluster's versions from rising above those of a node that is about to join. */
+  | { readonly type: "HoldVersions"; readonly request: ProbeRequest }
+  /** Adds a learner, which is promoted once it has caught up. */
+  | { readonly type: "Add"; readonly id: NodeId; readonly request: JoinRequest }
+  | { readonly type: "Remove"; readonly id: NodeId; readonly cause: "Replaced" | "Silent" | "Leaving" }
+  | { readonly type: "Transfer"; readonly to: NodeId }
+  /** Reports that a member, which may be this node, has a new address. */
+  | { readonly type: "Announce"; readonly id: NodeId; readonly address: Address }
+  | { readonly type: "ReportObjection"; readonly address: Address; readonly reason: string }
+  /** Reports that an empty node runs at the address of a member. */
+  | { readonly type: "ReportEmpty"; readonly id: NodeId }
+  | { readonly type: "RaiseAlarm"; readonly clusterId: string; readonly address: Address }
+  /** Closes a program that can never serve again. */
+  | { readonly type: "Exclude"; readonly cause: Exclusion }
+  /** Lets a graceful shutdown continue. */
+  | { readonly type: "Close"; readonly outcome: "Stays" | "Left" | "LastVoter" | "TimedOut" }
+  /** Stops the node at once, which aborts its job. With `restarts`, the process then starts again. */
+  | { readonly type: "Stop"; readonly message: string; readonly restarts: boolean };
+
+export type Exclusion = "Removed" | "Outdated" | "WrongData";

@@ -1,0 +1,54 @@
+// Addresses and lists of members, and what they prove.
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { NodeId } from "../entry.ts";
+
+export type Address = string;
+
+/** The random id of a data directory. */
+export type Incarnation = string;
+
+/** The initial members of a cluster. They are its name, and never change. */
+export type Founders = ReadonlyMap<NodeId, Address>;
+
+/** Whether the host in `address` is a name, as opposed to an IP address. */
+export function isHostName(address: Address): boolean {
+  return !/^(\[.*\]|[\d.]+):\d+$/.test(address);
+}
+
+/** Whether an address means the same whatever the name servers say. */
+export function isStatic(address: Address): boolean {
+  return !isHostName(address) || address.startsWith("localhost:");
+}
+
+/** The one DNS name that `seeds` consists of, if so. It may stand for any number of nodes. */
+export function sharedNameOf(seeds: readonly Address[], canResolve: boolean): Option<Address> {
+  return seeds.length === 1 && !isStatic(seeds[0]) && canResolve ? O.some(seeds[0]) : O.none;
+}
+
+/** Whether `whole` has every entry of `part`. */
+export function isPartOf(part: Founders, whole: Founders): boolean {
+  return [...part].every(([id, address]) => whole.get(id) === address);
+}
+
+export function isSame(a: Founders, b: Founders): boolean {
+  return a.size === b.size && isPartOf(a, b);
+}
+
+/** Whether `listed` consists of `founders` and at least one appended member. */
+export function hasGrown(founders: Founders, listed: Founders): boolean {
+  return founders.size < listed.size && isPartOf(founders, listed);
+}
+
+/** Numbers the founders from 1 in natural order, so that nodes agree even if their lists are ordered differently. */
+export function numbered(addresses: readonly Address[]): Founders {
+  const key = (address: Address): string => address.replace(/\d+/g, (digits) => digits.padStart(8, "0"));
+  return new Map(addresses.toSorted((a, b) => key(a) < key(b) ? -1 : 1).map((address, i) => [i + 1, address]));
+}
+
+const MAX_CONTACTS = 8;
+
+/** Adds addresses to the contacts, which keep the most recent ones. */
+export function withContacts(contacts: readonly Address[], added: readonly Address[]): readonly Address[] {
+  return [...new Set([...contacts, ...added])].slice(-MAX_CONTACTS);
+}

@@ -1,0 +1,138 @@
+// The probes with which processes find each other. They are JSON on the wire, hence the null and optional fields.
+//
+// DNS proves nothing: an answer may be late or stale, and its IP address may have passed to another node or cluster.
+// Nodes are therefore recognized by their incarnation, and clusters by the addresses that they themselves claim.
+import type { NodeId } from "../entry.ts";
+import { type Address, type Founders, type Incarnation, isStatic } from "./addresses.ts";
+
+/** A probe from a node that asks about its own place. If it has an address, it is also a request to join. */
+export interface ProbeRequest {
+  readonly incarnation: Incarnation;
+  readonly address: Address | null;
+  /** Whether `address` comes from the node's own configuration, and not merely from a lookup. */
+  readonly isConfigured?: boolean;
+  /** The name of the cluster to join, in case the probed address has come to lead elsewhere. */
+  readonly cluster?: string;
+  /** The id that the node is configured with, to ask whether it may still use it. */
+  readonly claimedId?: NodeId;
+  /** The `appVersion` that the node will start with, in a request to join. */
+  readonly appVersion?: number;
+  /** The highest cluster version that the node supports, in a request to join. Releases up to 0.4.0 omit it. */
+  readonly version?: number;
+  /** The `expect` of a node that joins as an ephemeral member. */
+  readonly ephemeralExpect?: number;
+  /** The id of the only cluster that may add the node, which still holds data of it. */
+  readonly clusterId?: string;
+  /** Whether the node is an ephemeral member that asks to be removed. */
+  readonly isLeaving?: boolean;
+}
+
+/** The answer to a probe. Older releases omit the optional fields. */
+export interface ProbeAnswer {
+  /** The incarnation of the answering node. A node recognizes its own address by it. */
+  readonly incarnation: Incarnation;
+  /** The initial members of the cluster that the answering node belongs to or proposes to bootstrap. */
+  readonly founders: Founders;
+  /** The founders' incarnations. A founder inherits them with its id, so that any founder can assign the other ids. */
+  readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
+  /** Whether the answering node already has an id. */
+  readonly hasId: boolean;
+  /** Whether the answering node has ever met its cluster. If so, it never takes part in a bootstrap. */
+  readonly sawCluster: boolean;
+  /** The id under which the answering node knows the prober's incarnation. */
+  readonly assignedId: NodeId | null;
+  /** The leader's address, which need not be listed. */
+  readonly leader: Address | null;
+  /** The address that the answering node goes by, if it knows it. */
+  readonly address?: Address | null;
+  /** The node's discovery list, and its members' addresses. */
+  readonly names?: readonly Address[];
+  /** Whether the answering node has found the prober through its own discovery list. */
+  readonly hasFoundProber?: boolean;
+  /** Whether another data directory has used the prober's `claimedId`. */
+  readonly isIdTaken?: boolean;
+  /** The lowest `appVersion` that the cluster admits. */
+  readonly minAppVersion?: number;
+  /** Why the leader does not add the prober. */
+  readonly objection?: string;
+  /** Present once the node knows its cluster's id. */
+  readonly standing?: Standing;
+  readonly roster?: Roster;
+  /** The incarnation under which a removed ephemeral member asks to join again. */
+  readonly successor?: Incarnation;
+}
+
+/** What decides between two clusters that have met. */
+export interface Standing {
+  readonly clusterId: string;
+  readonly foundedAt: number;
+  /** When the cluster was last restored or recovered, or 0. Older releases do not send it. */
+  readonly restoredAt?: number;
+  /** Whether a program may have changed the cluster's state. Absent while the node is too far behind to know. */
+  readonly hasCommands?: boolean;
+  /** The ids of the clusters that the node has recently reached at its own addresses, and that must give way to it. */
+  readonly met: readonly string[];
+}
+
+/** The members, as a node has stored them durably. Ids are assigned in ascending order, and never twice. */
+export interface Roster {
+  /** The node that reports them. */
+  readonly from: NodeId;
+  readonly voters: readonly NodeId[];
+  readonly members: readonly NodeId[];
+  readonly highestId: NodeId;
+}
+
+/** A probe from a member with a log. It reveals the cluster to a node whose own list does not lead there. */
+export interface Visit {
+  readonly from: Address;
+  /** The address that the member meant to reach. */
+  readonly to: Address;
+  readonly founders: Founders;
+}
+
+/** A probe to send to every address that `name` resolves to. */
+export interface Probe {
+  readonly name: Address;
+  readonly payload?: ProbeRequest | Visit;
+}
+
+/** The result of probing one of the addresses that a name resolves to. */
+export interface Sighting {
+  /** The address as it was listed. */
+  readonly name: Address;
+  /** The address that was dialed. */
+  readonly address: Address;
+  readonly answer?: ProbeAnswer;
+  /** The cluster name, which is a hash of the answer's founders. */
+  readonly cluster?: string;
+  /** Why there is no answer. */
+  readonly error?: string;
+}
+
+/** A sighting with an answer. */
+export type Answered = Sighting & { readonly answer: ProbeAnswer };
+
+export function answered(sightings: readonly Sighting[]): readonly Answered[] {
+  return sightings.filter((one): one is Answered => one.answer !== undefined);
+}
+
+/** The incarnation under which the answering process can join: that of its empty directory, or of its next one. */
+export function joinerOf({ hasId, incarnation, successor }: ProbeAnswer): Incarnation | undefined {
+  return hasId ? successor : incarnation;
+}
+
+/**
+ * Whether the cluster that answered in `sightings` is the one that `peers` means: it claims most of the listed
+ * addresses or the configured address `own`, or all its founders are listed.
+ */
+export function isListedCluster(sightings: readonly Answered[], peers: readonly Address[], own?: Address): boolean {
+  const founders = sightings.flatMap(({ answer }) => [...answer.founders.values()]);
+  const claimed = new Set([
+    ...founders,
+    ...sightings.flatMap(({ answer, name }) => [...answer.names ?? [], answer.leader, isStatic(name) ? name : null]),
+  ]);
+  return 2 * peers.filter((peer) => claimed.has(peer)).length > peers.length ||
+    founders.every((founder) => peers.includes(founder)) ||
+    (own !== undefined && !isStatic(own) && claimed.has(own));
+}

@@ -1,0 +1,130 @@
+// Forming while a node runs: which rules see each event, what the node answers to probes, and when it must stop because
+// its own data is wrong.
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { Action, FormingStep } from "./action.ts";
+import { type Address, isPartOf, isSame } from "./addresses.ts";
+import { beginLeaving, heardRequest, tickEphemeral, withRosters } from "./ephemeral.ts";
+import { hasFound, requestedJoin, verifiedJoin } from "./joins.ts";
+import type { NodeEvent, View } from "./observation.ts";
+import { answered, type ProbeAnswer, type ProbeRequest, type Visit } from "./probe.ts";
+import { metStranger, PROBED_MS, sightedNode, standingOf, tickRivals } from "./rivals.ts";
+import { firstStage, mayStartOver } from "./start.ts";
+import { idle, isSoleFounder, type Running } from "./state.ts";
+import { surveyed, tickSurvey } from "./survey.ts";
+import { idOf, inOrder, isSoleVoter, isUsed, leads, memberOf, ownAddress, withLead } from "./view.ts";
+
+/** The remedy for a node whose data is lost or unusable. */
+export const REPLACE_NODE_ADVICE =
+  "remove the node from the cluster, and add it under a new id with an empty data directory.";
+
+export function stepRunning(state: Running, event: NodeEvent, view: View): FormingStep {
+  switch (event.type) {
+    case "Tick":
+      return inOrder(state, [
+        (state) => stopIfWrong(state, view, view.sawCluster),
+        (state) => [tickRivals(state, event.elapsedMs), []],
+        (state) => tickEphemeral(state, view, event.elapsedMs),
+        (state) => tickSurvey(state, view, event.elapsedMs),
+      ]);
+    case "Listened":
+      if (state.stage.type !== "Listening") return [state, []];
+      return [{ ...state, stage: firstStage(state.config) }, [{ type: "AllowCampaign" }]];
+    case "MetCluster":
+      return metCluster(state, view, event.address);
+    case "Dialed":
+      // Founders may swap addresses, but only a cluster that has replaced its sole founder knows another id there.
+      return isSoleFounder(view) ? metCluster(state, view, O.some(event.address)) : [state, []];
+    case "Visited":
+      return visited(state, view, event.visit);
+    case "MetStranger":
+      return [metStranger(state, event.address, event.clusterId), []];
+    case "Probed":
+      return probed(state, view, O.toUndefined(event.request));
+    case "Surveyed":
+      return inOrder(state, [
+        (state) => surveyed(state, view, event.name, answered(event.sightings)),
+        ...answered(event.sightings).map((one) => (state: Running) => sightedNode(state, view, one)),
+        (state) => withRosters(state, view, event.sightings),
+      ]);
+    case "Verified":
+      return verifiedJoin(state, view, event.request, answered(event.sightings));
+    case "Outage": {
+      // A removed process may be waiting to be added again.
+      const isRemoved = view.isRemoved && !state.config.isAddedByOperator && !state.config.isEphemeral;
+      const cause = isRemoved ? "Removed" : O.toUndefined(event.refusal);
+      return [state, cause === undefined || state.stage.type === "Rejoining" ? [] : [{ type: "Exclude", cause }]];
+    }
+    case "Closing":
+      return state.config.isEphemeral && state.stage.type !== "Listening"
+        ? stepRunning(beginLeaving(state, view), { type: "Tick", elapsedMs: 0 }, view)
+        : [state, [{ type: "Close", outcome: "Stays" }]];
+  }
+}
+
+/** Follows up a visitor that meant this founder, and whose cluster began with the same list or a longer one. */
+function visited(state: Running, view: View, { founders, from, to }: Visit): FormingStep {
+  if (to !== view.founders.get(view.id) || !isPartOf(view.founders, founders)) return [state, []];
+  if (view.isEmpty && isSame(view.founders, founders)) return metCluster(state, view, O.some(from));
+  return [withLead(state, from, PROBED_MS), []];
+}
+
+/** Once this is stored, the reducer of an empty node supports no candidate with an empty log. */
+function metCluster(state: Running, view: View, address: Option<Address>): FormingStep {
+  if (!view.isEmpty || view.sawCluster) return [state, []];
+  const store: Action = {
+    type: "Store",
+    stored: { sawCluster: true, contacts: O.isSome(address) ? [address.value] : [] },
+  };
+  const [next, actions] = stopIfWrong(state, view, true);
+  return [next, [store, ...actions]];
+}
+
+/** Peers keep a node with wrong data from serving by refusing it. A sole voter needs no peer, so it must stop itself. */
+function stopIfWrong(state: Running, view: View, sawCluster: boolean): FormingStep {
+  const { config, stage } = state;
+  const stop = (problem: string, restarts: boolean): FormingStep => {
+    const remedy = restarts ? "it now joins that cluster under a new id." : REPLACE_NODE_ADVICE;
+    return [idle(config), [{ type: "Stop", message: `Node ${view.id} ${problem}: ${remedy}`, restarts }]];
+  };
+  if (isSoleFounder(view) && view.isEmpty && sawCluster) {
+    return stop("has lost its data, but its cluster still exists", mayStartOver(config, {}));
+  }
+  const isOutdated = view.isOldCopy || view.isRemoved || stage.type === "Rejoining";
+  return isOutdated && leads(view) && isSoleVoter(view)
+    ? stop("runs on an old copy of its data, from the time when it was the only voter", false)
+    : [state, []];
+}
+
+function probed(state: Running, view: View, request: ProbeRequest | undefined): FormingStep {
+  const answer: Action = { type: "Answer", answer: answerOf(state, view, request) };
+  if (request === undefined) return [state, [answer]];
+  const [next, actions] = inOrder(state, [
+    (state) => heardRequest(state, view, request),
+    (state) => requestedJoin(state, view, request),
+  ]);
+  return [next, [answer, ...actions]];
+}
+
+function answerOf(
+  state: Running,
+  view: View,
+  { claimedId, incarnation = "" }: Partial<ProbeRequest> = {},
+): ProbeAnswer {
+  const { founders, members } = view;
+  const address = O.toNullable(ownAddress(state, view));
+  return {
+    ...{ incarnation: view.incarnation, founders, address, hasId: true, sawCluster: true },
+    assignedId: idOf(view, incarnation) ?? null,
+    incarnations: new Map([...view.incarnations].filter(([id]) => founders.has(id))),
+    leader: leads(view) ? address : memberOf(view, O.toUndefined(view.leader))?.address ?? null,
+    names: [...state.config.seeds, ...members.map(({ address }) => address)],
+    hasFoundProber: hasFound(state, incarnation),
+    isIdTaken: claimedId === undefined ? undefined : isUsed(view, claimedId),
+    minAppVersion: view.minAppVersion,
+    objection: leads(view) ? state.objections.get(incarnation) : undefined,
+    standing: O.toUndefined(standingOf(state, view)),
+    roster: view.roster,
+    successor: state.stage.type === "Rejoining" ? view.successor : undefined,
+  };
+}

@@ -1,0 +1,38 @@
+// Forming: whether a process founds a cluster, joins one, gives way to one, leaves it or stops. Read this file first.
+//
+// ```text
+//        ┌─▶ Asking ─▶ Searching ─┐             ┌─▶ Listening ─▶ Settling ─▶ Member ─▶ Leaving
+// Idle ──┴────────────────────────┴─▶ Idle ─────┘                              └─▶ Rejoining
+//  ▲  Started                 StartNode  │  Opened                                 │
+//  └──────────── StartOver ──────────────┴─────────────────── Stop ────────────────┘
+// ```
+//
+// A process skips the steps that do not apply to it. Every entry point uses this function, with its own `Config`.
+// docs/reference/forming.md states the guarantees, which tests/core/forming/model checks in every reachable state.
+import type { FormingStep } from "./action.ts";
+import type { Observation } from "./observation.ts";
+import { stepRunning } from "./running.ts";
+import { beginSearch, stepSearching } from "./search.ts";
+import { cannotSearch, misplaced, opened, started } from "./start.ts";
+import type { Forming } from "./state.ts";
+
+export function stepForming(state: Forming, observation: Observation): FormingStep {
+  if (state.phase === "Running") {
+    return observation.type === "InNode" ? stepRunning(state, observation.event, observation.view) : [state, []];
+  }
+  if (state.phase !== "Idle") return stepSearching(state, observation);
+  switch (observation.type) {
+    case "Started":
+      return [state, [started(state.config, observation)]];
+    case "CannotSearch":
+      return [state, [cannotSearch(state.config, observation)]];
+    case "SearchBegan":
+      return beginSearch(state.config, observation);
+    case "Misplaced":
+      return [state, [misplaced(state.config, observation)]];
+    case "Opened":
+      return opened(state.config, observation);
+    default:
+      return [state, []];
+  }
+}

@@ -1,0 +1,101 @@
+// The survey: a running node keeps probing its list for joining nodes, for members that have moved, and for a second
+// cluster. A healthy cluster with one IP address per node sends no probes.
+import * as O from "fp-ts/lib/Option.js";
+import type { Action, FormingStep } from "./action.ts";
+import { type Address, isStatic } from "./addresses.ts";
+import { ownRequest } from "./ephemeral.ts";
+import type { View } from "./observation.ts";
+import { type Answered, joinerOf, type Probe } from "./probe.ts";
+import { countDown, type Running } from "./state.ts";
+import { idOf, isUsed, memberOf, ownAddress, sharedName } from "./view.ts";
+
+/** How often the addresses are probed while all is well, while it is not, and while the node leaves. */
+const CALM_INTERVAL_MS = 10_000;
+const URGENT_INTERVAL_MS = 1_000;
+const LEAVING_INTERVAL_MS = 100;
+
+export function tickSurvey(before: Running, view: View, elapsedMs: number): FormingStep {
+  const state: Running = {
+    ...before,
+    isComplete: before.isComplete || isComplete(before, view),
+    sinceSurveyMs: before.sinceSurveyMs + elapsedMs,
+    leads: countDown(before.leads, elapsedMs),
+  };
+  if (state.sinceSurveyMs < intervalMs(state, view)) return [state, []];
+  return [{ ...state, sinceSurveyMs: 0, wasProbed: false }, [
+    ...[...state.rivals].map(([clusterId, { address }]): Action => ({ type: "RaiseAlarm", clusterId, address })),
+    ...probesOf(state, view).map((probe): Action => ({ type: "Survey", probe })),
+  ]];
+}
+
+/** Whether every listed address has belonged to a member of this cluster. */
+function isComplete(state: Running, view: View): boolean {
+  const known = [...view.founders.values(), ...view.members.map(({ address }) => address), sharedName(state, view)];
+  return [...view.founders.keys()].every((id) => id === view.id || isUsed(view, id)) &&
+    state.config.seeds.every((seed) => known.includes(seed));
+}
+
+function intervalMs({ leads, rivals, stage, wasProbed }: Running, { members }: View): number {
+  if (stage.type === "Leaving") return LEAVING_INTERVAL_MS;
+  const isUrgent = wasProbed || stage.type === "Rejoining" || leads.size > 0 || rivals.size > 0 ||
+    members.some(({ isConnected }) => !isConnected);
+  return isUrgent ? URGENT_INTERVAL_MS : CALM_INTERVAL_MS;
+}
+
+function probesOf(state: Running, view: View): readonly Probe[] {
+  const { config: { seeds }, leads } = state;
+  const { founders, members } = view;
+  const request = ownRequest(state, view);
+  if (O.isSome(request)) {
+    const names = new Set([...seeds, ...members.map(({ address }) => address), ...leads.keys()]);
+    return [...names].map((name) => ({ name, payload: request.value }));
+  }
+  const shared = sharedName(state, view);
+  // A node's own name is probed too: it may have taken the name from a stale answer, and founded a second cluster.
+  const others = seeds.filter((seed) =>
+    seed === shared || !members.some(({ address, id }) => address === seed && (id !== view.id || isStatic(seed)))
+  );
+  const missing = seeds.length > 0 || !state.isComplete ? members.filter(({ isConnected }) => !isConnected) : [];
+  const listed = [...others, ...missing.map(({ address }) => address)];
+  const from = ownAddress(state, view);
+  // A visit is never returned, or two deployments that a stale name has brought together would never forget each other.
+  return [...new Set([...listed, ...leads.keys()])].map((name) =>
+    listed.includes(name) && name !== shared && O.isSome(from) && O.isSome(view.clusterId)
+      ? { name, payload: { from: from.value, to: name, founders } }
+      : { name }
+  );
+}
+
+/** Learns from the answers under `name` who could join, and where the members are. */
+export function surveyed(before: Running, view: View, name: Address, answers: readonly Answered[]): FormingStep {
+  const actions = answers.flatMap((one) => locate(view, one));
+  if (!before.config.seeds.includes(name)) return [before, actions];
+  const joiners = new Map(before.joiners).set(name, answers.flatMap(({ answer }) => joinerOf(answer) ?? []));
+  const address = newAddress(before, view, name, answers);
+  return address === undefined
+    ? [{ ...before, joiners }, actions]
+    : [{ ...before, joiners, foundAddress: O.some(address) }, [{ type: "Announce", id: view.id, address }, ...actions]];
+}
+
+/** A member that goes by its IP address gets a new one when its container restarts, and a removed one has none. */
+function newAddress(state: Running, view: View, name: Address, answers: readonly Answered[]): Address | undefined {
+  const own = answers.filter(({ answer }) => answer.incarnation === view.incarnation);
+  const current = O.toUndefined(ownAddress(state, view));
+  if (name !== sharedName(state, view)) {
+    return current === undefined && state.stage.type === "Rejoining" ? own.at(0)?.name : undefined;
+  }
+  const isOutdated = current === name ? own.length < answers.length : O.isNone(state.config.address) &&
+    (current === undefined || (isStatic(current) && !own.some(({ address }) => address === current)));
+  return isOutdated ? own.at(0)?.address : undefined;
+}
+
+/** What an answer reveals about a member that is not connected. */
+function locate(view: View, { answer, name }: Answered): readonly Action[] {
+  const known = idOf(view, answer.incarnation);
+  const member = answer.hasId ? memberOf(view, known) : view.members.find(({ address }) => address === name);
+  if (member === undefined || member.isConnected) return [];
+  const { id } = member;
+  if (answer.hasId) return answer.address ? [{ type: "Announce", id, address: answer.address }] : [];
+  // A member that starts for the first time is empty too, and so is one that has just been given its id.
+  return view.incarnations.has(id) && known !== id ? [{ type: "ReportEmpty", id }] : [];
+}

@@ -1,0 +1,68 @@
+// What the rules of a running node share: questions about the node, and the way in which rules are combined.
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { NodeId } from "../entry.ts";
+import type { FormingStep } from "./action.ts";
+import { type Address, sharedNameOf } from "./addresses.ts";
+import type { MemberView, Removed, View } from "./observation.ts";
+import type { Running } from "./state.ts";
+
+/** Applies the rules in order, until one of them stops the node. */
+export function inOrder(state: Running, rules: readonly ((state: Running) => FormingStep)[]): FormingStep {
+  return rules.reduce<FormingStep>(([before, actions], rule) => {
+    if (before.phase !== "Running") return [before, actions];
+    const [after, more] = rule(before);
+    return [after, [...actions, ...more]];
+  }, [state, []]);
+}
+
+export function leads({ id, leader }: View): boolean {
+  return O.toUndefined(leader) === id;
+}
+
+export function memberOf({ members }: View, id: NodeId | undefined): MemberView | undefined {
+  return members.find((member) => member.id === id);
+}
+
+/** The id under which this node knows a data directory. */
+export function idOf({ incarnations }: View, incarnation: string | undefined): NodeId | undefined {
+  return [...incarnations].find(([, known]) => known === incarnation)?.[0];
+}
+
+export function votersOf({ members }: View): readonly MemberView[] {
+  return members.filter(({ isVoter }) => isVoter);
+}
+
+export function isSoleVoter(view: View): boolean {
+  return votersOf(view).every(({ id }) => id === view.id);
+}
+
+export function isLive({ config }: Running, { silentMs }: MemberView): boolean {
+  return silentMs < config.electionMs;
+}
+
+/** Whether `id` has been a member, given that it is none now. */
+export function wasMember({ ids, upTo }: Removed, id: NodeId): boolean {
+  return ids.has(id) || id <= upTo;
+}
+
+/** Whether a data directory has used `id`, as far as this node knows. */
+export function isUsed(view: View, id: NodeId): boolean {
+  return view.incarnations.has(id) || (memberOf(view, id) === undefined && wasMember(view.removed, id));
+}
+
+export function sharedName({ config }: Running, { canResolve }: View): Address | undefined {
+  return O.toUndefined(sharedNameOf(config.seeds, canResolve));
+}
+
+/** The address that this node goes by. The recorded one can change while the log is replayed. */
+export function ownAddress({ config, foundAddress }: Running, view: View): Option<Address> {
+  return O.fromNullable(
+    O.toUndefined(foundAddress) ?? O.toUndefined(config.address) ?? memberOf(view, view.id)?.address,
+  );
+}
+
+/** Keeps `address` in the survey for at least `ms`. */
+export function withLead(state: Running, address: Address, ms: number): Running {
+  return { ...state, leads: new Map(state.leads).set(address, Math.max(ms, state.leads.get(address) ?? 0)) };
+}

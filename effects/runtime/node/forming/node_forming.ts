@@ -1,0 +1,243 @@
+// The shell of forming (`core/forming`) in a running node. It reports events and carries out actions, and decides
+// nothing. `discovery.ts` and `start_over.ts` do the same before the node runs.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { Action, Exclusion, FormingStep } from "../../../../core/forming/action.ts";
+import { ownExpect, waitOf } from "../../../../core/forming/ephemeral.ts";
+import type { NodeEvent } from "../../../../core/forming/observation.ts";
+import type { Probe, Sighting } from "../../../../core/forming/probe.ts";
+import { LISTEN_MS } from "../../../../core/forming/start.ts";
+import type { Forming, Running } from "../../../../core/forming/state.ts";
+import { stepForming } from "../../../../core/forming/step.ts";
+import { ownAddress } from "../../../../core/forming/view.ts";
+import type { LogLevel } from "../../logging/logger.ts";
+import type { Address } from "../../storage/storage.ts";
+import type { Status } from "../contract/raft_node.ts";
+import type { Connections } from "../leadership/connections.ts";
+import type { Transfers } from "../leadership/leadership.ts";
+import type { HandshakeObserver } from "../peers/admission.ts";
+import { withStored } from "../state/metadata.ts";
+import { answerProbe, probeAll } from "./discovery_probe.ts";
+import type { Membership } from "./membership.ts";
+import { NodeView, type NodeViewParts } from "./node_view.ts";
+
+interface NodeFormingParts extends NodeViewParts {
+  readonly connections: Connections;
+  readonly membership: Pick<Membership<unknown>, "addDiscovered" | "change">;
+  readonly transfers: Transfers;
+}
+
+type ActionOf<Type> = Extract<Action, { type: Type }>;
+
+/** How often time is reported in a member that is not ephemeral. Its rules count in seconds. */
+const CALM_TICK_MS = 200;
+
+/** A wait that lasts this long is logged as an error, which the default logger shows. */
+export const OVERDUE_MS = 30_000;
+
+const REMOVALS: Readonly<Record<ActionOf<"Remove">["cause"], readonly [LogLevel, string]>> = {
+  Replaced: ["warn", "Removed a member that returned with an empty data directory."],
+  Silent: ["warn", "Removed an ephemeral member that has been silent for ten seconds."],
+  Leaving: ["info", "Removed an ephemeral member that is closing."],
+};
+
+const DEPARTURES: Readonly<Record<Exclude<ActionOf<"Close">["outcome"], "Stays">, readonly [LogLevel, string]>> = {
+  Left: ["info", "This process has left its cluster."],
+  LastVoter: ["warn", "This process is the last voter, and closes without leaving. Its directory holds the state."],
+  TimedOut: [
+    "error",
+    "This process closes without knowing that it has left. If the others then lack a majority, start it again with its data.",
+  ],
+};
+
+export class NodeForming implements HandshakeObserver {
+  readonly view: NodeView;
+  /** Whether the node has stopped so that its process can start again and join a cluster. */
+  restarts = false;
+  readonly #parts: NodeFormingParts;
+  readonly #firstActions: readonly Action[];
+  #state: Forming;
+  /** The last state before the node stopped. */
+  #running: Running | undefined;
+  #tickedAt: number | undefined;
+  #listensUntil = 0;
+  #earlyTicks = 0;
+  #wait = { waitsFor: "", loggedAt: 0 };
+  /** The actions in flight. Forming repeats an action until it has had its effect, so repeats are dropped meanwhile. */
+  readonly #inFlight = new Set<string>();
+  #allowClose: () => void = () => {};
+  readonly #mayClose = new Promise<void>((resolve) => this.#allowClose = resolve);
+
+  constructor(parts: NodeFormingParts, [state, actions]: FormingStep) {
+    this.#parts = parts;
+    this.view = new NodeView(parts);
+    this.#state = state;
+    if (state.phase === "Running") this.#running = state;
+    this.#firstActions = actions;
+    parts.cluster.observer = this;
+    parts.signal.addEventListener("abort", () => this.#allowClose());
+  }
+
+  get address(): Address | undefined {
+    return this.#running && O.toUndefined(ownAddress(this.#running, this.view.refreshed()));
+  }
+
+  get ephemeralExpect(): number {
+    return this.#running?.config.isEphemeral ? ownExpect(this.#running, this.view) : 0;
+  }
+
+  /** Undefined in an ordinary member. */
+  get status(): Status["forming"] {
+    if (this.#running === undefined) return undefined;
+    const waitsFor = O.toUndefined(waitOf(this.#running, this.view.refreshed()));
+    return waitsFor === undefined ? undefined : { state: this.#running.stage.type, waitsFor };
+  }
+
+  /** For how much longer listening may keep this founder from leading. That time does not count against a request. */
+  get delayMs(): number {
+    const { clock, connections, settings } = this.#parts;
+    if (connections.mayCampaign) return 0;
+    const remainingMs = Math.max(1, Math.ceil(this.#listensUntil - clock.now()));
+    return connections.areWatched || settings.electionMs < LISTEN_MS ? remainingMs : 0;
+  }
+
+  /** Call once the transport is open. */
+  begin(): void {
+    for (const action of this.#firstActions) this.#run(action);
+  }
+
+  /** Whether the reducer may see another tick. Until it may campaign, its election timer stops just short of expiring. */
+  admitsTick(): boolean {
+    const { connections, engine } = this.#parts;
+    return connections.mayCampaign || ++this.#earlyTicks < engine.node.options.electionTick;
+  }
+
+  // ---- Events ----
+
+  observe(event: NodeEvent): readonly Action[] {
+    if (this.#parts.signal.aborted) return [];
+    const [state, actions] = stepForming(this.#state, { type: "InNode", event, view: this.view.refreshed() });
+    this.#state = state;
+    if (state.phase === "Running") this.#running = state;
+    for (const action of actions) this.#run(action);
+    return actions;
+  }
+
+  /** Call on every tick, with the time that excludes pauses. */
+  tick(awakeMs: number): void {
+    const elapsedMs = awakeMs - (this.#tickedAt ?? awakeMs);
+    if (this.#tickedAt !== undefined && elapsedMs < CALM_TICK_MS && !this.#state.config.isEphemeral) return;
+    this.#tickedAt = awakeMs;
+    this.observe({ type: "Tick", elapsedMs });
+    this.#logWait(awakeMs);
+  }
+
+  /** Returns the encoded answer to a probe. */
+  probed(payload: string): string {
+    return answerProbe(payload, (contact) => this.observe(contact));
+  }
+
+  /** Reports a long time without a leader. Returns why the program must close, if it must. */
+  outage(refusal: Option<"Outdated" | "WrongData">): Exclusion | undefined {
+    return this.observe({ type: "Outage", refusal }).find((action) => action.type === "Exclude")?.cause;
+  }
+
+  /** Reports a graceful shutdown. Returns a promise if the shutdown must wait. */
+  closing(): Promise<void> | undefined {
+    const actions = this.observe({ type: "Closing" });
+    return this.#state.phase !== "Running" || actions.some(({ type }) => type === "Close") ? undefined : this.#mayClose;
+  }
+
+  #logWait(now: number): void {
+    const { state = "", waitsFor = "" } = this.status ?? {};
+    const isNew = waitsFor !== this.#wait.waitsFor;
+    if (!isNew && now - this.#wait.loggedAt < OVERDUE_MS) return;
+    this.#wait = { waitsFor, loggedAt: now };
+    if (waitsFor !== "") {
+      this.#parts.logger.log(isNew ? "info" : "error", `This process waits for ${waitsFor}.`, { state });
+    }
+  }
+
+  // ---- Actions ----
+
+  #run(action: Action): void {
+    const { clock, cluster, connections, engine, identity, journal, logger, network, settings, signal, transfers } =
+      this.#parts;
+    switch (action.type) {
+      case "Store":
+        return cluster.local.save(withStored(cluster.local.metadata, action.stored));
+      case "Listen":
+        this.#listensUntil = clock.now() + action.ms;
+        return signal.addEventListener("abort", clock.after(action.ms, () => this.observe({ type: "Listened" })));
+      case "AllowCampaign":
+        connections.mayCampaign = true;
+        return engine.wake();
+      case "Survey": {
+        const { probe, probe: { name, payload } } = action;
+        // A request must not wait behind an earlier survey of an address that never answers.
+        return this.#once(`survey ${name} ${payload !== undefined}`, async () => {
+          this.observe({ type: "Surveyed", name, sightings: await this.#probe([probe]) });
+        });
+      }
+      case "Verify":
+        return this.#once("verify", async () => {
+          const sightings = await this.#probe(action.names.map((name) => ({ name })));
+          this.observe({ type: "Verified", request: action.request, sightings });
+        });
+      case "HoldVersions":
+        return cluster.noteJoiner(action.request);
+      case "Add":
+        return this.#once("change", () => this.#add(action));
+      case "Remove":
+        return this.#once("change", () => this.#remove(action));
+      case "Transfer":
+        return void transfers.transfer(O.some(action.to), { timeoutMs: settings.electionMs });
+      case "Announce":
+        return network.announced(action.id, action.address);
+      case "ReportObjection":
+        return logger.log("warn", "An empty node cannot join yet.", { address: action.address, reason: action.reason });
+      case "ReportEmpty":
+        return journal.recordOngoing({ type: "Empty", peer: action.id });
+      case "RaiseAlarm": {
+        const { address, clusterId } = action;
+        const what = `a different cluster (${clusterId}) answers at ${address}, and the two clusters share no writes`;
+        return journal.raise({ type: "Alert", peer: identity.id, code: "OtherCluster", what });
+      }
+      case "Close":
+        if (action.outcome !== "Stays") logger.log(...DEPARTURES[action.outcome], { id: identity.id });
+        return this.#allowClose();
+      case "Stop":
+        this.restarts = action.restarts;
+        return engine.stop({ type: "Failed", message: action.message });
+      default: // `Answer` and `Exclude` go to the caller, and the other actions precede the node
+        return;
+    }
+  }
+
+  #once(key: string, work: () => Promise<void>): void {
+    if (this.#inFlight.has(key)) return;
+    this.#inFlight.add(key);
+    void work().finally(() => this.#inFlight.delete(key));
+  }
+
+  async #probe(probes: readonly Probe[]): Promise<readonly Sighting[]> {
+    const { transport } = this.#parts.network;
+    if (transport === null) return [];
+    return (await Promise.all(probes.map((probe) => probeAll(transport, probe).catch(() => [])))).flat();
+  }
+
+  async #add({ id, request }: ActionOf<"Add">): Promise<void> {
+    const { address, incarnation } = request;
+    if (E.isLeft(await this.#parts.membership.addDiscovered(id, request))) return;
+    this.#parts.logger.log("info", "Added a discovered node as a learner.", { id, address, incarnation });
+  }
+
+  async #remove({ cause, id }: ActionOf<"Remove">): Promise<void> {
+    const { journal, logger, membership, system: { cluster: { addresses, incarnations } } } = this.#parts;
+    if (cause === "Replaced") journal.recordOngoing({ type: "Empty", peer: id });
+    if (E.isLeft(await membership.change({ remove: [id] }, {}))) return;
+    const fields = { id, address: addresses.get(id) ?? null, formerIncarnation: incarnations.get(id) ?? null };
+    logger.log(...REMOVALS[cause], fields);
+  }
+}

@@ -1,0 +1,199 @@
+// Describes a running node to forming (`core/forming`).
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import { isVoter } from "../../../../core/configuration.ts";
+import { type Bytes, isConfChange, type NodeId } from "../../../../core/entry.ts";
+import type { MemberView, View } from "../../../../core/forming/observation.ts";
+import type { Roster } from "../../../../core/forming/probe.ts";
+import { randomName } from "../../random/random.ts";
+import type { Address, Incarnation } from "../../storage/storage.ts";
+import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerNetwork } from "../peers/peer_network.ts";
+import { commandIn } from "../requests/change_history.ts";
+import { removedIn, supports } from "../state/cluster_record.ts";
+import { leaderOf, type NodeContext } from "../state/engine.ts";
+import type { Persistence } from "../state/persistence.ts";
+
+/** What an entry point knows about the commands in its log. */
+export interface CommandReader {
+  /** Whether a command changes the program's state. Undefined if that cannot be known yet. */
+  isChange(command: Bytes, isApplied: boolean): boolean | undefined;
+  /** How many of the program's requests these commands hold, none of which is a change. */
+  countRequests(commands: readonly Bytes[]): number;
+}
+
+/** For a state machine that raftfold does not know. */
+export const OPAQUE_COMMANDS: CommandReader = { isChange: () => true, countRequests: ({ length }) => length };
+
+export interface NodeViewParts extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly commands: CommandReader;
+  readonly network: PeerNetwork;
+  readonly persistence: Persistence;
+}
+
+/** Each field is computed when it is read, because most steps read only a few, and some are expensive. */
+export class NodeView implements View {
+  readonly id: NodeId;
+  readonly founders: View["founders"];
+  readonly incarnation: Incarnation;
+  readonly cluster: string;
+  roster: Roster;
+  readonly #parts: NodeViewParts;
+  #successor: Incarnation | undefined;
+  #members: readonly MemberView[] | undefined;
+  /** No applied entry up to this index is a change. */
+  #unchangedUpTo = 0;
+
+  constructor(parts: NodeViewParts) {
+    this.#parts = parts;
+    ({ cluster: this.cluster, id: this.id, incarnation: this.incarnation, members: this.founders } = parts.identity);
+    this.roster = this.#currentRoster();
+  }
+
+  /** Call before each step. */
+  refreshed(): View {
+    this.#members = undefined;
+    return this;
+  }
+
+  /**
+   * Call when the members have changed. The commit index is not synced by itself, and if a power failure took it back,
+   * the old quorum would be needed again.
+   */
+  syncRoster(): void {
+    const roster = this.#currentRoster();
+    this.#parts.persistence.wantSync(() => this.roster = roster);
+  }
+
+  get successor(): Incarnation {
+    return this.#successor ??= randomName(this.#parts.settings.random);
+  }
+
+  get clusterId(): Option<string> {
+    return O.fromNullable(this.#parts.cluster.local.metadata.lineage.id);
+  }
+
+  get foundedAt(): number {
+    return this.#parts.cluster.local.metadata.foundedAt ?? 0;
+  }
+
+  get restoredAt(): number {
+    return this.#parts.cluster.epoch;
+  }
+
+  get boundAddress(): Address {
+    return this.#parts.network.transport?.address ?? "";
+  }
+
+  /** A handshake may precede the end of `open`. The built-in TCP transport resolves names. */
+  get canResolve(): boolean {
+    const { transport } = this.#parts.network;
+    return transport === null || transport.resolve !== undefined;
+  }
+
+  get sawCluster(): boolean {
+    return this.#parts.cluster.local.metadata.sawCluster;
+  }
+
+  get isEmpty(): boolean {
+    return this.#parts.cluster.local.isEmpty;
+  }
+
+  get isOldCopy(): boolean {
+    return this.#parts.cluster.local.metadata.rolledBack;
+  }
+
+  get isRemoved(): boolean {
+    return this.#parts.cluster.local.isRemoved;
+  }
+
+  get hadTerms(): boolean {
+    return this.#parts.engine.node.term > 0;
+  }
+
+  get leader(): Option<NodeId> {
+    return leaderOf(this.#parts.engine.node);
+  }
+
+  get isCurrent(): boolean {
+    const { applied, log } = this.#parts.engine.node;
+    return O.isSome(this.leader) && applied > 0 && applied === log.last.index;
+  }
+
+  get isChangingMembers(): boolean {
+    const { node } = this.#parts.engine;
+    return node.role === "leader" && node.own.pendingConfIndex > node.applied;
+  }
+
+  get content(): View["content"] {
+    const { commands, engine: { node: { applied, log } } } = this.#parts;
+    if (log.snapshot.index > 0) return "Changed";
+    for (let index = this.#unchangedUpTo + 1; index <= log.last.index; index++) {
+      const command = this.#commandAt(index);
+      const isChange = command !== null && commands.isChange(command, index <= applied);
+      if (isChange !== false) return isChange ? "Changed" : "Unknown";
+      if (index <= applied) this.#unchangedUpTo = index;
+    }
+    return "Unchanged";
+  }
+
+  get requestCount(): number {
+    const { commands, engine: { node: { log } } } = this.#parts;
+    const all = Array.from({ length: log.last.index - log.snapshot.index }, (_, i) => this.#commandAt(log.first + i));
+    return commands.countRequests(all.filter((command) => command !== null));
+  }
+
+  get members(): readonly MemberView[] {
+    if (this.#members !== undefined) return this.#members;
+    const { clock, cluster, engine: { node: { configuration, election } }, network, system } = this.#parts;
+    const [now, links] = [clock.now(), network.transport?.counters()];
+    return this.#members = [...system.addresses].map(([id, address]) => {
+      const isSelf = id === this.id;
+      const reported = election.peers.find(({ peer }) => peer === id);
+      return {
+        id,
+        address,
+        isVoter: isVoter(configuration, id),
+        isConnected: isSelf || links?.get(id)?.connected === true,
+        silentMs: isSelf ? 0 : now - cluster.heardAt(id),
+        isEligible: reported?.healthy ?? false,
+        priority: (isSelf ? election.status : reported)?.priority ?? 0,
+        appVersion: cluster.versionsOf(id)?.appVersion ?? 0,
+        ephemeralExpect: system.cluster.ephemeral?.get(id) ?? 0,
+      };
+    });
+  }
+
+  get incarnations(): View["incarnations"] {
+    return new Map([...this.#parts.cluster.local.metadata.peers].map(([id, { incarnation }]) => [id, incarnation]));
+  }
+
+  get removed(): View["removed"] {
+    return removedIn(this.#parts.system.cluster);
+  }
+
+  get highestId(): NodeId {
+    const { ids, upTo } = this.removed;
+    return Math.max(upTo, ...ids, ...this.founders.keys(), ...this.#parts.system.addresses.keys());
+  }
+
+  get minAppVersion(): number {
+    return this.#parts.cluster.local.view.minAppVersion;
+  }
+
+  get supports(): View["supports"] {
+    const { version } = this.#parts.cluster;
+    return { joins: supports(version, "logTime"), ephemeralMembers: supports(version, "ephemeralMembers") };
+  }
+
+  #commandAt(index: number): Bytes | null {
+    const entry = this.#parts.engine.node.log.at(index);
+    return isConfChange(entry) ? null : commandIn(entry.data);
+  }
+
+  #currentRoster(): Roster {
+    const { addresses, configuration: { voters } } = this.#parts.system;
+    return { from: this.id, voters, members: [...addresses.keys()], highestId: this.highestId };
+  }
+}

@@ -1,0 +1,97 @@
+// Carries out what forming (`core/forming`) decides about a data directory before its node runs.
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { FormingStep, MoveAside } from "../../../../core/forming/action.ts";
+import { type Config, idle, type Place } from "../../../../core/forming/state.ts";
+import { stepForming } from "../../../../core/forming/step.ts";
+import { type Clock, dateOf } from "../../clock/clock.ts";
+import type { Logger } from "../../logging/logger.ts";
+import { type ResettableStorage, SET_ASIDE } from "../../storage/set_aside.ts";
+import type { Found, Identity, OpenStorage } from "../../storage/storage.ts";
+import { StartFailure } from "../contract/failures.ts";
+import { gaveWayIn, loadMetadata, peerTableWith } from "../state/metadata.ts";
+
+/** Ends a start, so that the entry point can close what it has opened, call `moveAside`, and start again. */
+export class StartOver extends StartFailure {
+  constructor(readonly move: Option<MoveAside>) {
+    super({ type: "Identity", message: "Cannot start: the node must join its cluster under a new id." });
+  }
+}
+
+export function placeOf({ id, members }: Pick<Identity, "id" | "members">): Place {
+  return { id, founders: members };
+}
+
+/** Reports that the node cannot run at the place `tried`, and returns the failure that ends this start. */
+export function reportMisplaced(config: Config, tried: Place, { identity }: Found, message: string): StartFailure {
+  const [, [action]] = stepForming(idle(config), {
+    type: "Misplaced",
+    tried,
+    stored: O.map(placeOf)(identity),
+    message,
+  });
+  return action.type === "StartOver" ? new StartOver(action.move) : new StartFailure({ type: "Identity", message });
+}
+
+/** Reports the open storage. Returns what it now holds, and the step with which the node begins, or throws. */
+export function reportOpened(
+  config: Config,
+  storage: OpenStorage,
+  { id, members: founders }: Identity,
+  clock: Clock,
+): { readonly found: Found; readonly step: FormingStep } {
+  let { found } = storage;
+  const metadata = loadMetadata(found);
+  const step = stepForming(idle(config), {
+    type: "Opened",
+    place: { id, founders },
+    stored: { sawCluster: metadata.sawCluster, contacts: metadata.contacts, gaveWay: gaveWayIn(metadata) },
+    isNew: O.isNone(found.identity),
+    isEmpty: found.log.last.index === 0 && !found.lost?.index,
+    knownCount: new Set([id, ...metadata.peers.keys()]).size,
+  });
+  for (const action of step[1]) {
+    if (action.type === "StartOver") throw new StartOver(action.move);
+    if (action.type === "Fail") throw new StartFailure({ type: action.cause, message: action.message });
+    if (action.type === "RaiseTerm") found = raiseTerm(storage, clock);
+  }
+  return { found, step };
+}
+
+/** Raises the stored term to the date, and returns what a start would now find. It is durable after the next sync. */
+function raiseTerm(storage: OpenStorage, clock: Clock): Found {
+  const { found } = storage;
+  const { commit = 0, term = 0 } = O.toUndefined(found.hardState) ?? {};
+  if (term >= dateOf(clock)) return found;
+  const hardState = O.some({ term: dateOf(clock), vote: O.none, commit });
+  storage.write([{ type: "Persist", hardState, entries: [], snapshot: O.none, sync: true, then: [] }]);
+  return { ...found, hardState };
+}
+
+/** What is appended to the names of the former files. */
+export function suffixOf({ cause, label }: MoveAside, clock: Clock): string {
+  return `.${cause === "Removed" ? "removed" : "premature"}-${label || dateOf(clock)}`;
+}
+
+const MOVE_MESSAGES: Readonly<Record<MoveAside["cause"], string>> = {
+  Premature: "This process has left a premature cluster, and joins the original one.",
+  LostData: "This process has lost its data, and joins its cluster under a new id.",
+  Removed: "This process had left its cluster or was removed, and joins it under a new id.",
+};
+
+const DISCARDED = "The requests that the premature cluster acknowledged changed nothing there, and are discarded. " +
+  "Repeat any that would change the original state, such as a deletion.";
+
+/** Logs before it moves anything, so that a kill cannot lose the report. */
+export async function moveAside(
+  storage: ResettableStorage,
+  move: MoveAside,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Promise<void> {
+  const { acknowledged, cause, raisesTerm, stored } = move;
+  const suffix = suffixOf(move, clock);
+  const message = `${MOVE_MESSAGES[cause]} ${acknowledged > 0 ? DISCARDED : "No action is needed."}`;
+  const fields = { formerData: `*${suffix}`, ...acknowledged > 0 && { acknowledged } };
+  logger.log(cause === "Removed" ? "info" : "error", message, fields);
+  await storage[SET_ASIDE]({ suffix, peers: peerTableWith(stored), term: raisesTerm ? dateOf(clock) : 0 });
+}
