@@ -21,11 +21,11 @@ export async function whileServingReason<A>(
     readonly logger: Logger;
     readonly security: ClientSecurity;
   },
-  discover: (onWait: (reason: string) => void) => Promise<A>,
+  discover: (onWait: (reason: string, state?: string) => void) => Promise<A>,
 ): Promise<A> {
   const at = parseAddress(listen ?? "");
   const began = clock.now();
-  let reason = "";
+  let [reason, state] = ["", ""];
   let opening: Promise<Server | null> | undefined;
   const open = (hostname: string, port: number): Promise<Server | null> =>
     new Promise((resolve) => {
@@ -34,7 +34,7 @@ export async function whileServingReason<A>(
       server.on("request", ({ headers }, response) => {
         const maySee = rightsOf(security, (token) => isAuthorized(headers.authorization ?? null, token)) !== "none";
         const message = `The node is empty and has no id yet. ${
-          maySee ? `It waits because ${reason}.` : "Send the token for details."
+          maySee ? `It waits because ${reason}.${state && ` Its state is ${state}.`}` : "Send the token for details."
         }`;
         response.writeHead(503, { "content-type": "application/json", connection: "close" });
         response.end(JSON.stringify({ error: { type: "Unhealthy", message, executed: "no", discovering: true } }));
@@ -46,8 +46,8 @@ export async function whileServingReason<A>(
       server.listen(port, hostname, () => resolve(server));
     });
   try {
-    return await discover((why) => {
-      reason = why;
+    return await discover((why, name = "") => {
+      [reason, state] = [why, name];
       if (E.isRight(at) && at.right.port > 0 && clock.now() - began >= DELAY_MS) {
         opening ??= open(at.right.hostname, at.right.port);
       }

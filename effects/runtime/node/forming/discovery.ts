@@ -100,7 +100,13 @@ export interface DiscoveredSettings {
  * @category Running a node
  */
 export function discoverCluster(options: DiscoveryOptions): Promise<DiscoveredSettings> {
-  return discover(options, {});
+  // A program's `onWait` may be variadic, as `console.log` is, so it gets only the reason.
+  const onWait = (reason: string): void => options.onWait?.(reason);
+  const { address, appVersion, clock, expect, logger, peers, random, signal, storage, transport } = options;
+  return discover(
+    { address, appVersion, clock, expect, logger, onWait, peers, random, signal, storage, transport },
+    {},
+  );
 }
 
 /** `discoverCluster` for an entry point of this package. */
@@ -126,7 +132,9 @@ export function formingConfig(
   };
 }
 
-type PlaceOptions = Omit<DiscoveryOptions, "peers" | "expect">;
+interface PlaceOptions extends Omit<DiscoveryOptions, "peers" | "expect" | "onWait"> {
+  readonly onWait?: (reason: string, state: string) => void;
+}
 
 type StartNode = Extract<Action, { type: "StartNode" }>;
 
@@ -300,7 +308,7 @@ class Search {
   }
 
   #reportWait(state: string, reason: string): void {
-    this.#options.onWait?.(reason);
+    this.#options.onWait?.(reason, state);
     const isOverdue = this.#clock.now() - this.#reported.at >= OVERDUE_MS;
     if (reason === this.#reported.reason && !isOverdue) return;
     this.#reported = { reason, at: this.#clock.now() };
