@@ -74,7 +74,7 @@ export function verifiedJoin(
     return [{ ...accepted, highestRemovedId }, [{ type: "Remove", id, cause: "Replaced" }]];
   }
   const reason = `${recorded} is the address of node ${id} and now leads to this empty node, but node ${id} may have ` +
-    `moved with its data. If its data is lost, run \`RAFT MEMBER REMOVE ${id}\``;
+    `moved with its data. If its data is lost, run \`RAFT MEMBER REMOVE ${id}\` (in a program, \`changeMembers\`)`;
   return object(
     state,
     request,

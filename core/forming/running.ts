@@ -7,7 +7,7 @@ import { type Address, isPartOf, isSame } from "./addresses.ts";
 import { beginLeaving, heardRequest, tickEphemeral, withRosters } from "./ephemeral.ts";
 import { hasFound, requestedJoin, verifiedJoin } from "./joins.ts";
 import type { NodeEvent, View } from "./observation.ts";
-import { answered, type ProbeAnswer, type ProbeRequest, type Visit } from "./probe.ts";
+import { type Answered, answered, type ProbeAnswer, type ProbeRequest, type Visit } from "./probe.ts";
 import { metStranger, PROBED_MS, sightedNode, standingOf, tickRivals } from "./rivals.ts";
 import { firstStage, mayStartOver } from "./start.ts";
 import { idle, isSoleFounder, type Running } from "./state.ts";
@@ -34,7 +34,10 @@ export function stepRunning(state: Running, event: NodeEvent, view: View): Formi
       return metCluster(state, view, event.address);
     case "Dialed":
       // Founders may swap addresses, but only a cluster that has replaced its sole founder knows another id there.
-      return isSoleFounder(view) ? metCluster(state, view, O.some(event.address)) : [state, []];
+      if (!isSoleFounder(view)) return [state, []];
+      return view.isEmpty
+        ? metCluster(state, view, O.some(event.address))
+        : [withLead(state, event.address, PROBED_MS), []];
     case "Visited":
       return visited(state, view, event.visit);
     case "MetStranger":
@@ -45,6 +48,7 @@ export function stepRunning(state: Running, event: NodeEvent, view: View): Formi
       return inOrder(state, [
         (state) => surveyed(state, view, event.name, answered(event.sightings)),
         ...answered(event.sightings).map((one) => (state: Running) => sightedNode(state, view, one)),
+        (state) => answered(event.sightings).some((one) => isAhead(view, one)) ? stopIfAlone(state, view) : [state, []],
         (state) => withRosters(state, view, event.sightings),
       ]);
     case "Verified":
@@ -82,18 +86,27 @@ function metCluster(state: Running, view: View, address: Option<Address>): Formi
 
 /** Peers keep a node with wrong data from serving by refusing it. A sole voter needs no peer, so it must stop itself. */
 function stopIfWrong(state: Running, view: View, sawCluster: boolean): FormingStep {
-  const { config, stage } = state;
-  const stop = (problem: string, restarts: boolean): FormingStep => {
-    const remedy = restarts ? "it now joins that cluster under a new id." : REPLACE_NODE_ADVICE;
-    return [idle(config), [{ type: "Stop", message: `Node ${view.id} ${problem}: ${remedy}`, restarts }]];
-  };
   if (isSoleFounder(view) && view.isEmpty && sawCluster) {
-    return stop("has lost its data, but its cluster still exists", mayStartOver(config, {}));
+    return stop(state, view, "has lost its data, but its cluster still exists", mayStartOver(state.config, {}));
   }
-  const isOutdated = view.isOldCopy || view.isRemoved || stage.type === "Rejoining";
-  return isOutdated && leads(view) && isSoleVoter(view)
-    ? stop("runs on an old copy of its data, from the time when it was the only voter", false)
+  return view.isOldCopy || view.isRemoved ? stopIfAlone(state, view) : [state, []];
+}
+
+/** Whether a node of this cluster has members that this node has never heard of, and no longer has this node. */
+function isAhead(view: View, { answer: { roster, standing } }: Answered): boolean {
+  const isOurs = standing !== undefined && standing.clusterId === O.toUndefined(view.clusterId);
+  return isOurs && roster !== undefined && roster.highestId > view.highestId && !roster.members.includes(view.id);
+}
+
+function stopIfAlone(state: Running, view: View): FormingStep {
+  return leads(view) && isSoleVoter(view)
+    ? stop(state, view, "runs on an old copy of its data, from the time when it was the only voter", false)
     : [state, []];
+}
+
+function stop({ config }: Running, { id }: View, problem: string, restarts: boolean): FormingStep {
+  const remedy = restarts ? "it now joins that cluster under a new id." : REPLACE_NODE_ADVICE;
+  return [idle(config), [{ type: "Stop", message: `Node ${id} ${problem}: ${remedy}`, restarts }]];
 }
 
 function probed(state: Running, view: View, request: ProbeRequest | undefined): FormingStep {

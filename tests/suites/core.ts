@@ -2,6 +2,10 @@
 import "../core/conf_change_test.ts";
 import "../core/early_election_test.ts";
 import "../core/election_rules_test.ts";
+import "../core/forming/ephemeral_test.ts";
+import "../core/forming/running_test.ts";
+import "../core/forming/search_test.ts";
+import "../core/forming/start_test.ts";
 import "../core/inflights_test.ts";
 import "../core/kept_states_test.ts";
 import "../core/log_test.ts";

@@ -15,7 +15,7 @@ import type { LogLevel } from "../../logging/logger.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { Status } from "../contract/raft_node.ts";
 import type { Connections } from "../leadership/connections.ts";
-import type { Transfers } from "../leadership/leadership.ts";
+import type { Transfers } from "../leadership/transfers.ts";
 import type { HandshakeObserver } from "../peers/admission.ts";
 import { withStored } from "../state/metadata.ts";
 import { answerProbe, probeAll } from "./discovery_probe.ts";

@@ -1,0 +1,119 @@
+// Ordinary inputs of `stepForming`, for tests to vary.
+import * as O from "fp-ts/lib/Option.js";
+import type { Founders } from "../../../core/forming/addresses.ts";
+import type { MemberView, NodeEvent, Observation, Opened, View } from "../../../core/forming/observation.ts";
+import type { ProbeAnswer, Sighting, Standing } from "../../../core/forming/probe.ts";
+import { type Config, type Forming, idle, type Place, type Running } from "../../../core/forming/state.ts";
+import { stepForming } from "../../../core/forming/step.ts";
+
+export const [A, B, C, D, E] = [1, 2, 3, 4, 5].map((n) => `10.0.0.${n}:70`);
+export const SHARED = "app:70";
+
+export const listOf = (...addresses: string[]): Founders => new Map(addresses.map((address, i) => [i + 1, address]));
+export const placeOf = (id: number, ...addresses: string[]): Place => ({ id, founders: listOf(...addresses) });
+
+/** A process of `replicate`, before its list is given. */
+export const PROGRAM: Config = {
+  claim: O.none,
+  isAddedByOperator: false,
+  seeds: [],
+  expect: O.none,
+  address: O.none,
+  versions: {},
+  isProgram: true,
+  startsOver: "Always",
+  mayWait: true,
+  isEphemeral: false,
+  acceptsJoins: true,
+  electionMs: 1_000,
+};
+
+export function after(state: Forming, ...observations: Observation[]): Forming {
+  return observations.reduce((state, observation) => stepForming(state, observation)[0], state);
+}
+
+export function opened(more: Partial<Opened> = {}): Opened {
+  return {
+    type: "Opened",
+    place: placeOf(1, A, B, C),
+    stored: {},
+    isNew: false,
+    isEmpty: false,
+    knownCount: 3,
+    ...more,
+  };
+}
+
+/** The answer of an empty process at `address`. Its incarnation is named after that address. */
+export function empty(address: string, more: Partial<ProbeAnswer> = {}, name = address): Sighting {
+  const answer: ProbeAnswer = {
+    ...{ incarnation: `at ${address}`, founders: listOf(A, B, C), incarnations: new Map(), address, names: [] },
+    ...{ hasId: false, sawCluster: false, assignedId: null, leader: null, ...more },
+  };
+  return { name, address, answer, cluster: [...answer.founders.values()].join() };
+}
+
+export function standing(more: Partial<Standing> = {}): Standing {
+  return { clusterId: "ours", foundedAt: 50, restoredAt: 0, hasCommands: true, met: [], ...more };
+}
+
+/** The answer of a member of the cluster "ours", which B leads. */
+export function node(address: string, more: Partial<ProbeAnswer> = {}, name = address): Sighting {
+  return empty(address, { hasId: true, sawCluster: true, leader: B, standing: standing(), ...more }, name);
+}
+
+export const silent = (address: string, name = address): Sighting => ({ name, address });
+
+export const DOWN: Partial<MemberView> = { isConnected: false, silentMs: Infinity };
+
+/** One member for each argument, with ids from 1. */
+export function members(...variations: Partial<MemberView>[]): Pick<View, "members"> {
+  const healthy = { isVoter: true, isConnected: true, silentMs: 0, isEligible: true, priority: 0, appVersion: 0 };
+  return {
+    members: variations.map((more, i) => ({
+      id: i + 1,
+      address: [A, B, C, D, E][i],
+      ephemeralExpect: 0,
+      ...healthy,
+      ...more,
+    })),
+  };
+}
+
+/** Node 1, which leads a healthy cluster of three. */
+export function view(more: Partial<View> = {}): View {
+  const { members: all = members({}, {}, {}).members } = more;
+  return {
+    ...placeOf(1, A, B, C),
+    ...{ incarnation: `at ${A}`, successor: "next", cluster: `${[A, B, C]}`, clusterId: O.some("ours") },
+    ...{ foundedAt: 50, restoredAt: 0, boundAddress: "bound:70", canResolve: true, sawCluster: false },
+    ...{ isEmpty: false, isOldCopy: false, isRemoved: false, hadTerms: true, leader: O.some(1), isCurrent: true },
+    ...{ isChangingMembers: false, content: "Changed", requestCount: 0, members: all, highestId: 3, minAppVersion: 0 },
+    incarnations: new Map(all.map(({ address, id }) => [id, `at ${address}`])),
+    removed: { ids: new Set(), upTo: 0 },
+    roster: { from: 1, voters: [1, 2, 3], members: [1, 2, 3], highestId: 3 },
+    supports: { joins: true, ephemeralMembers: true },
+    ...more,
+  };
+}
+
+export type Setup = Partial<Omit<Running, "config">> & { readonly config?: Partial<Config> };
+
+/** An ordinary member that has just surveyed. */
+export function running({ config, ...more }: Setup = {}): Running {
+  const state = after(idle({ ...PROGRAM, ...config }), opened()) as Running;
+  return { ...state, stage: { type: "Member" }, isComplete: true, sinceSurveyMs: 0, ...more };
+}
+
+export type Input = () => readonly [Forming, Observation];
+
+export function inNode(event: NodeEvent, seen: Partial<View> = {}, setup: Setup = {}): Input {
+  return () => [running(setup), { type: "InNode", event, view: view(seen) }];
+}
+
+export const tick = (elapsedMs: number): NodeEvent => ({ type: "Tick", elapsedMs });
+export const surveyed = (...sightings: Sighting[]): NodeEvent => ({
+  type: "Surveyed",
+  name: sightings[0].name,
+  sightings,
+});

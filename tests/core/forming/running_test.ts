@@ -1,0 +1,390 @@
+import * as O from "fp-ts/lib/Option.js";
+import type { JoinRequest, NodeEvent, View } from "../../../core/forming/observation.ts";
+import type { ProbeAnswer, ProbeRequest, Sighting, Standing } from "../../../core/forming/probe.ts";
+import type { Rival } from "../../../core/forming/state.ts";
+import {
+  A,
+  B,
+  C,
+  D,
+  DOWN,
+  E,
+  empty,
+  inNode,
+  listOf,
+  members,
+  node,
+  type Setup,
+  SHARED,
+  silent,
+  standing,
+  surveyed,
+  tick,
+} from "./fixtures.ts";
+import { table } from "./table.ts";
+
+const SOLE = { founders: listOf(A), ...members({}) };
+const EMPTY = { isEmpty: true, leader: O.none, clusterId: O.none };
+const FOLLOWER = { leader: O.some(2) };
+const ONE_DOWN = members({}, {}, DOWN);
+const LISTENING: Setup = { stage: { type: "Listening" } };
+const seeds = (...seeds: string[]): Setup => ({ config: { seeds } });
+const MET: NodeEvent = { type: "MetCluster", address: O.some(B) };
+const visit = (to: string, ...founders: string[]): NodeEvent => ({
+  type: "Visited",
+  visit: { from: D, to, founders: listOf(...founders) },
+});
+const outage = (refusal?: "Outdated" | "WrongData"): NodeEvent => ({
+  type: "Outage",
+  refusal: O.fromNullable(refusal),
+});
+const LATER = { from: 2, voters: [2, 4], members: [2, 4], highestId: 4 };
+const STOPS = "Store Stop -> Idle";
+
+table("the node's own data", [
+  ["listening ends", inNode({ type: "Listened" }, {}, LISTENING), "AllowCampaign -> Member"],
+  ["only once", inNode({ type: "Listened" }), ""],
+  [
+    "a sole founder that meets its cluster starts over",
+    inNode(MET, { ...SOLE, ...EMPTY }, LISTENING),
+    STOPS,
+    "restarts: true",
+  ],
+  ["also if it is dialed for a later id", inNode({ type: "Dialed", address: B }, { ...SOLE, ...EMPTY }), STOPS],
+  ["or is visited", inNode(visit(A, A), { ...SOLE, ...EMPTY }), STOPS],
+  [
+    "startNode stops at each start",
+    inNode(tick(0), { ...SOLE, ...EMPTY, sawCluster: true }, { config: { startsOver: "Never" } }),
+    "Stop -> Idle",
+    "restarts: false",
+  ],
+  ["a new sole founder runs", inNode(tick(0), { ...SOLE, ...EMPTY }), ""],
+  ["so does one with a log", inNode(tick(0), { ...SOLE, sawCluster: true }), ""],
+  ["one of three founders only remembers", inNode({ type: "MetCluster", address: O.none }, EMPTY), "Store"],
+  ["and only once", inNode(MET, { ...EMPTY, sawCluster: true }), ""],
+  ["a node with a log need not", inNode(MET), ""],
+  ["founders may swap addresses", inNode({ type: "Dialed", address: B }, EMPTY), ""],
+  ["a visitor is followed up", inNode(visit(A, A), SOLE), "", `leads = {${D}: 10000}`],
+  [
+    "one with a longer list proves no cluster",
+    inNode(visit(A, A, B), { ...SOLE, ...EMPTY }, { leads: new Map([[D, 20_000]]) }),
+    "",
+  ],
+  ["a foreign one is ignored", inNode(visit(A, D, A), SOLE), ""],
+  ["so is one that meant another address", inNode(visit(B, A), SOLE), ""],
+  [
+    "an old copy that leads alone stops",
+    inNode(tick(0), { ...members({}, { isVoter: false }), isOldCopy: true }),
+    "Stop -> Idle",
+  ],
+  ["also if it was removed", inNode(tick(0), { ...SOLE, isRemoved: true }), "Stop -> Idle"],
+  ["or sees a later roster without it", inNode(surveyed(node(C), node(B, { roster: LATER })), SOLE), "Stop -> Idle"],
+  ["not an earlier one", inNode(surveyed(node(B, { roster: LATER })), { ...SOLE, highestId: 4 }), ""],
+  ["not one that has it", inNode(surveyed(node(B, { roster: { ...LATER, members: [1, 4] } })), SOLE), ""],
+  ["not another cluster's", inNode(surveyed(node(B, { roster: LATER })), { ...SOLE, clusterId: O.none }), ""],
+  [
+    "a sole founder with a log follows up a dial for a later id",
+    inNode({ type: "Dialed", address: B }, SOLE),
+    "",
+    "leads =",
+  ],
+  ["not while it replays its log", inNode(tick(0), { ...SOLE, isRemoved: true, leader: O.none }), ""],
+  ["among others, they refuse it", inNode(tick(0), { isOldCopy: true }), ""],
+  ["an outage alone excludes nobody", inNode(outage()), ""],
+  ["a refusal does", inNode(outage("WrongData")), "Exclude", "WrongData"],
+  ["so does a removal", inNode(outage("Outdated"), { isRemoved: true }), "Exclude", "Removed"],
+  ["not with join", inNode(outage(), { isRemoved: true }, { config: { isAddedByOperator: true } }), ""],
+  ["not in an ephemeral member", inNode(outage(), { isRemoved: true }, { config: { isEphemeral: true } }), ""],
+  ["whose old id may be refused", inNode(outage("WrongData"), {}, { stage: { type: "Rejoining" } }), ""],
+]);
+
+const probed = (more: Partial<ProbeRequest> = {}): NodeEvent => ({
+  type: "Probed",
+  request: O.some({ incarnation: "new", address: null, ...more }),
+});
+const ANONYMOUS: NodeEvent = { type: "Probed", request: O.none };
+const OBJECTED = { objections: new Map([["new", "no"], ["other", "no"]]) };
+const FOUND = { ...seeds(SHARED), joiners: new Map([[SHARED, ["new"]], [A, []]]) };
+const removed = (upTo: number, ...ids: number[]) => ({ removed: { upTo, ids: new Set(ids) } });
+const rival = (more: Partial<Rival>): Setup => ({
+  rivals: new Map([["other", { address: C, ageMs: 0, remainingMs: 5_000, standing: O.none, ...more }]]),
+});
+const rivalWith = (more: Partial<Standing>) =>
+  rival({ standing: O.some(standing({ clusterId: "other", hasCommands: false, ...more })) });
+const UNCHANGED = { content: "Unchanged" } as const;
+
+table("answers", [
+  [
+    "a leader's",
+    inNode(probed(), members({}, {}, {}, {}), { ...FOUND, ...OBJECTED, foundAddress: O.some(E) }),
+    "Answer",
+    `leader: ${E}`,
+  ],
+  [
+    "a follower's",
+    inNode(probed(), FOLLOWER, { ...OBJECTED, config: { address: O.some(D) } }),
+    "Answer",
+    `leader: ${B}`,
+  ],
+  ["an empty node's", inNode(ANONYMOUS, EMPTY), "Answer", "leader: null"],
+  ["a removed node's", inNode(ANONYMOUS, { id: 4 }, { stage: { type: "Rejoining" } }), "Answer", "successor: next"],
+  ["to a member", inNode(probed({ incarnation: `at ${B}`, address: B })), "Answer", "assignedId: 2"],
+  ["a member's id is taken", inNode(probed({ claimedId: 2 })), "Answer", "isIdTaken: true"],
+  [
+    "unless nobody has met it",
+    inNode(probed({ claimedId: 2 }), { incarnations: new Map(), ...removed(4) }),
+    "Answer",
+    "isIdTaken: false",
+  ],
+  ["a removed id is taken", inNode(probed({ claimedId: 4 }), removed(0, 4)), "Answer", "isIdTaken: true"],
+  ["so is an ephemeral one", inNode(probed({ claimedId: 4 }), removed(4)), "Answer", "isIdTaken: true"],
+  ["a higher one is not", inNode(probed({ claimedId: 5 }), removed(4)), "Answer", "isIdTaken: false"],
+  ["a rival without writes may give way", inNode(ANONYMOUS, {}, rivalWith({})), "Answer", "met: [other]"],
+  ["one with writes may not", inNode(ANONYMOUS, {}, rivalWith({ hasCommands: true })), "Answer", "met: []"],
+  [
+    "without writes, a younger one may",
+    inNode(ANONYMOUS, UNCHANGED, rivalWith({ foundedAt: 51 })),
+    "Answer",
+    "met: [other]",
+  ],
+  ["one of the same age may not", inNode(ANONYMOUS, UNCHANGED, rivalWith({})), "Answer", "met: []"],
+  [
+    "a node that is behind does not say",
+    inNode(ANONYMOUS, { ...UNCHANGED, isCurrent: false }, rivalWith({ foundedAt: 51 })),
+    "Answer",
+    "met: []",
+  ],
+  [
+    "nor does one that cannot tell",
+    inNode(ANONYMOUS, { content: "Unknown" }, rivalWith({ foundedAt: 51 })),
+    "Answer",
+    "met: []",
+  ],
+]);
+
+const JOIN = probed({ address: D });
+const joiner = (name: string) => empty(D, { incarnation: "new" }, name);
+const verified = (
+  address: string,
+  sightings: Sighting[] = [joiner(address)],
+  more: Partial<JoinRequest> = {},
+): NodeEvent => ({ type: "Verified", request: { incarnation: "new", address, ...more }, sightings });
+const NAMED_DOWN = members({}, {}, { ...DOWN, address: "pod-3:70" });
+const [HOLDS, OBJECTS] = ["Answer HoldVersions", "ReportObjection"];
+
+table("adding and replacing", [
+  [
+    "the leader probes the node and the silent members",
+    inNode(JOIN, members({}, { silentMs: 999 }, { silentMs: 1_000 })),
+    `${HOLDS} Verify`,
+    `names: [${D}, ${C}]`,
+  ],
+  ["a request without an address holds the versions", inNode(probed({ appVersion: 1 })), HOLDS],
+  ["so does a follower", inNode(JOIN, FOLLOWER), HOLDS],
+  ["and a leader that accepts no joins", inNode(JOIN, {}, { config: { acceptsJoins: false } }), HOLDS],
+  ["a request for other founders", inNode(probed({ address: D, cluster: "other" })), HOLDS],
+  ["a request for another cluster id", inNode(probed({ address: D, clusterId: "other" })), "Answer"],
+  [
+    "the first release adds nobody",
+    inNode(JOIN, { supports: { joins: false, ephemeralMembers: false } }),
+    `${HOLDS} ${OBJECTS}`,
+  ],
+  ["a shared name must lead to the node", inNode(JOIN, {}, seeds(SHARED)), `${HOLDS} ${OBJECTS}`],
+  ["it does", inNode(JOIN, {}, FOUND), `${HOLDS} Verify`],
+  ["it need not if the node has a name", inNode(probed({ address: "me:70" }), {}, seeds(SHARED)), `${HOLDS} Verify`],
+  ["or if it is a member's own name", inNode(JOIN, members({ address: SHARED }, {}), seeds(SHARED)), `${HOLDS} Verify`],
+  ["a verified node gets the next id", inNode(verified(D), ONE_DOWN, OBJECTED), "Add", "id: 4"],
+  [
+    "even if a live member's name leads to it",
+    inNode(verified(D, [joiner(D), joiner(B)]), {}, { highestRemovedId: 7 }),
+    "Add",
+    "id: 8",
+  ],
+  ["a removed member answers for its successor", inNode(verified(D, [node(D, { successor: "new" })])), "Add"],
+  ["not after the leader has changed", inNode(verified(D), FOLLOWER), ""],
+  ["not during another change", inNode(verified(D), { isChangingMembers: true }), ""],
+  ["not twice", inNode(verified(D), { incarnations: listOf("new") }), ""],
+  ["not if another node answers", inNode(verified(D, [empty(D), silent(D)]), {}, OBJECTED), OBJECTS],
+  [
+    "an objection is reported once",
+    inNode(verified(D, []), {}, { objections: new Map([["new", `the leader does not reach this node at ${D}`]]) }),
+    "",
+  ],
+  [
+    "the oldest of 100 is forgotten",
+    inNode(verified(D, []), {}, { objections: new Map(Array.from({ length: 100 }, (_, i) => [`${i}`, ""])) }),
+    OBJECTS,
+    "objections = {1:",
+  ],
+  ["a live member keeps its address", inNode(verified(C)), OBJECTS, "is running"],
+  [
+    "a silent one at a fixed address is replaced",
+    inNode(verified(C), ONE_DOWN, seeds(A)),
+    "Remove",
+    "highestRemovedId = 3",
+  ],
+  ["also at a listed one", inNode(verified(C), ONE_DOWN, seeds(SHARED, C)), "Remove"],
+  ["other IP addresses are reused", inNode(verified(C), ONE_DOWN, seeds(SHARED, A)), OBJECTS, "REMOVE 3"],
+  [
+    "which does not protect an ephemeral member",
+    inNode(verified(C), members({}, {}, { ...DOWN, ephemeralExpect: 3 }), seeds(SHARED)),
+    "Remove",
+  ],
+  ["a configured name replaces", inNode(verified("pod-3:70", undefined, { isConfigured: true }), NAMED_DOWN), "Remove"],
+  ["one from a lookup does not", inNode(verified("pod-3:70"), NAMED_DOWN), OBJECTS, "--advertise"],
+  [
+    "nor does a name that merely leads there",
+    inNode(verified(D, [joiner(D), joiner("pod-3:70")]), NAMED_DOWN),
+    OBJECTS,
+  ],
+]);
+
+const INCOMPLETE = { isComplete: false };
+const UNMET = { ...ONE_DOWN, incarnations: listOf("a", "b") };
+const selfAt = (address: string, name = SHARED) => node(address, { incarnation: `at ${A}` }, name);
+const CALM = tick(10_000);
+
+table("the survey", [
+  ["a healthy list is not probed", inNode(CALM, {}, seeds(A, B, C)), ""],
+  ["a shared name is, after 10 s", inNode(CALM, members({}, { address: SHARED }), seeds(SHARED)), "Survey"],
+  ["not earlier", inNode(tick(9_999), {}, seeds(SHARED)), ""],
+  [
+    "after a probe, 1 s is enough",
+    inNode(tick(500), {}, { ...seeds(SHARED), wasProbed: true, sinceSurveyMs: 500 }),
+    "Survey",
+  ],
+  ["less is not", inNode(tick(999), ONE_DOWN, seeds(A)), ""],
+  ["a missing member is visited", inNode(tick(1_000), ONE_DOWN, seeds(A)), "Survey", `from: ${A}`],
+  ["without discovery only if it was never met", inNode(CALM, UNMET, INCOMPLETE), "Survey"],
+  [
+    "and otherwise not",
+    inNode(CALM, { ...ONE_DOWN, incarnations: new Map([[2, "b"], [3, "c"]]) }, INCOMPLETE),
+    "",
+    "isComplete = true",
+  ],
+  ["a cluster stays complete", inNode(CALM, UNMET), ""],
+  ["a listed address without a member", inNode(CALM, {}, { ...seeds(A, D), ...INCOMPLETE }), "Survey"],
+  [
+    "one with a later member",
+    inNode(CALM, members({}, {}, {}, {}), { ...seeds(A, D), ...INCOMPLETE }),
+    "",
+    "isComplete = true",
+  ],
+  [
+    "the node's own name",
+    inNode(CALM, members({ address: "a:70" }, { address: "b:70" }), seeds("a:70", "b:70")),
+    "Survey",
+    "name: a:70",
+  ],
+  ["an empty node does not visit", inNode(CALM, EMPTY, seeds(D)), "Survey", `{name: ${D}}`],
+  ["nor does one without an address", inNode(CALM, { id: 4 }, seeds(D)), "Survey", `{name: ${D}}`],
+  [
+    "a lead is probed until it expires",
+    inNode(tick(1_000), {}, { leads: new Map([[D, 1_001], [E, 1_000]]) }),
+    "Survey",
+    `{name: ${D}}`,
+  ],
+  [
+    "a seed's joiners are noted",
+    inNode(surveyed(empty(D, {}, SHARED), node(B, {}, SHARED), node(E, { successor: "x" }, SHARED)), {}, seeds(SHARED)),
+    "",
+    `[at ${D}, x]`,
+  ],
+  [
+    "a new IP address",
+    inNode(surveyed(node(B, {}, SHARED), selfAt(D)), {}, seeds(SHARED)),
+    "Announce",
+    `address: ${D}`,
+  ],
+  ["a second one", inNode(surveyed(selfAt(D), selfAt(A)), {}, seeds(SHARED)), ""],
+  ["a configured one stays", inNode(surveyed(selfAt(D)), {}, { config: { seeds: [SHARED], address: O.some(A) } }), ""],
+  ["so does a name", inNode(surveyed(selfAt(D)), members({ address: "a:70" }), seeds(SHARED)), ""],
+  [
+    "the shared name stays while the node is alone",
+    inNode(surveyed(selfAt(A)), members({ address: SHARED }), seeds(SHARED)),
+    "",
+  ],
+  [
+    "and no longer",
+    inNode(surveyed(selfAt(A), empty(B, {}, SHARED)), members({ address: SHARED }), seeds(SHARED)),
+    "Announce",
+  ],
+  ["a node without an address takes one", inNode(surveyed(selfAt(D)), { id: 4 }, seeds(SHARED)), "Announce"],
+  [
+    "from a list only when it rejoins",
+    inNode(surveyed(selfAt(D, E)), { id: 4 }, { ...seeds(E), stage: { type: "Rejoining" } }),
+    "Announce",
+    `address: ${E}`,
+  ],
+  ["and has found itself", inNode(surveyed(empty(E)), { id: 4 }, { ...seeds(E), stage: { type: "Rejoining" } }), ""],
+  ["and has none", inNode(surveyed(selfAt(D, E)), {}, { ...seeds(E), stage: { type: "Rejoining" } }), ""],
+  ["not as a member", inNode(surveyed(selfAt(D, E)), { id: 4 }, seeds(E)), ""],
+  ["a member has moved", inNode(surveyed(node(D, { incarnation: `at ${C}` })), ONE_DOWN), "Announce", "id: 3"],
+  ["and does not know where", inNode(surveyed(node(C, { address: null })), ONE_DOWN), ""],
+  ["an empty node has a member's address", inNode(surveyed(joiner(C)), ONE_DOWN), "ReportEmpty"],
+  ["it is that member", inNode(surveyed(empty(C)), ONE_DOWN), ""],
+  ["that member has never run", inNode(surveyed(joiner(C)), UNMET), ""],
+]);
+
+const older = (more: Partial<Standing> = {}, answer: Partial<ProbeAnswer> = {}, name = C): NodeEvent =>
+  surveyed(
+    node(C, { standing: standing({ clusterId: "other", foundedAt: 49, met: ["ours"], ...more }), ...answer }, name),
+  );
+const SHORTER = surveyed(node(A, { founders: listOf(A), standing: undefined, leader: null }));
+const stranger = (clusterId?: string): NodeEvent => ({
+  type: "MetStranger",
+  address: C,
+  clusterId: O.fromNullable(clusterId),
+});
+const SOLE_UNCHANGED: Partial<View> = { ...SOLE, ...UNCHANGED };
+const SAME = { founders: listOf(A) };
+const NAMES = { ...seeds(A, "b:70"), ...INCOMPLETE };
+const AGED = { ...seeds(SHARED), ...rival({ ageMs: 60_000 }) };
+
+table("two clusters", [
+  [
+    "a longer list gives way at once",
+    inNode(SHORTER, { ...UNCHANGED, ...EMPTY, hadTerms: false }, INCOMPLETE),
+    STOPS,
+    "isGrowth: true",
+  ],
+  ["not after a change", inNode(SHORTER, {}, INCOMPLETE), ""],
+  ["not once it has had all its members", inNode(SHORTER, UNCHANGED), ""],
+  ["not to an empty node", inNode(surveyed(empty(A, SAME)), UNCHANGED, INCOMPLETE), ""],
+  ["the shorter list never does", inNode(older(), SOLE_UNCHANGED), "", "rivals ="],
+  ["unless its seeds lead to the other", inNode(older(), SOLE_UNCHANGED, seeds(A, B, C)), STOPS],
+  [
+    "a younger cluster gives way and counts its requests",
+    inNode(older(), { ...UNCHANGED, requestCount: 1 }, INCOMPLETE),
+    STOPS,
+    "acknowledged: 1",
+  ],
+  ["not with a change", inNode(older(), {}, INCOMPLETE), ""],
+  ["not if it is established", inNode(older(), UNCHANGED), ""],
+  ["not at the same age", inNode(older({ foundedAt: 50 }), UNCHANGED, INCOMPLETE), ""],
+  ["not before the other has met it", inNode(older({ met: [] }), UNCHANGED, INCOMPLETE), ""],
+  ["not to a node that is behind", inNode(older({ hasCommands: undefined }), UNCHANGED, INCOMPLETE), ""],
+  ["not to a foreign cluster", inNode(older({}, { founders: listOf(D), leader: D }), UNCHANGED, INCOMPLETE), ""],
+  ["not without a cluster id", inNode(older(), EMPTY), ""],
+  [
+    "a write speaks for its cluster",
+    inNode(older({ hasCommands: false }), {}, rivalWith({ hasCommands: true })),
+    "",
+    "hasCommands: true",
+  ],
+  [
+    "a sole founder gives way by the dates",
+    inNode(older({ restoredAt: undefined }, SAME), SOLE_UNCHANGED, seeds("a:70", "b:70")),
+    STOPS,
+  ],
+  ["not to a restore drill", inNode(older({ restoredAt: 50 }, SAME), SOLE_UNCHANGED), ""],
+  ["nor to that of an older release", inNode(older({ foundedAt: 0, restoredAt: undefined }, SAME), SOLE_UNCHANGED), ""],
+  ["names need a minute", inNode(older(), UNCHANGED, { ...NAMES, ...rival({ ageMs: 59_999 }) }), ""],
+  ["which has passed", inNode(older(), UNCHANGED, { ...NAMES, ...rival({ ageMs: 60_000 }) }), STOPS],
+  ["a shared name must still lead there", inNode(older(), UNCHANGED, AGED), ""],
+  ["it does", inNode(older({}, {}, SHARED), UNCHANGED, AGED), STOPS],
+  ["a refused peer is followed up", inNode(stranger()), "", "45000"],
+  ["one with the same founders is a rival", inNode(stranger("other")), "", "rivals ="],
+  ["a rival raises the alarm", inNode(tick(5_000), {}, rival({})), "RaiseAlarm", "ageMs: 5000"],
+  ["until it is forgotten", inNode(tick(5_001), {}, rival({})), "", "rivals = {}"],
+]);
