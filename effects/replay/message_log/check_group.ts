@@ -6,7 +6,7 @@ import { initialStates, inputsFor } from "./foreign/illustration.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";
 import { checkWithVoters } from "../checks/safety/check_message.ts";
-import { castVote, checkLeader } from "../checks/safety/elections.ts";
+import { castVote, checkLeader, creditVote } from "../checks/safety/elections.ts";
 import { type CheckResult, type Evidence, nodeFacts } from "../checks/safety/evidence.ts";
 import { type Deviation, StepChecker } from "../checks/safety/figure_2.ts";
 import {
@@ -19,14 +19,19 @@ import {
 import { termsOfLostMessages } from "../checks/safety/lost_lines.ts";
 import { Survey } from "../checks/safety/survey.ts";
 import { addressed } from "../common/describe.ts";
+
+import { checkApplied } from "./applied.ts";
+import { Majorities } from "./majorities.ts";
+import { isStatement } from "./statements.ts";
+import { appointmentIn } from "./voters.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
 import { isStart, nodesOf } from "./groups.ts";
-import { isUnreadable, type LogEvent, type NodeNames, type NodeStatus, peerMessageOf } from "./log_event.ts";
+import { type Hint, isUnreadable, type LogEvent, type NodeNames, type NodeStatus, peerMessageOf } from "./log_event.ts";
 import { LogFold, type LogStep } from "./log_fold.ts";
 import type { DiskMode } from "./native/log_line.ts";
 import { LatestSends, ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
 
-/** Checking stops after this many violations. */
+/** Checking the messages of a group stops after this many violations. */
 export const MAX_VIOLATIONS = 100;
 
 /** The work per message grows with the number of nodes. */
@@ -49,6 +54,10 @@ export interface GroupOptions extends ReplayHooks {
   readonly exactTerms: boolean;
   /** Whether the events are the RPCs of a Go test, as in a 6.5840 lab. */
   readonly isLab?: boolean;
+  /** Whether a test may call handlers in the name of a leader that does not exist. */
+  readonly allowsOutsiders: boolean;
+  /** What was added to the log's indexes, so that they count from 1. */
+  readonly indexOffset: number;
   /** Whether the order of the events was reconstructed from the logs of single nodes. */
   readonly isMerged: boolean;
   /** The nodes whose messages a test may have made up. */
@@ -82,6 +91,10 @@ export interface GroupResult {
   readonly violations: readonly GroupViolation[];
   /** The differences from Figure 2 that are not violations, the first few of each kind. */
   readonly deviations: readonly Deviation[];
+  /** The finding that would be a violation, had the log not suggested a membership change. */
+  readonly hints: readonly Hint[];
+  /** The voters at the end. Null if they may have changed without a statement. */
+  readonly voters: readonly NodeId[] | null;
   readonly leaders: readonly GroupLeader[];
   readonly skippedRules: readonly SkippedRules[];
   readonly notes: readonly string[];
@@ -92,7 +105,7 @@ export interface GroupResult {
 export function checkGroup(events: readonly LogEvent[], options: GroupOptions): GroupResult {
   const check = new GroupCheck(events, options);
   for (const event of events) check.take(event);
-  check.finish();
+  check.finish(checkApplied(events, options.indexOffset));
   return check;
 }
 
@@ -112,17 +125,23 @@ class GroupCheck implements GroupResult {
   readonly gap: string | null;
   readonly violations: GroupViolation[] = [];
   readonly deviations: Deviation[] = [];
+  readonly hints: Hint[] = [];
   readonly leaders: GroupLeader[] = [];
   readonly skippedRules: SkippedRules[] = [];
   readonly notes: string[] = [];
   readonly #options: GroupOptions;
   readonly #survey: Survey;
+  readonly #majorities: Majorities;
+  /** The violations that fewer voters would explain, each with the number of violations before it. */
+  readonly #doubted: (readonly [SafetyViolation, number])[] = [];
   /**
    * For a log that may be merged from per-node recordings: the line of the last input of each node's first run. A killed
    * process loses its unflushed steps, so what it sends after that line can have causes that the log lacks.
+   * The line is 0 for a node that starts with existing state, and so may have messages in flight.
    */
   readonly #recordingEnds = new Map<NodeId, number>();
   readonly #fold: LogFold;
+  readonly #stepped = new Set<NodeId>();
   readonly #sends = new LatestSends();
   readonly #reducerCheck: ReducerCheck | null;
   #steps = new StepChecker();
@@ -153,16 +172,22 @@ class GroupCheck implements GroupResult {
     const voters = this.#surveyEvents(events);
     this.#isTraced = events.some(({ happened }) => "step" in happened);
     const gap = this.#gapBeforeDoubt === undefined
-      ? survey.whyPartial(format === "raftfold" && !native?.isRecorded)
+      ? survey.whyPartial(native?.isRecorded ? "recorder" : format === "raftfold" ? "person" : "other")
       : this.#gapBeforeDoubt;
     this.gap = options.gap ?? gap;
-    if (this.gap !== null) this.#skip(COMPLETE_LOG_RULES, `the log is partial (${this.gap})`);
-    else if (!survey.isBootstrapped) this.#skip(MAJORITY_RULES, "earlier entries may have changed the membership");
-    else if (survey.membershipChangeLine !== null) {
-      this.#skip(MAJORITY_RULES, `membership may change from ${describeLine(survey.membershipChangeLine)} on`);
-    }
-    const evidence = survey.evidence(this.gap === null, exactTerms, native === null ? undefined : voters);
-    this.#evidence = { ...evidence, trustsAppends: !FORMATS[format].hidesLostAppends };
+    const header = native === null ? undefined : voters;
+    const majorities = this.#majorities = new Majorities(events, survey, {
+      ...options,
+      header,
+      isRecorded: native?.isRecorded ?? false,
+    });
+    // A log that only states what is applied has no messages for these rules to miss.
+    if (events.every(isStatement)) {
+      this.notes.push("Where no message is logged, only the applied commands are compared.");
+    } else if (this.gap !== null) this.#skip(COMPLETE_LOG_RULES, `the log is partial (${this.gap})`);
+    else if (majorities.gap !== null) this.#skip(MAJORITY_RULES, majorities.gap);
+    const evidence = survey.evidence(this.gap === null, exactTerms, majorities.voters);
+    this.#evidence = { ...evidence, votersFor: majorities.votersFor, trustsAppends: !FORMATS[format].hidesLostAppends };
     if (this.gap === null) this.#allowForGaps();
     this.#fold = new LogFold(native?.disk ?? "instant", options.step);
     this.#reducerCheck = native === null ? null : new ReducerCheck({
@@ -179,10 +204,21 @@ class GroupCheck implements GroupResult {
     return this.#fold.nodes;
   }
 
+  get voters(): readonly NodeId[] | null {
+    return this.#majorities.lastVoters;
+  }
+
   take(event: LogEvent): void {
+    this.#majorities.beforeEvent(event);
+    if (!isStatement(event)) this.#checkEvent(event);
+    this.#majorities.afterEvent(event);
+  }
+
+  #checkEvent(event: LogEvent): void {
     const { at, happened, line, node } = event;
     if (this.#reducerCheck !== null) {
       if ("message" in happened) this.#checkDelivery(happened.message, line);
+      if ("state" in happened) this.#checkRestart(happened.state, line);
       if ("state" in happened) this.#reducerCheck.started(happened.state, line);
       return this.#apply(event);
     }
@@ -193,6 +229,7 @@ class GroupCheck implements GroupResult {
     }
     if ("sent" in happened) this.#checkSend(happened.sent, line);
     if ("status" in happened) this.#checkStatus(node, happened.status, line);
+    if ("possibleVote" in happened) this.#evidence = creditVote({ ...this.#evidence, line }, happened.possibleVote);
     if ("doubt" in happened) this.#doubt(happened.doubt, line);
     if ("violation" in happened) this.#report(happened.violation);
     // The line may have held a step, such as a vote, that later steps depend on.
@@ -206,7 +243,16 @@ class GroupCheck implements GroupResult {
     this.#checkDelivery(happened.message, line);
   }
 
-  finish(): void {
+  finish(applied: readonly SafetyViolation[]): void {
+    const { violations } = this;
+    // No set of voters makes a run correct that has such a violation anyway.
+    if (applied.length > 0 || violations.some(({ rule }) => rule === "two-leaders" || MAJORITY_RULES.includes(rule))) {
+      for (const [found, at] of this.#doubted.toReversed()) {
+        violations.splice(at, 0, this.#majorities.withAssumption(found));
+      }
+    } else if (this.#doubted.length > 0) this.hints.push(this.#majorities.hintFor(this.#doubted[0][0]));
+    violations.push(...applied);
+    if (applied.length > 0 && !this.#options.isMerged) violations.sort((a, b) => a.line - b.line);
     if (this.#unexplained === null || this.#reducerCheck?.hasWrongStart !== false) return;
     const { line, message } = this.#unexplained;
     if (this.#reducerCheck.isUnsent(message)) this.#report(unsentMessageViolation(message, line));
@@ -222,6 +268,17 @@ class GroupCheck implements GroupResult {
     // In the other formats, a line may also hold a restart or a membership change, whose effect lasts.
     const hasRpcs = FORMATS[this.#options.format].hasWholeCalls === true;
     if (hasRpcs) this.#findLostTerms(events);
+    const isRecorded = this.#options.native?.isRecorded ?? false;
+    const resumed: NodeId[] = [];
+    const opening = events.find((event) => "voters" in event.happened || peerMessageOf(event) !== null);
+    survey.hasEarlyResponses = hasRpcs && this.#options.isMerged;
+    survey.hasStart = opening !== undefined && "voters" in opening.happened;
+    // A sole voter wins its election without a message.
+    const startsAlone = isRecorded && "state" in events[0].happened &&
+      events[0].happened.state.configuration.voters.length === 1;
+    const hasStart = startsAlone || survey.hasStart;
+    const appointment = hasRpcs || hasStart ? appointmentIn(events, hasStart) : null;
+    if (appointment !== null) survey.appoint(appointment.term, appointment.index);
     for (const event of events) {
       const { at, happened, line, node } = event;
       if ("message" in happened) {
@@ -233,17 +290,20 @@ class GroupCheck implements GroupResult {
         hasDisks ||= happened.message.type === "Persisted";
         survey.add(node, happened.message, line);
       } else if ("state" in happened) {
-        const { configuration, log, term } = happened.state;
+        const { configuration, log, role, term } = happened.state;
         voters ??= configuration.voters;
         const isFresh = term === 0 && log.last.index === 0;
         if (survey.receivers.has(node) || !isFresh) survey.restarted.add(node);
-        if (!survey.receivers.has(node) && !isFresh) survey.markPartial(`node ${node} starts with existing state`);
+        if (survey.receivers.has(node) || isFresh) continue;
+        if (!isRecorded || role !== "follower") survey.markPartial(`node ${node} starts with existing state`);
+        survey.inherit(log.last);
+        resumed.push(node);
       } else if ("doubt" in happened) {
-        this.#gapBeforeDoubt = survey.whyPartial(false);
+        this.#gapBeforeDoubt = survey.whyPartial("other");
       } else if ("gap" in happened) {
         const reason = `on ${this.#options.describeLine(line)}, ${happened.gap}`;
         if (happened.keepsMajorityRules) this.#followerGap ??= reason;
-        else survey.markPartial(reason);
+        else survey.markPartial(reason, line);
       } else if (isStart(event)) {
         if (started.has(node) || ("marker" in happened && happened.marker === "restart")) survey.restarted.add(node);
       } else if (isUnreadable(event)) unreadableLine ||= line;
@@ -251,6 +311,7 @@ class GroupCheck implements GroupResult {
       if (isStart(event) || "message" in happened || "sent" in happened) started.add(node);
     }
     if (!hasDisks) this.#recordingEnds.clear();
+    for (const node of resumed) this.#recordingEnds.set(node, 0);
     return voters;
   }
 
@@ -287,13 +348,17 @@ class GroupCheck implements GroupResult {
     const steps = this.#fold.take(event);
     for (const step of steps) {
       this.#sends.add(step);
+      this.#stepped.add(event.node);
       this.#reducerCheck?.stepped(step);
+      const { configuration } = step.after;
+      if (this.#reducerCheck !== null && configuration !== step.before.configuration) {
+        this.#majorities.addConfiguration(configuration);
+      }
     }
     this.#options.onEvent?.(event, steps, this.#reducerCheck?.hasWrongStart === false);
   }
 
   #checkDelivery(message: Message, line: number): void {
-    if (line === this.#survey.membershipChangeLine) this.#assume({ voters: [] });
     if (FORMATS[this.#options.format].reusesRemovedIds) {
       for (const id of removedPeers(message)) {
         this.#removed.add(id);
@@ -338,24 +403,49 @@ class GroupCheck implements GroupResult {
       // Unless terms are exact, only the order shows which request a vote answers.
       if (found.rule === "two-votes" && this.#isInDoubt && !this.#options.exactTerms) continue;
       if (this.#followerGap !== null && FOLLOWER_RULES.includes(found.rule)) continue;
-      if (!isMadeUp && !(this.#removed.has(node) && DURABILITY_RULES.includes(found.rule))) this.#report(found);
+      if (isMadeUp || (this.#removed.has(node) && DURABILITY_RULES.includes(found.rule))) continue;
+      const isDoubted = MAJORITY_RULES.includes(found.rule) &&
+        !check({ ...before, line, votersFor: this.#majorities.fewestVotersFor })[1].some(({ rule }) =>
+          rule === found.rule
+        );
+      if (!isDoubted) this.#report(this.#majorities.withAssumption(found));
+      else if (this.#doubted.length < MAX_VIOLATIONS) this.#doubted.push([found, this.violations.length]);
     }
   }
 
   /**
-   * A log that was merged from per-node recordings is complete only until a recording ends, or until a message precedes
-   * its send, which inexact clocks can cause. Whether that message is ever sent is decided by {@linkcode finish}.
+   * A log that was merged from per-node recordings is complete only until a message appears that its sender's reducer has
+   * not sent: the recording has ended, or clocks are inexact. Whether that message is ever sent is decided by {@linkcode finish}.
    */
   #checkMerge(message: PeerMessage, line: number): void {
     const end = this.#recordingEnds.get(message.from);
     if (!this.#evidence.assumptions.complete || end === undefined) return;
-    if (line <= end && !this.#reducerCheck?.isUnsent(message)) return;
+    // Snapshots are not compared with the reducer's, but they too need an election.
+    const { role, term = 0 } = this.nodes.get(message.from) ?? {};
+    const isUnelected = message.type === "InstallSnapshot" &&
+      (term < message.term || (term === message.term && role === "candidate"));
+    if (!isUnelected && !this.#reducerCheck?.isUnsent(message)) return;
     if (line <= end) this.#unexplained = { message, line };
+    this.#noteMissingInputs(message.from, line);
+  }
+
+  /** A node that restarts with more than the log has given it lost the end of its recording. */
+  #checkRestart({ commit, configuration, id, log: { last } }: Node, line: number): void {
+    this.#majorities.addConfiguration(configuration);
+    const before = this.nodes.get(id);
+    if (
+      before === undefined || !this.#recordingEnds.has(id) || !this.#evidence.assumptions.complete ||
+      !this.#stepped.has(id)
+    ) return;
+    // A crash may also bring back entries that an unfinished write had replaced.
+    const hadEntry = before.log.matches(last.index, last.term) || last.term < before.log.last.term ||
+      last.index <= before.commit;
+    if (!hadEntry || commit > before.commit) this.#noteMissingInputs(id, line);
+  }
+
+  #noteMissingInputs(node: NodeId, line: number): void {
     this.#assume({ complete: false });
-    this.#skip(
-      COMPLETE_LOG_RULES,
-      `inputs of node ${message.from} may be missing or out of order from line ${line} on`,
-    );
+    this.#skip(COMPLETE_LOG_RULES, `inputs of node ${node} may be missing or out of order from line ${line} on`);
   }
 
   #doubt(reason: string, line: number): void {

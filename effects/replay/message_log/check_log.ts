@@ -10,7 +10,7 @@ import type { Deviation, DeviationKind } from "../checks/safety/figure_2.ts";
 import { many } from "../common/describe.ts";
 import { checkGroup, type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks } from "./check_group.ts";
 import { FORMATS } from "./formats.ts";
-import { withOrderChecked } from "./foreign/call_order.ts";
+import { showsUnsentEntry, withOrderChecked } from "./foreign/call_order.ts";
 import { GAPS } from "./gaps.ts";
 import { isHandlerHint } from "./hints/handlers.ts";
 import type { FilledSection } from "./sections.ts";
@@ -24,13 +24,14 @@ import {
   splitGroups,
   splitRows,
   splitRuns,
+  withOwnVoters,
 } from "./groups.ts";
 import { type Hint, type LogEvent, type LogGroup, messageOf, type NodeNames, peerMessageOf } from "./log_event.ts";
 import { mergeConcatenated } from "./merge.ts";
 
 /** A file, or several merged ones, after parsing. */
 export interface ParsedLog
-  extends Pick<GroupOptions, "describeLine" | "exactTerms" | "format" | "gap" | "names" | "native"> {
+  extends Pick<GroupOptions, "describeLine" | "exactTerms" | "format" | "gap" | "indexOffset" | "names" | "native"> {
   readonly name: string;
   readonly events: readonly LogEvent[];
   readonly tests: readonly LoggedTest[];
@@ -52,8 +53,7 @@ export interface ParsedLog
  */
 export interface CheckedGroup extends LogGroup {
   readonly test: LoggedTest | null;
-  /** Whether the test may have built the nodes by hand and made up messages. */
-  readonly isUnit: boolean;
+
   readonly result: GroupResult;
 }
 
@@ -109,6 +109,9 @@ const SNAPSHOT_TEST = /snapshot|[23]D\b/i;
 /** A node that is being removed may ignore a few heartbeats. */
 const MIN_TIMER_DEVIATIONS = 50;
 
+const STRAY_VOTERS = "A line `raftfold: voters` was ignored, because no message of its test involves those nodes. " +
+  "Print it within each test, with the names that the messages use.";
+
 export function checkEvents(log: ParsedLog, hooks: ReplayHooks): CheckedLog {
   const notes = new Set<string>();
   const selected = new Set<LoggedTest | null>(hooks.test === undefined ? [null, ...log.tests] : log.tests);
@@ -117,9 +120,12 @@ export function checkEvents(log: ParsedLog, hooks: ReplayHooks): CheckedLog {
   const nodes = new Map(groups.flatMap(({ result }) => [...result.nodes]));
   return {
     groups,
-    hints: withReportedCauses(hintsOf(groups, log.tests), log),
+    hints: [
+      ...withReportedCauses(hintsOf(groups, log.tests), log),
+      ...groups.flatMap(({ result, test }) => result.hints.map((hint) => ({ ...hint, test }))),
+    ],
     hasMixedTests: sections.some((section) => isMixed(log, section)),
-    notes: [...notes, ...groups.flatMap(({ result }) => result.notes)],
+    notes: [...new Set([...notes, ...groups.flatMap(({ result }) => result.notes)])],
     nodes,
   };
 }
@@ -153,13 +159,19 @@ function checkSection(
   const isLab = hasCalls && log.isGo && test !== null;
   // A follower whose snapshot is not logged seems to acknowledge entries that it never received.
   const lacksSnapshots = hasCalls && SNAPSHOT_TEST.test(test?.name ?? "") &&
-    !log.events.some((event) => messageOf(event)?.type === "InstallSnapshot");
+    !log.events.some((event) => messageOf(event)?.type === "InstallSnapshot") && showsUnsentEntry(logged);
   const gap = log.gap ?? (lacksSnapshots ? GAPS.noSnapshots : null);
   const merged = log.isMerged || format === "raftfold" ? null : mergeConcatenated(logged);
   const isRegrouped = merged?.some((event, i) => event !== logged[i]) ?? false;
-  const check = (events: readonly LogEvent[]): readonly CheckedGroup[] => {
-    const nodes = [...new Set(events.flatMap(nodesOf))].sort((a, b) => a - b);
-    if (nodes.length === 0) return [];
+  const check = (all: readonly LogEvent[]): readonly CheckedGroup[] => {
+    const ids = new Set<NodeId>();
+    for (const event of all) for (const id of nodesOf(event)) ids.add(id);
+    const nodes = [...ids].sort((a, b) => a - b);
+    const isStray = ({ happened }: LogEvent): boolean =>
+      "voters" in happened && !happened.voters.some((id) => ids.has(id));
+    const events = all.some(isStray) ? all.filter((event) => !isStray(event)) : all;
+    if (events !== all && (nodes.length > 0 || (test === null && log.tests.length > 0))) notes.add(STRAY_VOTERS);
+    if (nodes.length === 0 && !events.some(({ happened }) => "applied" in happened)) return [];
     if (log.native === null && nodes.length > MAX_NODES) {
       const place = { file: log.name, at: 1, unit: "line" } as const;
       throw new RecordingError(place, `the log has more than ${MAX_NODES} nodes. Filter it to one Raft group`);
@@ -174,10 +186,24 @@ function checkSection(
       ...hooks,
       gap,
       isLab,
+      allowsOutsiders: hasCalls && test !== null && test.outcome !== "failed",
       played,
       isMerged: log.isMerged || isRegrouped,
     });
-    return [{ format, test, events, nodes, played, gap: result.gap, nameOf, isCommitAmbiguous, isUnit, result }];
+    const { voters } = result;
+    return [{
+      format,
+      test,
+      events,
+      nodes,
+      voters,
+      played,
+      gap: result.gap,
+      nameOf,
+      isCommitAmbiguous,
+      isUnit,
+      result,
+    }];
   };
   if (format === "raftfold") return check(logged);
   if (isMixed(log, section)) {
@@ -202,14 +228,14 @@ function checkSection(
       ? splitRuns(events, isUntitled)
       : splitDeployments(events);
   let doubts: readonly LogEvent[] = [];
-  return split(merged ?? logged).flatMap((own, i) => {
+  return withOwnVoters(split(merged ?? logged)).flatMap((own, i) => {
     // A doubt about the order also holds for the clusters that follow.
     const row = doubts.length === 0 ? own : [...doubts, ...own];
     doubts = row.filter(({ happened }) => "doubt" in happened);
     if (!isUnit && !isUntitled && i === 1) {
       notes.add("The cluster is created again in this log. Each one is checked separately.");
     }
-    const groups = splitGroups(row);
+    const groups = splitGroups(row, FORMATS[format].isDefaultLog === true);
     if (!isUnit && groups.length > 1) {
       const where = test === null ? "The log" : test.name;
       // A default log rarely names a node's peers, so the parts may well be one cluster.

@@ -4,6 +4,7 @@ import { ForeignReader } from "./foreign/foreign_reader.ts";
 import { RecordingError } from "../recording/record.ts";
 import { SUPPORTED_FORMATS } from "./formats.ts";
 import { GAPS } from "./gaps.ts";
+import { statementOf } from "./statements.ts";
 import { isTraceLine } from "./test_output.ts";
 import { isUnreadable, type NodeNames } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
@@ -39,21 +40,26 @@ const NATIVE_MESSAGE =
 
 /** A header and a message that are meant to be native, with any quotes, or pasted as a Markdown quote or list. */
 const LOOSE_HEADER = /^[\s[>*\d.)-]{0,20}\{\s?["'“]?nodes["'”]?\s?:/i;
-const LOOSE_MESSAGE = /\btype["'”]?\s?:\s?["'“]?(?:RequestVote|Append|Heartbeat|InstallSnapshot|Campaign|Tick|Propose)/;
+const LOOSE_MESSAGE =
+  /\btype["'”]?\s?:\s?["'“]?(?:RequestVote|Append|Heartbeat|InstallSnapshot|Campaign|Tick|Propose)/i;
 
 /**
  * The first message decides the format. A log that is meant to be native stays native even if it is invalid, because the
  * other readers would skip the lines that they do not know and report a clean run.
  */
 export function* chooseReader(file: string, names: NodeNames): Generator<Pass, LogReader | ForeignReader> {
-  const [native, foreign] = [new LogReader(file), new ForeignReader()];
+  // What people may type in a native log, such as an extra field, is also usual in the log of another implementation.
+  const [native, foreign] = [new LogReader(file, { isStrict: true }), new ForeignReader()];
   let [isValidNative, looksNative, hasHeader, isNative, hasFinding] = [true, false, false, false, false];
   let [number, unreadableLine, hasNodes, hasLooseHeader] = [0, 0, false, false];
   let [isBlank, hasDamagedMessage, mayBeForeign] = [true, false, false];
   yield {
     isStrict: false,
-    take: (line) => {
+    take: (text) => {
       number++;
+      const stated = statementOf(text, Number)?.happened ?? null;
+      hasFinding ||= stated !== null && "applied" in stated;
+      const line = stated === null ? text : "";
       isBlank &&= line.trim() === "";
       const events = foreign.take(line);
       const damaged = events.filter(isUnreadable);
@@ -85,8 +91,7 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
       return !hasHeader && !isNative && foreign.messages === 0 && !isTraceLine(line);
     },
   };
-  if (isValidNative && !hasHeader && native.messages === 0 && isBlank) throw noMessagesError(file);
-  if (isValidNative || isNative) return new LogReader(file);
+  if ((isValidNative && !isBlank) || isNative) return new LogReader(file);
   // A test that fails before its first message still has something to report.
   if (hasFinding || foreign.messages > 0 || foreign.format === "etcd-trace") return new ForeignReader(names);
   if (looksNative) return new LogReader(file);

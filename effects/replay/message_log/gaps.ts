@@ -22,13 +22,19 @@ export const GAPS = {
 
 const IN_HANDLER = "Log each call at the end of its handler, on the node that receives it.";
 
+const IN_ONE_ORDER =
+  "Write the lines of all nodes to the same output as they happen, not node by node, and flush each line.";
+
 /** The first entry whose text occurs in a reason applies to it. */
-const REMEDIES: readonly (readonly [reason: string, remedy: string])[] = [
+export const REMEDIES: readonly (readonly [reason: string, remedy: string])[] = [
   [GAPS.afterCall, `${IN_HANDLER} A null response counts as a failed call.`],
   [GAPS.outOfOrder, IN_HANDLER],
   [GAPS.failedCall, IN_HANDLER],
   [GAPS.neverSent, "Log every AppendEntries and InstallSnapshot call, starting with empty logs."],
-  [GAPS.oneReceiver, "Pass the logs of all nodes together."],
+  [
+    GAPS.oneReceiver,
+    "Pass the logs of all nodes together. If there are only two, print the line `raftfold: voters A B`.",
+  ],
   ["no message to leader", "Pass the logs of all nodes together, and log responses as well as requests."],
   [GAPS.otherNames, "Give `to` the same ids as `from`, `leaderId` and `candidateId`."],
   [GAPS.onlySends, "Log each message when it arrives (in Maelstrom, --log-net-recv)."],
@@ -42,12 +48,17 @@ const REMEDIES: readonly (readonly [reason: string, remedy: string])[] = [
   [GAPS.mixed, "Run one test at a time: go test -v -parallel 1, or cargo test -- --nocapture --test-threads=1."],
   ["is unreadable", "Log each message whole and as JSON, with the field names in docs/reference/message-logs.md."],
   ["may be missing or out", "Stop the nodes gracefully, so that their recordings are complete."],
-  ["a node may be missing", "Let all nodes append to one file."],
-  ["have ended", "Let all nodes append to one file, and flush each line."],
-  ["order", "Let all nodes append to one file."],
+  ["a node may be missing", IN_ONE_ORDER],
+  ["have ended", IN_ONE_ORDER],
+  ["order", IN_ONE_ORDER],
   ["no leader yet", "Send the term of the last entry as lastLogTerm, not the current term."],
   ["no acknowledgements", "Log responses as well as requests."],
-  ["membership", "Log a run that starts with empty logs and keeps its members."],
+  ["membership", "Print the line `raftfold: voters A B C` before the first message, and after each change."],
+  [
+    "before any election",
+    "Log from the first election on. If the first leader needs none, print the line `raftfold: voters A B C` before the first message.",
+  ],
+  ["existing state", "Start the log before the first election."],
 ];
 
 export function remedyFor(reason: string, format: LogFormat): string {

@@ -9,6 +9,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { TINYKV_BOOTSTRAP } from "../checks/safety/survey.ts";
 import { pushTo } from "../common/push_to.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
+import { isStatement } from "./statements.ts";
 import { type LogEvent, messageOf, peerMessageOf } from "./log_event.ts";
 
 /** Whether the events of a Go test may come from a test that calls `Step` itself, rather than from running servers. */
@@ -82,12 +83,17 @@ export function splitRuns(events: readonly LogEvent[], hasSeveral = false): read
   /** The messages since the latest one that was not part of an election, with their positions. */
   let election: (PeerMessage & { readonly at: number })[] = [];
   let [initial, highest] = [-1, 0];
+  const hasStatements = events.some(isStatement);
   const raise = (terms: Map<NodeId, number>, node: NodeId, term: number): unknown =>
     terms.set(node, Math.max(term, terms.get(node) ?? 0));
   for (const [i, event] of events.entries()) {
     const message = peerMessageOf(event);
     if (message === null) continue;
     if (message.type === "RequestVote" && initial < 0) initial = message.last.index;
+    // A run may also begin with a leader.
+    if (message.type === "Append" && initial < 0 && (hasStatements || message.prev.index <= 1)) {
+      initial = Math.min(1, message.prev.index);
+    }
     if (message.type.includes("Vote")) {
       election.push({ ...message, at: i });
       const { from, term, to } = message;
@@ -120,6 +126,19 @@ export function splitRuns(events: readonly LogEvent[], hasSeveral = false): read
   return starts.map((start, i) => events.slice(start, starts[i + 1]));
 }
 
+/** A cluster states its voters before its first message, so that statement ends the previous part. Moves it. */
+export function withOwnVoters(parts: readonly (readonly LogEvent[])[]): readonly (readonly LogEvent[])[] {
+  let moved: readonly LogEvent[] = [];
+  return parts.map((own, i) => {
+    const part = moved.length === 0 ? own : [...moved, ...own];
+    const end = i === parts.length - 1
+      ? part.length
+      : part.findLastIndex(({ happened }) => !("voters" in happened)) + 1;
+    moved = part.slice(end);
+    return moved.length === 0 ? part : part.slice(0, end);
+  });
+}
+
 /** A starting process may log its role or its peers before the line that marks its start. */
 function mayPrecedeStart({ happened }: LogEvent): boolean {
   return "remark" in happened || ("status" in happened && (happened.status.term ?? 0) <= 1);
@@ -147,8 +166,11 @@ export function nodesOf(event: LogEvent): readonly NodeId[] {
   return [node, ...others].filter((id) => id !== 0);
 }
 
-/** Splits events by the sets of nodes that talk to each other. A node that talks to nobody is a group only if it leads. */
-export function splitGroups(events: readonly LogEvent[]): readonly (readonly LogEvent[])[] {
+/**
+ * Splits events by the sets of nodes that talk to each other, or are stated as voters together. A node that talks to
+ * nobody is a group only if it leads. If the log `hidesLinks`, all applied commands stay together.
+ */
+export function splitGroups(events: readonly LogEvent[], hidesLinks: boolean): readonly (readonly LogEvent[])[] {
   const parents = new Map<NodeId, NodeId>();
   const rootOf = (node: NodeId): NodeId => {
     let root = node;
@@ -158,6 +180,9 @@ export function splitGroups(events: readonly LogEvent[]): readonly (readonly Log
   };
   const linked = new Set<NodeId>();
   for (const event of events) {
+    if ("voters" in event.happened) {
+      for (const id of event.happened.voters) parents.set(rootOf(id), rootOf(event.happened.voters[0]));
+    }
     const [first, ...others] = nodesOf(event);
     if ("status" in event.happened && event.happened.status.role === "leader") linked.add(first);
     for (const other of others.filter((id) => id !== first)) {
@@ -169,8 +194,11 @@ export function splitGroups(events: readonly LogEvent[]): readonly (readonly Log
   if (roots.size <= 1) return [events];
   const groups = new Map<NodeId, LogEvent[]>();
   for (const event of events) {
+    const { happened } = event;
+    const node = "voters" in happened ? happened.voters[0] : "applied" in happened ? happened.applied.node : event.node;
     // An unreadable line may belong to any group.
-    for (const root of event.node === 0 ? roots : [rootOf(event.node)]) pushTo(groups, root, event);
+    if (node === 0) { for (const root of roots) pushTo(groups, root, event); }
+    else pushTo(groups, hidesLinks && "applied" in happened ? 0 : rootOf(node), event);
   }
   return [...groups.values()];
 }

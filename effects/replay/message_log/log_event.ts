@@ -1,6 +1,6 @@
 // The events that the readers of all message log formats produce.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { Message, PeerMessage } from "../../../core/message.ts";
+import type { Header, Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import type { TracedStep } from "../checks/safety/figure_2.ts";
@@ -35,6 +35,14 @@ export interface LogEvent {
   readonly happened:
     /** The node received a message. For the request of an RPC, the log may also show its handler's answer. */
     | { readonly message: Message; readonly reply?: Reply }
+    /** A response that is read as a pre-vote may instead have been this vote. It counts, but proves nothing. */
+    | { readonly possibleVote: Header }
+    /** An append carries an entry whose type or fields suggest a membership change. */
+    | { readonly possibleChange: EntryId }
+    /** The program states its voters. */
+    | { readonly voters: readonly NodeId[] }
+    /** The program states that a node has applied a command. */
+    | { readonly applied: AppliedCommand }
     /** The line holds an RPC. These events are replaced by messages before the log is checked. */
     | { readonly rpc: LoggedRpc }
     /** The line proves a violation by itself, as a panic can. */
@@ -69,6 +77,14 @@ export interface Reply {
   /** The match index that it reports, in the log's own numbering. */
   readonly match: number | null;
   readonly isOnSameLine: boolean;
+}
+
+/** @ignore */
+export interface AppliedCommand {
+  readonly node: NodeId;
+  /** As the log writes it. */
+  readonly index: number;
+  readonly text: string;
 }
 
 export function writerOf({ node, writer }: LogEvent): NodeId {
@@ -189,11 +205,19 @@ export type TestOutcome = "passed" | "failed" | "skipped" | "unfinished";
 export interface LogGroup {
   readonly format: LogFormat;
   /** The test, and its outcome. */
-  readonly test: { readonly name: string; readonly outcome: TestOutcome } | null;
+  readonly test: {
+    readonly name: string;
+    readonly outcome: TestOutcome;
+    readonly assertions?: readonly { readonly text: string }[];
+  } | null;
   /** In order. */
   readonly events: readonly LogEvent[];
   /** Every node that sends, receives or reports something, in ascending order. */
   readonly nodes: readonly NodeId[];
+  /** The voters at the end of the log, as stated or assumed. Null if they may have changed without a statement. */
+  readonly voters: readonly NodeId[] | null;
+  /** Whether the test may have built the nodes by hand and made up messages. */
+  readonly isUnit: boolean;
   /** The nodes that a test may be playing: they send messages, but no line shows them receiving one. */
   readonly played: ReadonlySet<NodeId>;
   /** Why deliveries may be missing from `events`, or null if they look complete. */

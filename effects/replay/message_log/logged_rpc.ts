@@ -13,6 +13,8 @@ export interface RpcResponse {
   readonly verdict: boolean | null;
   /** The kind of request that it answers, if its fields or its type say so. */
   readonly answers: "vote" | "preVote" | "append" | null;
+  /** For a granted pre-vote that looks like a vote, the terms of the real requests that it may answer instead. */
+  readonly mayVoteIn?: readonly number[];
   /** The index that it reports, as written. `isMatch` means that its name makes it an acknowledgement. */
   readonly index: { readonly value: number; readonly isMatch: boolean } | null;
 }
@@ -52,6 +54,8 @@ export interface LoggedRpc {
   readonly omitsPrev?: boolean;
   /** Whether the request is for a vote, and gives -1 or null as the term of an empty log. */
   readonly hasNegativeTerm?: boolean;
+  /** For each entry: "change" if its words suggest a membership change, or else its numeric type. Absent if none has either. */
+  readonly entryKinds?: readonly ("change" | number | null)[];
   /** Whether the line lacks a field, so that it may hide more than it shows. */
   readonly isIncomplete?: boolean;
   /** What the line does not show, as a clause. */

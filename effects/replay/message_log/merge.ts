@@ -6,6 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
+import { isMajority, majorityIndex, type VoterSet } from "../checks/safety/evidence.ts";
 import { pushTo } from "../common/push_to.ts";
 import { GAPS } from "./gaps.ts";
 import { type LogEvent, MIN_CONCATENATED_EVENTS, peerMessageOf, writerOf } from "./log_event.ts";
@@ -22,7 +23,23 @@ export function mergeConcatenated(events: readonly LogEvent[]): readonly LogEven
     }
     pushTo(streams, node, event);
   }
-  return streams.size > 1 && events.length >= MIN_CONCATENATED_EVENTS ? mergeStreams([...streams.values()]) : null;
+  const isConcatenated = streams.size > 1 && events.length >= MIN_CONCATENATED_EVENTS &&
+    !movesForward([...streams.values()]);
+  return isConcatenated ? mergeStreams([...streams.values()]) : null;
+}
+
+/** Whether each node's calls continue where the previous node's end. Logs that were joined each go back to the start. */
+function movesForward(streams: readonly (readonly LogEvent[])[]): boolean {
+  const stageOf = (event: LogEvent | undefined): number => {
+    const message = event === undefined ? null : peerMessageOf(event);
+    return message === null ? NaN : 2 * message.term + Number(!message.type.includes("Vote"));
+  };
+  const isCall = ({ happened }: LogEvent): boolean => "reply" in happened && happened.reply?.isOnSameLine === true;
+  return streams.slice(1).every((events, i) => {
+    const [before, after] = [stageOf(streams[i].findLast(isCall)), stageOf(events.find(isCall))];
+    // Only the votes of one election may come in any order.
+    return before < after || (before === after && after % 2 === 0);
+  });
 }
 
 interface Cursor {
@@ -64,6 +81,8 @@ export function mergeStreams(streams: readonly (readonly LogEvent[])[]): readonl
       ? "responses carry old terms, so the order of the nodes' lines is unknown"
       : ready.length + uncaused.length === 0
       ? (hasUnpaired ? GAPS.unpaired : "the nodes' lines fit no order")
+      : uncaused.length > 0 && causes.mayNeedFewer(event)
+      ? "the membership may have changed, so the nodes' lines cannot be merged"
       : ended === undefined
       ? null
       : ended === 0
@@ -92,14 +111,19 @@ class Causes {
   readonly #hasCalls: boolean;
   /** Whether the lines are RPCs. Their causes are certain, so a circle of messages that wait for each other is a fault. */
   readonly #hasRpcs: boolean;
+  /** Whether an entry may change the voters, and the log does not state them. */
+  readonly #hidesChanges: boolean;
 
   constructor(streams: readonly (readonly LogEvent[])[]) {
     const events = streams.flat();
     this.overview = overviewOf(streams);
     // Votes go first, because a node's wins show which entries it holds, and may be in any stream.
-    const isVote = (event: LogEvent): boolean => peerMessageOf(event)?.type === "RequestVoteResponse";
+    const isVote = (event: LogEvent): boolean =>
+      "possibleVote" in event.happened || peerMessageOf(event)?.type === "RequestVoteResponse";
     for (const event of [...events.filter(isVote), ...events]) this.#deliver(this.#whole, event);
     this.#hasCalls = events.some(({ writer }) => writer !== undefined);
+    this.#hidesChanges = this.overview.stated.length === 0 &&
+      events.some(({ happened }) => "possibleChange" in happened);
     this.#hasRpcs = events.some(({ happened }) => "reply" in happened);
   }
 
@@ -111,6 +135,13 @@ class Causes {
   #deliver(inboxes: Map<NodeId, Inbox>, event: LogEvent): void {
     const message = peerMessageOf(event);
     if (message !== null) this.#inbox(inboxes, event.node).add(message);
+    if ("possibleVote" in event.happened) {
+      this.#inbox(inboxes, event.node).add({
+        type: "RequestVoteResponse",
+        ...event.happened.possibleVote,
+        granted: true,
+      });
+    }
   }
 
   #inbox(inboxes: Map<NodeId, Inbox>, node: NodeId): Inbox {
@@ -141,6 +172,13 @@ class Causes {
     return free.filter((one) => free.every((other) => termOf(one) <= termOf(other)));
   }
 
+  /** Whether a leader's message may be waiting for a larger majority than its sender needed. */
+  mayNeedFewer(event: LogEvent): boolean {
+    const message = peerMessageOf(event);
+    return this.#hidesChanges && message !== null && "commit" in message &&
+      this.#whole.get(message.from)?.hasSupport(message.term) === true;
+  }
+
   /** The nodes whose logs could show the cause of an event. 0 stands for a node that no line names. */
   witnessesOf(event: LogEvent): readonly NodeId[] {
     const from = peerMessageOf(event)?.from ?? 0;
@@ -156,22 +194,35 @@ interface Overview {
   /** The lowest index among the appended entries of each term. */
   readonly firstIndexes: ReadonlyMap<number, number>;
   readonly firstAppended: number;
+  /** The last index of the first candidate. Any node may start with those entries. */
+  readonly initialIndex: number;
   /** Whether some vote carries an earlier term than its request, so that it could answer several. */
   readonly hasOldTerms: boolean;
   /** The nodes that take part in the elections of each node's group. */
   readonly voters: ReadonlyMap<NodeId, ReadonlySet<NodeId>>;
+  /** The sets of voters that the log states. */
+  readonly stated: readonly VoterSet[];
+  /** `node term` for each leader before the first election, which has no votes to wait for. */
+  readonly appointed: ReadonlySet<string>;
 }
 
 function overviewOf(streams: readonly (readonly LogEvent[])[]): Overview {
   const [firstIndexes, voters] = [new Map<number, number>(), new Map<NodeId, Set<NodeId>>()];
   const messages = streams.flat().flatMap((event) => peerMessageOf(event) ?? []);
   const requests = new Map<string, number[]>();
+  const firstElection = messages.reduce(
+    (min, { term, type }) => type === "RequestVote" ? Math.min(min, term) : min,
+    Infinity,
+  );
+  const appointed = new Set<string>();
   for (const message of messages) {
     for (const { index, term } of message.type === "Append" ? message.entries : []) {
       firstIndexes.set(term, Math.min(index, firstIndexes.get(term) ?? index));
     }
-    if (message.type !== "RequestVote") continue;
-    pushTo(requests, `${message.from} ${message.to}`, message.term);
+    const isAppointed = "commit" in message && message.term < firstElection;
+    if (isAppointed) appointed.add(`${message.from} ${message.term}`);
+    if (message.type === "RequestVote") pushTo(requests, `${message.from} ${message.to}`, message.term);
+    else if (!isAppointed || message.commit > 0) continue;
     if (voters.get(message.from)?.has(message.to)) continue;
     const joined = new Set([message.from, message.to].flatMap((id) => [...voters.get(id) ?? [id]]));
     for (const id of joined) voters.set(id, joined);
@@ -182,13 +233,29 @@ function overviewOf(streams: readonly (readonly LogEvent[])[]): Overview {
     return !terms.includes(message.term) && terms.some((term) => term > message.term);
   });
   const firstAppended = [...firstIndexes.values()].reduce((a, b) => Math.min(a, b), Infinity);
-  return { firstIndexes, firstAppended, hasOldTerms, voters };
+  const stated = new Map<string, VoterSet>();
+  for (const { happened, line } of streams.flat()) {
+    if ("voters" in happened) stated.set(happened.voters.join(), { ...happened, line });
+  }
+
+  const initialIndex =
+    messages.filter((one) => one.type === "RequestVote").find(({ term }) => term === firstElection)?.last.index ?? 0;
+  return {
+    firstIndexes,
+    firstAppended,
+    initialIndex: appointed.size > 0 ? 1 : initialIndex,
+    hasOldTerms,
+    voters,
+    stated: [...stated.values()],
+    appointed,
+  };
 }
 
 /** What one node has received. */
 class Inbox {
   readonly #overview: Overview;
-  readonly #quorum: number;
+  readonly #node: NodeId;
+  readonly #voterSets: readonly VoterSet[];
   /** The peers that have reached the node, their vote requests, and the terms that it has won. */
   readonly #facts = new Set<string>();
   /** For each entry that the node could accept, the lowest term in which it arrived. */
@@ -206,7 +273,9 @@ class Inbox {
   /** All inboxes share `commits`: by term, the highest index that a majority has acknowledged. */
   constructor(node: NodeId, overview: Overview, readonly commits: Map<number, number>) {
     this.#overview = overview;
-    this.#quorum = Math.floor((overview.voters.get(node)?.size ?? 1) / 2) + 1;
+    this.#node = node;
+    const isStated = overview.stated.some(({ voters }) => voters.includes(node));
+    this.#voterSets = isStated ? overview.stated : [{ voters: [...overview.voters.get(node) ?? [node, 0]] }];
   }
 
   add(message: PeerMessage): void {
@@ -220,7 +289,7 @@ class Inbox {
         if (!message.granted) return;
         const votes = this.#votes.get(term) ?? new Set();
         this.#votes.set(term, votes.add(from));
-        if (votes.size + 1 >= this.#quorum) this.#facts.add(`elected ${term}`);
+        if (this.#isMajority([...votes])) this.#facts.add(`elected ${term}`);
         return;
       }
       case "InstallSnapshot":
@@ -238,7 +307,12 @@ class Inbox {
         const acks = this.#acks.get(term) ?? new Map<NodeId, number>();
         this.#acks.set(term, acks);
         raise(acks, from, message.index);
-        const replicated = [...acks.values()].sort((a, b) => b - a)[this.#quorum - 2] ?? 0;
+        const replicated = Math.max(
+          0,
+          ...this.#voterSets.filter(({ voters }) => voters.length > 1).map((set) =>
+            majorityIndex(set, [[this.#node, Infinity], ...acks])
+          ),
+        );
         if (replicated >= (this.#overview.firstIndexes.get(term) ?? 0)) raise(this.commits, term, replicated);
       }
     }
@@ -267,11 +341,23 @@ class Inbox {
       case "Append":
       case "Heartbeat":
       case "InstallSnapshot":
-        return this.#facts.has(`elected ${term}`) &&
-          (!("commit" in message) || this.#knowsCommit(message.commit, term));
+        return this.#isMajority([]) ||
+          (this.#isElected(term) && (!("commit" in message) || this.#knowsCommit(message.commit, term)));
       default:
         return true;
     }
+  }
+
+  hasSupport(term: number): boolean {
+    return this.#votes.has(term) || this.#isElected(term);
+  }
+
+  #isMajority(peers: readonly NodeId[]): boolean {
+    return this.#voterSets.some((set) => isMajority(set, [this.#node, ...peers]));
+  }
+
+  #isElected(term: number): boolean {
+    return this.#facts.has(`elected ${term}`) || this.#overview.appointed.has(`${this.#node} ${term}`);
   }
 
   #knowsCommit(commit: number, term: number): boolean {
@@ -287,8 +373,9 @@ class Inbox {
 
   /** The node also holds entries that it wrote as leader, and entries that no append carries. */
   #mayHold(entry: EntryId): boolean {
-    return entry.index <= this.#snapshotIndex || this.#entries.has(keyOf(entry)) ||
-      this.#facts.has(`elected ${entry.term}`) ||
+    return entry.index <= Math.max(this.#snapshotIndex, this.#overview.initialIndex) ||
+      this.#entries.has(keyOf(entry)) ||
+      this.#isElected(entry.term) ||
       entry.index < (this.#overview.firstIndexes.get(entry.term) ?? Infinity);
   }
 }

@@ -8,6 +8,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { splitLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
 import { many } from "../common/describe.ts";
+import { previewJson } from "../recording/json_struct.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import type { ReplayHooks } from "./check_group.ts";
 import { checkEvents, type LogStory, type ParsedLog } from "./check_log.ts";
@@ -28,6 +29,7 @@ import {
 import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
 import { buildReport, citedLines, type LogReport } from "./report.ts";
+import { STATEMENT_FORMS } from "./statements.ts";
 import { fillSections, writersOf } from "./sections.ts";
 
 /** The lines of a text, in batches. */
@@ -228,15 +230,19 @@ function runsOf(files: readonly ParsedFile[]): readonly (readonly ParsedFile[])[
   const writersByFile = withoutDebugOutput(files.map(({ events }) => events)).map(writersOf);
   const writersIn = (file: ParsedFile): readonly NodeId[] => [...writersByFile[files.indexOf(file)]];
   const areDisjoint = (some: readonly ParsedFile[]): boolean => {
-    const writers = some.flatMap(writersIn);
-    return some.length > 0 && new Set(writers).size === writers.length &&
+    const [writers, appliers] = [some.flatMap(writersIn), some.flatMap(({ events }) => [...appliersIn(events)])];
+    return some.length > 0 && new Set(writers).size === writers.length && new Set(appliers).size === appliers.length &&
       some.every(({ output, reader }) => !(reader instanceof LogReader) && output.tests.every((test) => test.isMarked));
   };
-  const singles = files.filter((file) => writersIn(file).length === 1);
+  const singles = files.filter((file) => writersIn(file).length <= 1);
   const merged = [files, singles].find(areDisjoint) ?? [];
   return [merged, ...files.filter((file) => !merged.includes(file)).map((file) => [file])].filter((run) =>
     run.length > 0
   );
+}
+
+function appliersIn(events: readonly LogEvent[]): ReadonlySet<NodeId> {
+  return new Set(events.flatMap(({ happened }) => "applied" in happened ? [happened.applied.node] : []));
 }
 
 function* replayFiles(
@@ -245,7 +251,8 @@ function* replayFiles(
   hooks: ReplayHooks,
   fileNotes: readonly string[],
 ): Generator<FilePass, ReplayedLog> {
-  const [{ output, reader }] = files;
+  const withMessages = files.filter(({ reader }) => reader.messages > 0);
+  const { output, reader } = withMessages.at(0) ?? files[0];
   const isMerged = files.length > 1;
   let total = 0;
   const offsets = files.map(({ lines }) => (total += lines) - lines);
@@ -263,12 +270,14 @@ function* replayFiles(
   const events = sections.flatMap(({ events }) => events);
   const { format } = reader;
   const { native, notes } = reader instanceof LogReader ? describeNative(reader, events) : { native: null, notes: [] };
-  const gaps = files.flatMap(({ reader }) => FORMATS[reader.format].gap ?? reader.gap ?? []);
+  const gaps = (withMessages.length > 0 ? withMessages : files).flatMap(({ reader }) =>
+    FORMATS[reader.format].gap ?? reader.gap ?? []
+  );
   const log: ParsedLog = {
     name: files.map(({ name }) => name).join(", "),
     format,
     gap: gaps.at(0) ?? gap,
-    exactTerms: !hasInexactTerms && !files.some(({ reader }) => FORMATS[reader.format].hasInexactTerms),
+    exactTerms: !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms),
     ...{ native, events, names, isMerged, describeLine, sections },
     tests: selectTests(isMerged ? [...new Set(sections.flatMap(({ test }) => test ?? []))] : output.tests, hooks.test),
     causes: files.flatMap(({ output }, i) =>
@@ -279,6 +288,7 @@ function* replayFiles(
     ),
     isCommitAmbiguous: base.isCommitAmbiguous,
     isGo: output.isGo,
+    indexOffset: base.prev,
     hasTestOutput: output.hasOutput,
   };
   const checked = checkEvents(log, hooks);
@@ -299,10 +309,17 @@ function* replayFiles(
     };
   }
   const story = { groups: checked.groups, names, locate, describeLine };
+  const malformed = files.flatMap(({ output }, i) =>
+    output.badStatements.slice(0, 1).map((line) =>
+      `Ignored ${many(output.badStatements.length, "malformed statement")}, first on ${
+        describeLine(line + offsets[i])
+      }. Write ${STATEMENT_FORMS}.`
+    )
+  );
   const report = buildReport(log, checked, story, excerpts, {
     messages: files.reduce((sum, { output, reader }) => sum + reader.messages - output.sends, -ignored.messages),
     skippedLines: files.reduce((sum, { reader }) => sum + reader.skippedLines, ignored.lines),
-    notes: [...fileNotes, ...notes, ...describeIndexBase(base), ...describeUnreadable(log)],
+    notes: [...fileNotes, ...notes, ...malformed, ...describeIndexBase(base), ...describeUnreadable(log)],
   });
   return { report, story, isRecorded: native?.isRecorded ?? false, nodes: checked.nodes };
 }
@@ -357,14 +374,17 @@ function describeNative(
   reader: LogReader,
   events: readonly LogEvent[],
 ): Pick<ParsedLog, "native"> & Pick<LogReport, "notes"> {
+  const notes = [...reader.ignoredFields].map(([name, line]) =>
+    `The unknown field ${previewJson(name)} is ignored, first on line ${line}.`
+  );
   if (reader.lacksHeader) {
     const note = 'The log has no header such as {"nodes":[1,2,3]}, so its nodes and their states are inferred. ' +
       "Add one to see the reducer's replies to each line.";
-    return { native: null, notes: [note] };
+    return { native: null, notes: [note, ...notes] };
   }
   const types = new Set(events.map(({ happened }) => "message" in happened ? happened.message.type : null));
   const disk = reader.disk ?? (types.has("Persisted") ? "logged" : "instant");
-  const notes: string[] = [];
+
   const vote = events.map(peerMessageOf).find((message) => message?.type === "RequestVoteResponse");
   if (vote !== undefined && !types.has("Campaign") && !types.has("Tick")) {
     notes.push(

@@ -45,7 +45,10 @@ export interface LogReport {
     readonly name: string;
     readonly line: number;
   }[];
-  /** Up to 100 violations in the order of events. An empty list does not prove that the run was correct. */
+  /**
+   * Up to 100 violations in the order of events, and beyond that the first of each rule in each test. An empty list does
+   * not prove that the run was correct.
+   */
   readonly violations: readonly LogViolation[];
   /** Likely reasons why a test failed or a cluster made no progress, most likely first. They prove no bug. */
   readonly hints:
@@ -75,11 +78,15 @@ const MAX_EXCERPT_CHARS = 320;
 
 const MESSAGE_RULES: readonly SafetyRule[] = ["two-leaders", "two-votes", "log-matching", ...COMPLETE_LOG_RULES];
 
-/** The violations that fit into the report. Those of failed tests are the last to be dropped. */
+/** The violations that fit into the report. Only repeats of a rule are dropped, those of failed tests last. */
 function keptViolations({ groups }: CheckedLog): readonly (readonly [GroupViolation, LoggedTest | null])[] {
   const all = groups.flatMap(({ result, test }) => result.violations.map((one) => [one, test] as const));
   const rank = ([, test]: typeof all[number]): number => test === null || hasFailed(test) ? 0 : 1;
-  const kept = new Set(all.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_VIOLATIONS));
+  const firsts = [...groupBy(all, ([, test]) => test).values()].flatMap((own) =>
+    [...groupBy(own, ([{ rule }]) => rule).values()].map(([first]) => first)
+  );
+  const kept = new Set(firsts);
+  for (const one of all.toSorted((a, b) => rank(a) - rank(b))) if (kept.size < MAX_VIOLATIONS) kept.add(one);
   return all.filter((one) => kept.has(one));
 }
 
@@ -111,13 +118,15 @@ export function buildReport(
     ...one.reducer === undefined ? {} : { reducer: say(one.reducer) },
     ...nameOf(test),
   }));
+  // A single line, such as a panic, can prove a violation of a rule that is otherwise off.
+  const violated = groupBy(keptViolations(checked), ([, test]) => test);
   const skipped = ({ reason, rules }: LogReport["skippedRules"][number], test: LoggedTest | null) => ({
-    rules,
+    rules: rules.filter((rule) => !violated.get(test)?.some(([one]) => one.rule === rule)),
     reason: say(reason),
     remedy: remedyFor(reason, log.format),
     ...nameOf(test),
   });
-  const limit = violations.length === MAX_VIOLATIONS ? [`The report stops after ${MAX_VIOLATIONS} violations.`] : [];
+  const limit = violations.length >= MAX_VIOLATIONS ? [`The report stops after ${MAX_VIOLATIONS} violations.`] : [];
   return {
     file: log.name,
     format: log.format,
@@ -142,7 +151,7 @@ export function buildReport(
     skippedRules: [
       ...checked.hasMixedTests ? [skipped({ rules: MESSAGE_RULES, reason: GAPS.mixed }, null)] : [],
       ...checked.groups.flatMap(({ result, test }) => result.skippedRules.map((one) => skipped(one, test))),
-    ],
+    ].filter(({ rules }) => rules.length > 0),
     notes: [...read.notes, ...checked.notes, ...limit].map(say),
   };
 }
@@ -174,7 +183,9 @@ export function describeReport(report: LogReport): readonly Sentence[] {
   const { format, hints, leaders, messages, notes, skippedLines, skippedRules, tests, violations } = report;
   const narrator = new Narrator();
   for (const warning of describeSkippedRules(report)) narrator.say(0, warning);
-  const name = messages + violations.length === 0 ? "" : ` (${FORMATS[format].name})`;
+  const name = messages === 0 && violations.every(({ rule }) => rule === "invariant")
+    ? ""
+    : ` (${FORMATS[format].name})`;
   narrator.say(0, `Checked ${many(messages, "message")}${name}; skipped ${many(skippedLines, "line")}.`);
   if (leaders.length > 0 && tests.length <= 1) {
     const shown = leaders.slice(-MAX_LEADERS_SHOWN).map(({ name, term }) => `node ${name} in term ${term}`);
@@ -292,7 +303,9 @@ function narrateViolations(
   max: number,
   narrator: Narrator,
 ): void {
-  const shown = [...groupBy(violations, ({ rule }) => rule).values()].map(([first]) => first).slice(0, max);
+  const shown = [...groupBy(violations, ({ rule }) => rule).values()].map(([first]) => first)
+    // Different applied commands are the harm that the other violations lead to.
+    .filter(({ section }, i) => i < max || section === "§5.4.3");
   for (const { cause, evidence, file, line, message, reducer, rule, section, text } of shown) {
     narrator.say(0, `${file}:${line}: violation of Raft ${section} (${rule}): ${message}.`);
     narrateEvidence(report, [...evidence, { file, line, note: "the violation", text }], narrator);

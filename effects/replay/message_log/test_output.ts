@@ -19,6 +19,7 @@ import {
   withoutColors,
 } from "./log_event.ts";
 import { errorHint, ErrorReader, goFrameOf, GoroutineDump, labgobHint, type ProgramError } from "./program_errors.ts";
+import { statementOf } from "./statements.ts";
 import { type RunnerLine, runnerLineOf } from "./test_runners.ts";
 
 /** One run of a test or subtest. */
@@ -104,6 +105,8 @@ export class TestReader {
   readonly statedBase: StatedBase = {};
   /** What the program reports outside of its failed tests, or once for all of them. Final after `finish`. */
   readonly causes: Hint[] = [];
+  /** The lines that start like a statement, but are malformed. */
+  readonly badStatements: number[] = [];
   readonly #errorReader = new ErrorReader();
   readonly #errors: ProgramError[] = [];
   #dump: { readonly test: LoggedTest; readonly stacks: GoroutineDump } | null = null;
@@ -143,6 +146,8 @@ export class TestReader {
   take(raw: string): readonly LogEvent[] {
     this.#line++;
     const text = raw.startsWith('{"Time":') || raw.startsWith('{"Action":') ? outputOfJson(raw) : raw;
+    const stated = this.#readStatement(text);
+    if (stated !== null) return stated;
     const trace = text.includes("raft-") && !text.includes("=== ") ? TRACE.exec(text) : null;
     const events = trace === null
       ? this.#readLine(text)
@@ -162,6 +167,18 @@ export class TestReader {
     if (this.#isInterleaved) { for (const section of this.sections) section.isMixed = true; }
     else if (Math.max(this.#count, this.tests.length) > 1) outside.isUntitled = true;
     else if (this.sections.length === 1) outside.test = this.tests.at(0) ?? null;
+  }
+
+  #readStatement(text: string): readonly LogEvent[] | null {
+    const statement = this.#isRepetition ? null : statementOf(withoutColors(text), this.#names.idOf);
+    if (statement === null) return null;
+    const [{ happened, prefix }, line] = [statement, this.#line];
+    if (happened === null) {
+      this.badStatements.push(line);
+      return null;
+    }
+    const isTitle = runnerLineOf(prefix.trimEnd())?.role === "start";
+    return [...this.#readLine(isTitle ? prefix : ""), { node: 0, at: null, line, happened }];
   }
 
   #readLine(whole: string): readonly LogEvent[] {

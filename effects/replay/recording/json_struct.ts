@@ -12,6 +12,9 @@ export interface Field<A> {
   readonly isOmissible?: boolean;
 }
 
+/** The words that mark the error for an unknown field. */
+export const UNKNOWN_FIELD = "has no such field";
+
 export type FieldsOf<A> = { readonly [K in keyof A]-?: Field<A[K]> };
 
 export function required<A>(codec: JsonCodec<A>): Field<A> {
@@ -57,7 +60,7 @@ export function struct<A extends object>(name: string, members: FieldsOf<A>): Js
       const unknown = Object.keys(value).find((key) => !Object.hasOwn(members, key));
       if (unknown === undefined) return t.success(decoded as A); // every field of `A` was decoded
       const others = names.length === 0 ? "nothing else" : listInWords(names);
-      return fails(unknown, `${name} has no such field; it accepts ${others}`);
+      return fails(unknown, `${name} ${UNKNOWN_FIELD}; it accepts ${others}`);
     },
     (value) =>
       Object.fromEntries(fieldsIn(value).map(([key, { codec }]) => [key, codec.encode(Reflect.get(value, key))])),

@@ -4,6 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { describeReport } from "../../../effects/replay/message_log/report.ts";
 import { right } from "../../either.ts";
+import { isThorough } from "../../long.ts";
 import { times } from "../../times.ts";
 import { homemadeRun } from "./homemade_raft.ts";
 
@@ -45,12 +46,14 @@ const FINDINGS: Readonly<Record<string, RegExp>> = {
   "never commits": /commit-stalled/,
 };
 
+const QUICK = ["fixed timeout", "counts refusals"];
+
 describe("a home-made Raft", () => {
   it("gets no finding without a bug", () => {
-    for (let seed = 0; seed < times(30, 2); seed++) assertEquals(firstFinding("", seed), "", `seed ${seed}`);
+    for (let seed = 0; seed < times(30, 1); seed++) assertEquals(firstFinding("", seed), "", `seed ${seed}`);
   });
 
-  it("gets a hint if it ignores leaderCommit, but only if its test fails", () => {
+  it("gets a hint if it ignores leaderCommit, but only if its test fails", { ignore: !isThorough }, () => {
     const hintsOf = (bug: string, outcome: string): string[] =>
       right(checkLog(["a.py::test_a ", ...homemadeRun(bug, 0), outcome])).hints.map(({ kind }) => kind);
     assertEquals(hintsOf("ignores leaderCommit", "FAILED"), ["commit-not-adopted"]);
@@ -71,7 +74,9 @@ describe("a home-made Raft", () => {
   });
 
   for (const [bug, finding] of Object.entries(FINDINGS)) {
-    it(`gets a hint if it ${bug === "fixed timeout" ? "has a fixed timeout" : bug}`, () => {
+    it(`gets a hint if it ${bug === "fixed timeout" ? "has a fixed timeout" : bug}`, {
+      ignore: !isThorough && !QUICK.includes(bug),
+    }, () => {
       assertMatch(firstFinding(bug, 0), finding);
     });
   }

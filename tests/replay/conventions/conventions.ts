@@ -1,5 +1,8 @@
 // Prints runs in the ways in which people number, name, print and save their RPCs.
-import type { Call, Delivery, Random } from "./runs.ts";
+import { assertEquals } from "@std/assert";
+import type { LogReport } from "../../../effects/replay/message_log/mod.ts";
+import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
+import { type Call, type Delivery, type Fact, type Random, randomFrom, type Run } from "./runs.ts";
 
 type Value = string | number | boolean | null | readonly Value[] | { readonly [name: string]: Value };
 type Struct = Readonly<Record<string, Value>>;
@@ -71,6 +74,12 @@ export interface Convention {
   readonly files: "one" | "per node" | "concatenated";
   readonly hasDebugLines: boolean;
   readonly runner: string | null;
+  /** Whether the log has the lines `raftfold: voters` and `raftfold: applied`. */
+  readonly statesFacts?: boolean;
+  /** Whether the response to a pre-vote has a flag, as its request does. */
+  readonly flagsResponses?: boolean;
+  /** The types of a command and of a membership change, if entries have types. */
+  readonly entryTypes?: readonly [Value, Value];
 }
 
 export const PLAIN: Convention = {
@@ -97,17 +106,27 @@ export function randomConvention(random: Random): Convention {
   };
 }
 
-function bodiesOf({ isAccepted, request, term }: Call, { form, indexes, nodes }: Convention): readonly Struct[] {
+function bodiesOf({ isAccepted, request, term }: Call, convention: Convention): readonly Struct[] {
+  const { entryTypes, flagsResponses, form, indexes, nodes } = convention;
   const [shift, sender] = [indexes.startsWith("from 0") ? 1 : 0, NODE_NAMES[nodes](request.from)];
-  if (request.type === "RequestVote") {
+  if (request.type !== "Append") {
     const { index, term: lastLogTerm } = request.last;
     const last: Struct = indexes === "lengths"
       ? { logLength: index, logTerm: lastLogTerm }
       : { lastLogIndex: index - (indexes === "from 0" ? 1 : 0), lastLogTerm };
-    return [{ term: request.term, candidateId: sender, ...last }, { term, voteGranted: isAccepted }];
+    const flag: Struct = request.type === "RequestPreVote" ? { preVote: true } : {};
+    return [{ term: request.term, candidateId: sender, ...last, ...flag }, {
+      term,
+      voteGranted: isAccepted,
+      ...flagsResponses && flag,
+    }];
   }
   const { commit, prev } = request;
-  const entries = request.entries.map(({ data, term }) => ({ term, command: new TextDecoder().decode(data) }));
+  const entries = request.entries.map(({ data, term, type }) => ({
+    term,
+    ...entryTypes && { entryType: entryTypes[Number(type !== "normal")] },
+    command: new TextDecoder().decode(data),
+  }));
   const fields: Struct = indexes === "lengths"
     ? { prefixLen: prev.index, prefixTerm: prev.term, suffix: entries, commitLength: commit }
     : { prevLogIndex: prev.index - shift, prevLogTerm: prev.term, entries, leaderCommit: commit - shift };
@@ -130,20 +149,28 @@ function lineOf({ call, isResponse }: Delivery, convention: Convention): string 
   );
 }
 
+function statementOf(fact: Fact, { indexes, nodes, statesFacts }: Convention): string | null {
+  if (!statesFacts) return null;
+  if ("voters" in fact) return `raftfold: voters ${fact.voters.map(NODE_NAMES[nodes]).join(" ")}`;
+  const index = fact.index - Number(indexes.startsWith("from 0"));
+  return `raftfold: applied ${NODE_NAMES[nodes](fact.node)} ${index} ${fact.command}`;
+}
+
 /** The lines of each file. Without a runner, only the last run is printed. */
 export function printRuns(
-  runs: readonly (readonly Delivery[])[],
+  runs: readonly Run[],
   convention: Convention,
   random: Random,
 ): readonly (readonly string[])[] {
   const { files, hasDebugLines, runner } = convention;
-  const receiverOf = ({ call: { request }, isResponse }: Delivery): number => isResponse ? request.from : request.to;
-  const textOf = (run: readonly Delivery[]): string =>
-    run.flatMap((one) => lineOf(one, convention) ?? []).map((line) =>
+  const receiverOf = (one: Run[number]): number =>
+    "node" in one ? one.node : one.call.request[one.isResponse ? "from" : "to"];
+  const textOf = (run: Run): string =>
+    run.flatMap((one) => ("call" in one ? lineOf(one, convention) : statementOf(one, convention)) ?? []).map((line) =>
       `${line}\n${hasDebugLines && random(4) === 0 ? `${DEBUG_LINES[random(DEBUG_LINES.length)]}\n` : ""}`
     ).join("");
   const ids = [1, 2, 3, 4, 5];
-  const fileOf = (select: (run: readonly Delivery[]) => readonly Delivery[]): string =>
+  const fileOf = (select: (run: Run) => Run): string =>
     runner === null ? textOf(select(runs[runs.length - 1])) : runs.map((run, i) => {
       const [before, after] = RUNNERS[runner](`test_${i}`);
       return before + textOf(select(run)) + after;
@@ -152,4 +179,11 @@ export function printRuns(
     ? ids.map((id) => fileOf((run) => run.filter((one) => receiverOf(one) === id)))
     : [fileOf((run) => files === "one" ? run : run.toSorted((a, b) => receiverOf(a) - receiverOf(b)))];
   return texts.map((text) => text.split("\n"));
+}
+
+export async function reportOn(runs: readonly Run[], convention: Convention): Promise<LogReport> {
+  const files = printRuns(runs, convention, randomFrom(0));
+  const logs = await replayLogs(files.map((lines, i) => ({ name: `${i}.log`, open: () => [lines] })));
+  assertEquals(logs.length, 1, JSON.stringify(convention));
+  return logs[0].report;
 }

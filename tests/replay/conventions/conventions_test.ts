@@ -2,24 +2,17 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import type { LogReport } from "../../../effects/replay/message_log/mod.ts";
-import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
+import { isThorough } from "../../long.ts";
 import { times } from "../../times.ts";
-import { type Convention, PLAIN, printRuns, randomConvention } from "./conventions.ts";
-import { type Delivery, MUTANTS, randomFrom, randomRun } from "./runs.ts";
-
-async function reportOn(runs: readonly (readonly Delivery[])[], convention: Convention): Promise<LogReport> {
-  const files = printRuns(runs, convention, randomFrom(0));
-  const logs = await replayLogs(files.map((lines, i) => ({ name: `${i}.log`, open: () => [lines] })));
-  assertEquals(logs.length, 1, JSON.stringify(convention));
-  return logs[0].report;
-}
+import { PLAIN, randomConvention, reportOn } from "./conventions.ts";
+import { MUTANTS, randomFrom, randomRun } from "./runs.ts";
 
 /** The hints that claim a wrong answer. The others describe lost messages, which these runs do have. */
 const ACCUSING = /^(?:wrong-|term-|match-rejected|entries-truncated|vote-refused)/;
 
 describe("under random conventions", () => {
   it("correct runs are checked in full, and get no violation", async () => {
-    for (let seed = 0; seed < times(400, 12); seed++) {
+    for (let seed = 0; seed < (isThorough ? times(400, 12) : 2); seed++) {
       const convention = randomConvention(randomFrom(seed));
       const label = `seed ${seed}, ${JSON.stringify(convention)}`;
       const { hints, skippedRules, violations } = await reportOn([randomRun(seed + 1000), randomRun(seed)], convention);
@@ -30,7 +23,7 @@ describe("under random conventions", () => {
   });
 
   for (const [rule, mutant] of Object.entries(MUTANTS)) {
-    it(`${rule} is found if the plainest log shows it`, async () => {
+    it(`${rule} is found if the plainest log shows it`, { ignore: !isThorough }, async () => {
       const hasRule = ({ violations }: LogReport): boolean => violations.some((one) => one.rule === rule);
       let found = 0;
       for (let seed = 0; found < times(40, 2) && seed < 2_000; seed++) {

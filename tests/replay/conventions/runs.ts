@@ -9,6 +9,7 @@ import {
   type Node,
   type PeerMessage,
   proposal,
+  type RequestPreVote,
   type RequestVote,
   step,
 } from "../../../core/mod.ts";
@@ -30,7 +31,7 @@ export function randomFrom(seed: number): Random {
 
 export interface Call {
   readonly id: number;
-  readonly request: Append | RequestVote;
+  readonly request: Append | RequestPreVote | RequestVote;
   readonly term: number;
   readonly isAccepted: boolean;
 }
@@ -40,6 +41,13 @@ export interface Delivery {
   readonly call: Call;
   readonly isResponse: boolean;
 }
+
+/** What a node can state in its log: the voters, or a command that it applies. */
+export type Fact =
+  & { readonly node: number }
+  & ({ readonly voters: readonly number[] } | { readonly index: number; readonly command: string });
+
+export type Run = readonly (Delivery | Fact)[];
 
 /** A run with loss, reordering, partitions and, if `resends`, appends that arrive again. */
 export function randomRun(seed: number, reducer: Reducer = step, resends = true): readonly Delivery[] {

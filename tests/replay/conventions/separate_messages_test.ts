@@ -238,7 +238,9 @@ describe("a failed test", () => {
   it("does not blame a candidate for votes that arrive after a later term has reached it", () => {
     const { ask, grant } = PLAIN;
     const hintsOf = (...lines: string[]): string[] =>
-      right(checkLog(["a.py::test_a ", ask(1, 2, 1), ...lines, "FAILED"])).hints.map(({ kind }) => kind);
+      right(checkLog(["a.py::test_a ", ask(1, 2, 1), ...lines, "FAILED", "E   AssertionError: no leader"])).hints.map((
+        { kind },
+      ) => kind);
     assertEquals(hintsOf(grant(2, 1, 1), ask(3, 1, 2)), ["votes-without-leader"]);
     assertEquals(hintsOf(ask(3, 1, 2), grant(2, 1, 1)).includes("votes-without-leader"), false);
   });

@@ -92,8 +92,12 @@ describe("the output of a 6.5840 lab", () => {
     const refused = (term: number): string => vote(2, 1, term).replace("true", "false");
     const five = [...START, vote(0, 3, 1), vote(0, 4, 1)];
     const failure = (...lines: string[]): string => textOf(["=== RUN   TestA", ...five, ...lines, "--- FAIL: TestA"]);
-    assertMatch(failure(refused(2)), /no-new-election\): node 2 campaigns once without winning, and never again/);
-    assertMatch(failure(refused(2), refused(3)), /no-quorum[^]*If the test has connected them/);
+    const timeout = "    config.go:9: expected one leader, got none";
+    assertMatch(
+      failure(refused(2), timeout),
+      /no-new-election\): node 2 campaigns once without winning, and never again/,
+    );
+    assertMatch(failure(refused(2), refused(3), timeout), /no-quorum[^]*If the test has connected them/);
   });
 
   it("is reported if a test panics before its first message", () => {

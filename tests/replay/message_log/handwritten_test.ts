@@ -92,10 +92,22 @@ describe("a handwritten log", () => {
     const log = [HEADER, campaign(1), campaign(3), request(1, 2), request(3, 2), vote(2, 1), vote(2, 3)];
     assertEquals(violations("```jsonl", ...log, "```")[0], "8 two-votes");
     const quoted = log.map((line) => line.replace(/(?<=(?:node|from|to)":|[[,])\d/g, '"$&"'));
-    for (const lines of [quoted, quoted.slice(1), quoted.slice(3), ["My log:", ...log]]) {
-      const result = checkLog(lines);
-      assertStringIncludes(E.isLeft(result) ? result.left.message : "no error", "log:1: ");
+    for (const from of [0, 1, 3]) assertEquals(violations(...quoted.slice(from)), violations(...log.slice(from)));
+    const result = checkLog(["My log:", ...log]);
+    assertStringIncludes(E.isLeft(result) ? result.left.message : "no error", "log:1: ");
+  });
+
+  it("may write types in any case, and have extra fields that are not Raft's", () => {
+    const lines = [
+      '{"type":"campaign","why":"timeout"}',
+      '{"message":{"type":"PROPOSE","entries":["a"],"client":7},"seq":2}',
+    ];
+    for (const header of ['{"nodes":["1"],"title":"a write"}', ""]) {
+      assertEquals(right(foldLog([header, ...lines])).get(1)?.commit, 2);
+      assertStringIncludes(right(checkLog([header, ...lines])).notes.join(), '"client" is ignored, first on line 3');
     }
+    const result = checkLog([HEADER, '{"type":"AppendResponse","from":2,"to":1,"term":1,"index":1,"reject":true}']);
+    assertStringIncludes(E.isLeft(result) ? result.left.message : "no error", '"reject" is invalid');
   });
 
   it("gets a hint if nothing starts an election", () => {

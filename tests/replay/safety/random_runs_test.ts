@@ -4,7 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { LogWriter } from "../../../effects/replay/message_log/native/log_writer.ts";
-import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
+import { checkLog, type LogReport, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline, type Reducer } from "../../../effects/replay/mod.ts";
 import { groupBy } from "../../../effects/runtime/group_by.ts";
@@ -24,22 +24,24 @@ function logsOf(
   seed: number,
   setup: Setup,
   reducer?: Reducer,
-): { readonly native: string[]; readonly foreign: string[] } {
+): { readonly native: string[]; readonly foreign: string[]; readonly recorded: readonly string[] } {
   const [native, foreign]: string[][] = [[], []];
   const writer = new LogWriter();
+  const log = recordLog({ now: () => 0 });
   const world = new World(setup, [{
     name: "log",
     started(_host, node) {
       native.push(...writer.begin(node));
       foreign.push(`newRaft ${node.id} [peers: [], term: ${node.term}]`);
     },
-    stepped({ host, message }) {
+    stepped({ before, host, message }) {
+      log.step(before, message);
       native.push(writer.message(host.id, message));
       foreign.push(...etcdJson(host.id, message));
     },
   }], reducer);
   for (const action of fc.sample(anySchedule(100), { seed, numRuns: 2 }).flat()) world.act(action);
-  return { native, foreign };
+  return { native, foreign, recorded: log.lines };
 }
 
 /** The log as if each node had written its own file. */
@@ -67,7 +69,9 @@ for (let first = 0; first < times(1_000, 1); first += BATCH) {
     it("yield no violation, whole or cut at either end", () => {
       let complete = 0;
       for (let seed = first; seed < first + times(BATCH, 4); seed++) {
-        for (const [format, lines] of Object.entries(logsOf(seed, setupOf(seed)))) {
+        const { recorded, ...logs } = logsOf(seed, setupOf(seed));
+        assertEquals(assertClean(recorded, `seed ${seed}`)?.skippedRules ?? [], [], `recordLog, seed ${seed}`);
+        for (const [format, lines] of Object.entries(logs)) {
           const report = assertClean(lines, `seed ${seed}, ${format}`);
           if (report?.skippedRules.every(({ rules }) => !rules.includes("false-ack"))) complete++;
           // A log that lacks only its first few lines is the hardest case, because it looks complete.

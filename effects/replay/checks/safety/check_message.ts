@@ -8,7 +8,17 @@ import { isConfChange } from "../../../../core/entry.ts";
 import type { Append, Heartbeat, Message } from "../../../../core/message.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { checkGrantedVote, checkLeader, checkVoteRequest } from "./elections.ts";
-import { type CheckResult, type Evidence, quorumSize, type TermFacts, termFacts, updateTerm } from "./evidence.ts";
+import {
+  type CheckResult,
+  type Evidence,
+  majorityIndex,
+  quorumSize,
+  type TermFacts,
+  termFacts,
+  updateTerm,
+  voterSets,
+  votersLine,
+} from "./evidence.ts";
 import { descending } from "./int_map.ts";
 import { checkAck, checkAppend, recordSnapshot } from "./replication.ts";
 import { type ProofLine, type SafetyViolation, violation } from "./rules.ts";
@@ -37,7 +47,7 @@ export function checkMessage(
   return checkWithVoters({ ...evidence, assumptions, line }, message);
 }
 
-/** Checks the message at `current.line`. The caller clears the voters when the membership changes. */
+/** Checks the message at `current.line`. The caller keeps track of the membership. */
 export function checkWithVoters(current: Evidence, message: Message): CheckResult {
   const unchanged: CheckResult = [current, []];
   if (!isFromPeer(message)) return unchanged;
@@ -79,14 +89,28 @@ function checkAll<M>(
 
 /** A commit index must be justified in the leader's term or, because a new leader inherits it, in an earlier one. */
 function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbeat): CheckResult {
-  const quorum = quorumSize(before);
   const current = termFacts(before, term);
-  if (quorum === null || commit <= current.commit || current.leader?.node !== from) return [before, []];
+  if (commit <= current.commit || current.leader?.node !== from) return [before, []];
+  const sets = voterSets(before, {
+    kind: "commit",
+    leader: from,
+    term,
+    lastIndex: Math.max(current.lastIndex, commit),
+  });
+  if (sets.length === 0) return [before, []];
+  const quorum = quorumSize(sets[0]);
   const evidence = updateTerm(before, term, { commit });
   let replicatedIn: TermFacts | null = null;
-  for (const [, facts] of descending(before.terms, term)) {
+  for (const [earlier, facts] of descending(before.terms, term)) {
     if (facts.commit >= commit) return [evidence, []];
-    const replicated = majorityIndex(facts, quorum);
+    const leader = facts.leader?.node ?? 0;
+    const own = earlier === term
+      ? sets
+      : voterSets(before, { kind: "commit", leader, term: earlier, lastIndex: facts.lastIndex });
+    // A leader is assumed to hold every entry, except those that a later leader created.
+    const held = earlier === term ? Infinity : Math.max(facts.lastIndex, current.base?.index ?? Infinity);
+    const acks = Array.from(descending(facts.acks), ([node, { index }]) => [node, index] as const);
+    const replicated = Math.max(0, ...own.map((set) => majorityIndex(set, [[leader, held], ...acks])));
     if (replicated < commit) continue;
     if (replicated > (facts.base?.index ?? 0)) return [evidence, []];
     replicatedIn ??= facts;
@@ -112,14 +136,10 @@ function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbea
       [
         { line: current.leader.line, note: `node ${from} acts as leader` },
         ...ackLines(current),
+        votersLine(sets[0]),
       ],
     );
   return [evidence, [found]];
-}
-
-/** The highest index that a majority acknowledged. The leader is assumed to hold every entry. */
-function majorityIndex({ acks }: TermFacts, quorum: number): number {
-  return Array.from(descending(acks), ([, { index }]) => index).sort((a, b) => b - a)[quorum - 2] ?? 0;
 }
 
 function ackLines({ acks }: TermFacts): readonly ProofLine[] {

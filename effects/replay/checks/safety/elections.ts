@@ -5,8 +5,10 @@ import { nodesInWords } from "../../../runtime/words.ts";
 import {
   answeredRequest,
   type CheckResult,
+  countsIn,
   creditedTerms,
   type Evidence,
+  isMajority,
   linkFacts,
   nodeFacts,
   quorumSize,
@@ -14,6 +16,8 @@ import {
   updateLink,
   updateNode,
   updateTerm,
+  voterSets,
+  votersLine,
   withRequest,
 } from "./evidence.ts";
 import { descending, lookup } from "./int_map.ts";
@@ -144,15 +148,18 @@ export function checkLeader(before: Evidence, { from, term }: Pick<Header, "from
       }], cause),
     );
   }
-  const quorum = quorumSize(before);
-  if (quorum !== null && votesFrom.length + 1 < quorum) {
-    const voters = nodesInWords([from, ...votesFrom.map(({ node }) => node)].sort((a, b) => a - b));
+  const sets = voterSets(before, { kind: "election", leader: from, term, lastIndex: campaign?.index ?? Infinity });
+  const supporters = [from, ...votesFrom.map(({ node }) => node)].sort((a, b) => a - b);
+  if (sets.length > 0 && !sets.some((set) => isMajority(set, supporters))) {
+    const voters = nodesInWords(supporters);
+    const among = supporters.every((node) => countsIn(sets[0], node)) ? "" : ` of ${nodesInWords(sets[0].voters)}`;
     violations.push(
       violation(
         "leader-without-majority",
         line,
-        `node ${from} leads term ${term} with votes from only ${voters}, but needs ${quorum}`,
+        `node ${from} leads term ${term} with votes from only ${voters}, but needs ${quorumSize(sets[0])}${among}`,
         [
+          votersLine(sets[0]),
           { line: campaign?.line ?? 0, note: `node ${from} campaigns` },
           ...votesFrom.map(({ line, node }) => ({ line, note: `node ${node} grants its vote` })),
         ],

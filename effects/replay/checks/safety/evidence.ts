@@ -3,7 +3,7 @@ import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { EMPTY_MAP, insert, type IntMap, lookup } from "./int_map.ts";
-import type { SafetyViolation } from "./rules.ts";
+import type { ProofLine, SafetyViolation } from "./rules.ts";
 
 /** What the checker may assume about a sequence of messages. The defaults assume the least. */
 export interface SafetyAssumptions {
@@ -26,6 +26,8 @@ export interface Evidence {
   readonly assumptions: Required<SafetyAssumptions>;
   /** Whether a leader's appends prove that it holds their entries. They do not if it may restart unnoticed. */
   readonly trustsAppends: boolean;
+  /** Replaces `assumptions.voters` where the voters change. A majority of any one of the returned sets is enough. */
+  readonly votersFor?: (claim: Claim) => readonly VoterSet[];
   /** The line of the latest message. */
   readonly line: number;
   /** By term. */
@@ -36,6 +38,26 @@ export interface Evidence {
   readonly links: IntMap<IntMap<LinkFacts>>;
   /** By node: the index up to which it may hold entries without a logged append, as after a snapshot. */
   readonly snapshots: IntMap<number>;
+}
+
+/**
+ * A leader's act that needs a majority.
+ *
+ * @ignore
+ */
+export interface Claim {
+  readonly kind: "election" | "commit";
+  readonly leader: NodeId;
+  readonly term: number;
+  /** The highest index that the leader is known to hold. */
+  readonly lastIndex: number;
+}
+
+/** @ignore */
+export interface VoterSet {
+  readonly voters: readonly NodeId[];
+  /** The line that states them. Without it they are only assumed, so every node's answer counts. */
+  readonly line?: number;
 }
 
 /** The updated evidence and the violations that one message proves. */
@@ -190,9 +212,34 @@ export function creditedTerms(
   return assumptions.exactTerms || latest === undefined || latest.term <= term ? [term] : [term, latest.term];
 }
 
-/** The size of a majority, or null if the majority rules do not apply. */
-export function quorumSize({ assumptions: { complete, voters } }: Evidence): number | null {
-  return complete && voters.length > 1 ? Math.floor(voters.length / 2) + 1 : null;
+/** The sets of voters that a leader may be using, the most likely one first. Empty if the majority rules do not apply. */
+export function voterSets(
+  { assumptions: { complete, voters }, votersFor }: Evidence,
+  claim: Claim,
+): readonly VoterSet[] {
+  if (!complete) return [];
+  return votersFor?.(claim) ?? (voters.length > 1 ? [{ voters }] : []);
+}
+
+export function quorumSize({ voters }: VoterSet): number {
+  return Math.floor(voters.length / 2) + 1;
+}
+
+export function countsIn({ line, voters }: VoterSet, node: NodeId): boolean {
+  return line === undefined || voters.includes(node);
+}
+
+/** The highest index that a majority holds, given each node's. */
+export function majorityIndex(set: VoterSet, held: readonly (readonly [NodeId, number])[]): number {
+  return held.filter(([node]) => countsIn(set, node)).sort((a, b) => b[1] - a[1])[quorumSize(set) - 1]?.[1] ?? 0;
+}
+
+export function isMajority(set: VoterSet, nodes: readonly NodeId[]): boolean {
+  return nodes.filter((node) => countsIn(set, node)).length >= quorumSize(set);
+}
+
+export function votersLine({ line = 0 }: VoterSet): ProofLine {
+  return { line, note: "the voters" };
 }
 
 /** A 32-bit hash of a payload, or null if it was not logged. A collision can hide a violation but not invent one. */

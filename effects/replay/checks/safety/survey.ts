@@ -56,16 +56,22 @@ export class Survey {
   opening: RequestVote | Append | null = null;
   membershipChangeLine: number | null = null;
   usesPreVote = false;
+  /** The term of a first leader that took office without an election, or 0. */
+  appointedTerm = 0;
+  /** Whether the log is known to have its first lines. */
+  hasStart = false;
+  /** Whether a response may precede its request, because merging placed it after another that explains it too. */
+  hasEarlyResponses = false;
   /** The highest index and term among the entries that are older than the first election. */
   readonly #inherited = { index: 0, term: 0 };
   #firstTerm = Infinity;
   readonly #describeLine: (line: number) => string;
   #gap: string | null = null;
+  #gapLine = 0;
   #hasDuplicates = false;
   #hasAcks = false;
   #hasCommits = false;
-  /** Nodes that take part in no election may be learners. Omitting a voter only makes the majority rules more lenient. */
-  readonly #voters = new Set<NodeId>();
+
   readonly #links = new Map<NodeId, Map<NodeId, LinkTraffic>>();
   readonly #terms = new Map<number, TermSurvey>();
   readonly #proposals = new Set<number | null>();
@@ -79,12 +85,25 @@ export class Survey {
   /** Whether the nodes start with nothing but bootstrap entries. Any other old entry might change the membership. */
   get isBootstrapped(): boolean {
     const { index, term } = this.#inherited;
-    return term <= 1 || (term === TINYKV_BOOTSTRAP && index === TINYKV_BOOTSTRAP);
+    return term <= 1 || index <= 1 || (term === TINYKV_BOOTSTRAP && index === TINYKV_BOOTSTRAP);
   }
 
-  /** Marks the log as partial. The first reason is kept. */
-  markPartial(reason: string): void {
-    this.#gap ??= reason;
+  /** Notes that any node may start with the entries up to `last`. */
+  inherit({ index, term }: EntryId): void {
+    this.#inherited.index = Math.max(index, this.#inherited.index);
+    this.#inherited.term = Math.max(term, this.#inherited.term);
+  }
+
+  /** Notes a leader that needed no election, and the entries that it starts with. */
+  appoint(term: number, index: number): void {
+    this.appointedTerm = this.#firstTerm = term;
+    this.#term(term);
+    this.inherit({ index, term: 0 });
+  }
+
+  /** Marks the log as partial. The last reason for the first such line is kept, because a reader's own remark is more exact. */
+  markPartial(reason: string, line?: number): void {
+    if (this.#gap === null || line === this.#gapLine) [this.#gap, this.#gapLine] = [reason, line ?? 0];
   }
 
   add(node: NodeId, message: Message, line: number): void {
@@ -103,27 +122,32 @@ export class Survey {
   }
 
   /** Why the log is partial, or null if it looks complete. People who write a log by hand may omit whole elections. */
-  whyPartial(isHandwritten: boolean): string | null {
+  whyPartial(author: "person" | "recorder" | "other"): string | null {
     if (this.#gap !== null) return this.#gap;
     for (const [term, { leader, requests }] of this.#terms) {
       if (leader === null) continue;
-      if (!this.#links.has(leader)) return `it has no message to leader ${leader}`;
-      if (isHandwritten && !requests.has(leader)) return `it omits the election of term ${term}`;
+      if (!(author === "recorder" ? this.receivers : this.#links).has(leader)) {
+        return `it has no message to leader ${leader}`;
+      }
+      if (author === "person" && !requests.has(leader) && term !== this.appointedTerm) {
+        return `it omits the election of term ${term}`;
+      }
     }
-    return this.#hasCommits && !this.#hasAcks ? "it has no acknowledgements" : null;
+    return this.#hasCommits && !this.#hasAcks && author !== "recorder" ? "it has no acknowledgements" : null;
   }
 
-  /** The checker's initial state for this log. `voters` defaults to the nodes that take part in elections. */
-  evidence(complete: boolean, exactTerms: boolean, voters: readonly NodeId[] = [...this.#voters]): Evidence {
+  /** The checker's initial state for this log. */
+  evidence(complete: boolean, exactTerms: boolean, voters: readonly NodeId[]): Evidence {
     const restarted = [...this.restarted];
-    const evidence = initialEvidence({ complete, exactTerms, voters: this.isBootstrapped ? voters : [], restarted });
+    const evidence = initialEvidence({ complete, exactTerms, voters, restarted });
     if (!complete) return evidence;
     const { index } = this.#inherited;
     let held = [...this.nodes].reduce((evidence, node) => creditEntries(evidence, node, index), evidence);
     for (const [term, { overwrites }] of this.#terms) {
       for (const [node, overall] of overwrites) held = updateNode(held, node, term, { overall });
     }
-    return this.#creditMissingStart(updateTerm(held, 0, { commit: index }));
+    held = updateTerm(held, 0, { commit: index });
+    return this.appointedTerm > 0 || (this.hasStart && this.isBootstrapped) ? held : this.#creditMissingStart(held);
   }
 
   /** Credits the nodes with whatever lost messages of the terms after `after`, up to `upTo`, could have held. */
@@ -201,7 +225,6 @@ export class Survey {
     const reached = requests.get(from) ?? new Set();
     this.#hasDuplicates ||= reached.has(to);
     requests.set(from, reached.add(to));
-    if (this.membershipChangeLine === null) this.#voters.add(from).add(to);
   }
 
   #addLeaderMessage(message: Append | Heartbeat | InstallSnapshot, link: LinkTraffic, line: number): void {
@@ -210,7 +233,7 @@ export class Survey {
     term.leader ??= message.from;
     link.unanswered++;
     if (message.type !== "InstallSnapshot") {
-      this.#hasCommits ||= message.commit > 0;
+      this.#hasCommits ||= message.commit > (this.appointedTerm > 0 ? this.#inherited.index : 0);
       term.lastIndex = Math.max(term.lastIndex, message.commit);
     }
     if (message.type === "Heartbeat") return;
@@ -237,12 +260,10 @@ export class Survey {
   #addPosition({ index, term }: EntryId, line: number): void {
     const known = this.#terms.get(term);
     if (known !== undefined) known.lastIndex = Math.max(known.lastIndex, index);
-    else if (index > 0 && term < this.#firstTerm) {
-      Object.assign(this.#inherited, {
-        index: Math.max(index, this.#inherited.index),
-        term: Math.max(term, this.#inherited.term),
-      });
-    } else if (index > 0) this.#markPartialAt(line, `refers to an entry of term ${term}, whose election is missing`);
+    else if (index > 0 && term < this.#firstTerm) this.inherit({ index, term });
+    else if (index > this.#inherited.index || (index > 0 && term > this.#inherited.term)) {
+      this.#markPartialAt(line, `refers to an entry of term ${term}, whose election is missing`);
+    }
   }
 
   #addResponse(message: PeerMessage, line: number): void {
@@ -268,11 +289,11 @@ export class Survey {
     if (!this.#hasAcks && index > link.maxIndexSent) return false;
     this.#hasAcks = true;
     link.lastAck = { index: Math.max(index, link.lastAck.index), term: Math.max(term, link.lastAck.term) };
-    return --link.unanswered >= 0;
+    return --link.unanswered >= 0 || this.hasEarlyResponses;
   }
 
   #markPartialAt(line: number, reason: string): void {
-    this.markPartial(`${this.#describeLine(line)} ${reason}`);
+    if (this.#gap === null) this.markPartial(`${this.#describeLine(line)} ${reason}`, line);
   }
 
   /** Links are stored by receiver, then by sender. */

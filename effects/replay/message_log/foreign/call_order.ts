@@ -2,7 +2,7 @@
 //
 // Such a log shows a follower that acknowledges entries before it gets them. A leader that merely sends entries again
 // is harmless: the follower has received them before.
-import type { NodeId } from "../../../../core/entry.ts";
+import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import { GAPS } from "../gaps.ts";
 import { type LogEvent, messageOf } from "../log_event.ts";
 import { endOf } from "./pair_responses.ts";
@@ -72,4 +72,21 @@ class CallOrder {
     if (last > Math.max(prev, progress.received)) [progress.received, progress.uncertain] = [last, Infinity];
     return null;
   }
+}
+
+/** Whether some node shows an entry that it neither wrote nor got in an append, as it would after a snapshot. */
+export function showsUnsentEntry(events: readonly LogEvent[]): boolean {
+  const known = new Set<string>();
+  return events.some((event) => {
+    const [{ happened }, message] = [event, messageOf(event)];
+    if (message?.type !== "Append" && message?.type !== "RequestVote") return false;
+    const { from, term, to } = message;
+    const lacks = (node: NodeId, entry: EntryId): boolean =>
+      entry.term > 0 && !known.has(`${node} ${entry.term}`) && !known.has(`${node} ${entry.index}/${entry.term}`);
+    if (message.type === "RequestVote") return lacks(from, message.last);
+    known.add(`${from} ${term}`);
+    if ("reply" in happened && happened.reply?.isPositive === false) return false;
+    for (const entry of message.entries) known.add(`${to} ${entry.index}/${entry.term}`);
+    return lacks(to, message.prev);
+  });
 }

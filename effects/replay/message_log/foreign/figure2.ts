@@ -25,6 +25,11 @@ const NAMED_NODE = /\b(?:node|server|me)(?:_?id)?=([A-Za-z][\w.:-]{0,255})/i;
 /** What Node and Deno print in place of the parts of an object that are nested too deeply or too long. */
 const ELIDED = /^\[(?:Array|Object)\]$|^(?:Array|Object|\.\.\.)$/;
 
+/** The words for a membership change in the type or the field names of an entry, and those that count in its data too. */
+const CHANGE_NAME = /conf(?!l|irm)|cfg|member|voter|peers|servers|nodes|joint|cluster|learner/i;
+const CHANGE_COMMAND =
+  /(?:add|remove|promote|demote)[_ -]?(?:node|server|peer|member|voter|learner)|conf(?:ig)?[_-]?change|membership|voters/i;
+
 /** How deep a logger or an envelope may nest an RPC. */
 const MAX_ENVELOPES = 4;
 /** A payload that the log does not show. It matches any other payload. */
@@ -282,7 +287,7 @@ function hashicorpSender(fields: Fields): string | undefined {
 
 type Content =
   & { readonly request: RpcRequest }
-  & Pick<LoggedRpc, "gap" | "hasNegativeTerm" | "isChunk" | "isIncomplete" | "noEntries" | "omitsPrev">;
+  & Pick<LoggedRpc, "entryKinds" | "gap" | "hasNegativeTerm" | "isChunk" | "isIncomplete" | "noEntries" | "omitsPrev">;
 
 function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: string, termOffset: number): Content {
   const position = (indexNames: Names, termNames: Names): EntryId => {
@@ -315,7 +320,7 @@ function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: st
   const start = { index: Math.min(commit, 0), term: 0 };
   const prev = hasPrev ? position(NAMES.prevIndex, NAMES.prevTerm) : omitsPrev ? start : last();
   const listed = pick(fields, NAMES.entries)?.filter((value) => !isNull(value));
-  const { gap, ...log } = entriesOf(listed ?? [], prev, header.term, isHashicorp(fields), termOffset);
+  const { entryKinds, gap, ...log } = entriesOf(listed ?? [], prev, header.term, isHashicorp(fields), termOffset);
   if (isHashicorp(fields) && prev.index + log.entries.length + commit === 0) return heartbeat;
   const hasOtherStruct = [...fields].some(([name, [value]]) => value instanceof Map && name !== "rpcheader");
   return {
@@ -324,6 +329,7 @@ function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: st
     ...!listed?.length && { noEntries: listed === undefined ? "omitted" : "printed" },
     ...gap !== undefined && { gap },
     ...omitsPrev && { omitsPrev },
+    ...entryKinds !== undefined && { entryKinds },
   };
 }
 
@@ -333,7 +339,7 @@ function entriesOf(
   leaderTerm: number,
   hasEntryTypes: boolean,
   termOffset: number,
-): Pick<Append, "entries" | "prev"> & Pick<LoggedRpc, "gap"> {
+): Pick<Append, "entries" | "prev"> & Pick<LoggedRpc, "entryKinds" | "gap"> {
   const structs = values.filter((value) => value instanceof Map).map(withNamedFields);
   const isElided = values.some((value) => ELIDED.test(typeof value === "string" ? value : canonical(value)));
   // A brace in an unquoted command breaks the list into pieces.
@@ -361,7 +367,27 @@ function entriesOf(
     const isConfChange = hasEntryTypes && /^5$|Configuration/.test(textField(entry, "type") ?? "");
     return entryAt(proposal(payloadOf(entry), isConfChange ? "confChange" : "normal"), first + i, terms[i]);
   });
-  return { prev, entries };
+  const entryKinds = hasEntryTypes ? [] : structs.map(entryKindOf);
+  return { prev, entries, ...entryKinds.some((kind) => kind !== null) && { entryKinds } };
+}
+
+function entryKindOf(entry: Fields): "change" | number | null {
+  if (suggestsChange(entry)) return "change";
+  const type = lookUp([entry], NAMES.entryType) ?? "";
+  return /^\d{1,3}$/.test(type) ? Number(type) : null;
+}
+
+function suggestsChange(fields: Fields): boolean {
+  for (const [name, [value]] of fields) {
+    if (isNull(value) || (typeof value === "string" && /^(?:false|0|)$/i.test(value))) continue;
+    if (CHANGE_NAME.test(name) || CHANGE_COMMAND.test(name)) return true;
+    if (value instanceof Map) {
+      if (suggestsChange(value)) return true;
+    } else if (
+      CHANGE_COMMAND.test(canonical(value)) || (NAMES.entryType.has(name) && CHANGE_NAME.test(canonical(value)))
+    ) return true;
+  }
+  return false;
 }
 
 /** Reads the tuple `(term, command)` as an entry. With a second number in it, the term could be either one. */

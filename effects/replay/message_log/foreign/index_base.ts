@@ -38,7 +38,11 @@ export function inferIndexBase(runs: readonly (readonly RpcRequest[])[], stated:
     const countsPlaceholder = lasts.some(({ index, term }) => index === 1 && term === 0) &&
       appends.some(({ entries, prev }) => prev.index === 0 && entries.length > 0);
     const isArrayIndex = startsAtZero(lasts) && lastEntriesFit(runs, 0, 1) >= lastEntriesFit(runs, 0, 0);
-    const last = isArrayIndex ? 1 : countsPlaceholder ? -1 : 0;
+    // An entry at index 0 that all nodes start with is never sent, and so acts as a placeholder too.
+    const countsFirstEntry = prevs.some(({ index, term }) => index === 0 && term > 0) && lasts.every(({ index }) =>
+      index > 0
+    ) && lastEntriesFit(runs, 0, -1) >= lastEntriesFit(runs, 0, 0);
+    const last = isArrayIndex ? 1 : countsPlaceholder || countsFirstEntry ? -1 : 0;
     return { prev: 0, last, commit: 0, isCommitAmbiguous: false };
   }
   const commits = appends.map(({ commit }) => commit);
@@ -86,10 +90,14 @@ function lastEntriesFit(runs: readonly (readonly RpcRequest[])[], prevOffset: nu
         }
       });
     }
-    for (const { from, last, term } of run.filter((one) => one.type === "RequestVote")) {
+    const requests = run.filter((one) => one.type === "RequestVote");
+    const initial = requests.reduce((min, { last }) => Math.min(min, last.index), Infinity);
+    for (const { from, last, term } of requests) {
       const index = last.index + offset - prevOffset;
       if (last.term === 0) continue;
       if (bases.has(`${from} ${term} ${index}`)) score++;
+      // The nodes may start with entries that no append carries.
+      if (last.index === initial) continue;
       if (!led.has(`${from} ${last.term}`) && !received.has(`${from} ${index}/${last.term}`)) score--;
     }
   }

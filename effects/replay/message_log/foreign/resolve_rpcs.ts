@@ -1,8 +1,10 @@
 // Turns the logged RPCs of all files into messages. This needs the whole log: it shows which lines are debug output,
 // how indexes are counted, and which request a response answers.
 import * as O from "fp-ts/lib/Option.js";
+import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import { requestOfOldTerm } from "../../checks/safety/figure_2.ts";
+import { pushTo } from "../../common/push_to.ts";
 import { GAPS } from "../gaps.ts";
 import {
   isUnreadable,
@@ -15,6 +17,7 @@ import {
 import { type IndexBase, inferIndexBase, renumbered, type StatedBase } from "./index_base.ts";
 import { type LoggedRpc, RPC_FORMS, type RpcForm, type RpcRequest, type RpcResponse } from "../logged_rpc.ts";
 import { endOf, type Pairing, pairResponses } from "./pair_responses.ts";
+import { withPreVotesMarked } from "./pre_votes.ts";
 
 type Events = readonly LogEvent[];
 
@@ -66,7 +69,10 @@ export function resolveRpcs(runs: readonly Events[], stated: StatedBase = {}, is
     runs: translations.map(({ events }) => events),
     base,
     hasInexactTerms: translations.some(({ hasInexactTerms }) => hasInexactTerms),
-    gap: gapOf(used),
+    gap: gapOf(
+      used,
+      runs.flatMap((events) => events.flatMap(({ happened }) => "voters" in happened ? [happened.voters] : [])),
+    ),
     ignored: { messages: count(all) - count(used), lines: all.length - used.length },
   };
 }
@@ -105,7 +111,7 @@ export function countsTermsFromZero(files: readonly Events[]): boolean {
   return rpcs.some(({ hasNegativeTerm }) => hasNegativeTerm) && hasLeaderInTermZero(rpcs);
 }
 
-function gapOf(rpcs: readonly LoggedRpc[]): string | null {
+function gapOf(rpcs: readonly LoggedRpc[], statedVoters: readonly (readonly NodeId[])[]): string | null {
   if (rpcs.length === 0) return null;
   if (rpcs.every(({ stage }) => stage === "sent")) return GAPS.onlySends;
   if (hasLeaderInTermZero(rpcs)) return GAPS.termZero;
@@ -113,9 +119,14 @@ function gapOf(rpcs: readonly LoggedRpc[]): string | null {
   if (new Set(rpcs.flatMap(({ noEntries }) => noEntries ?? [])).size > 1) return GAPS.noEntries;
   const leaders = new Set(rpcs.flatMap(({ from, request }) => request?.type === "Append" ? [from] : []));
   const receivers = new Set(rpcs.flatMap(({ request, to }) => request === null ? [] : [to]));
-  if (leaders.size > 1 && receivers.size > 1 && ![...leaders].some((id) => receivers.has(id))) return GAPS.otherNames;
+  const peers = new Set([
+    ...receivers,
+    ...statedVoters.filter((voters) => voters.some((id) => receivers.has(id))).flat(),
+  ]);
+  if (leaders.size > 1 && receivers.size > 1 && ![...leaders].some((id) => peers.has(id))) return GAPS.otherNames;
+  const isPair = statedVoters.some(({ length }) => length === 2);
   const calls = rpcs.filter((rpc) => messagesIn(rpc) === 2);
-  return new Set(calls.map(({ to }) => to)).size === 1 ? GAPS.oneReceiver : null;
+  return new Set(calls.map(({ to }) => to)).size === 1 && !isPair ? GAPS.oneReceiver : null;
 }
 
 /** The events of each file without its debug output. A file that has no complete form of its own gets that of the others. */
@@ -166,6 +177,8 @@ class LeftOvers {
   readonly #isGo: boolean;
   /** The `term sender` pairs of the previous test. */
   #earlier = new Set<string>();
+  /** Its first request. The next test is likely to begin in the same way. */
+  #opening: RpcRequest | null = null;
 
   constructor(isGo: boolean) {
     this.#isGo = isGo;
@@ -173,17 +186,23 @@ class LeftOvers {
 
   remove(events: Events): Events {
     const [earlier, senders] = [this.#earlier, new Set<string>()];
-    let [maxTerm, hasElection] = [0, false];
+    const opening = this.#opening;
+    const initial = opening !== null && "last" in opening ? opening.last : null;
+    let [maxTerm, hasElection] = [(opening?.term ?? 1) - 1, false];
     const kept = events.filter((event) => {
-      const [{ isSequential, request = null, stage } = {} as Partial<LoggedRpc>] = rpcOf(event);
+      const [{ isSequential, request = null, response, stage } = {} as Partial<LoggedRpc>] = rpcOf(event);
       if (request === null) return true;
       const [key, isVote] = [`${request.term} ${request.from}`, "last" in request];
       // A failed call takes seconds to return, so it can come from any earlier test.
       if (stage === "failed" && !isSequential && earlier.size > 0) return false;
+      const isAtStart = request.type !== "Append" || request.prev.index <= 1 || response?.verdict !== true;
+      // A first leader may need no election.
+      if (initial === null && request.term === opening?.term && isAtStart) earlier.delete(key);
       // A new cluster may need several terms for its first election.
-      const mayBeNew = !this.#isGo && "last" in request && request.last.term === 0;
+      const mayBeNew = !this.#isGo && "last" in request && request.last.term <= (initial?.term ?? 0);
       const isAhead = request.term > maxTerm + 1 && (stage === "returned" || !hasElection) && !mayBeNew;
       if (earlier.has(key) && (isAhead || (!isVote && !hasElection && this.#isGo))) return false;
+      if (senders.size === 0) this.#opening = request;
       senders.add(key);
       maxTerm = Math.max(maxTerm, request.term);
       hasElection ||= isVote;
@@ -207,15 +226,18 @@ class Translation {
   readonly #sends = new Map<string, number>();
   /** The kinds of request on each link in each term. */
   readonly #asked = new Set<string>();
+  readonly #changes: ReadonlyMap<number, readonly EntryId[]>;
 
   constructor(logged: Events, base: IndexBase) {
     const events = logged.filter(({ happened }) => "rpc" in happened);
     this.#lines = events.map(({ line }) => line);
-    this.#rpcs = events.flatMap(rpcOf).map((rpc) => ({
+    const isOrdered = !isGroupedByNode(events);
+    this.#rpcs = withPreVotesMarked(events.flatMap(rpcOf), isOrdered).map((rpc) => ({
       ...rpc,
       request: rpc.request && renumbered(rpc.request, base),
     }));
-    this.#pairings = pairResponses(this.#rpcs, !isGroupedByNode(events), base.prev);
+    this.#pairings = pairResponses(this.#rpcs, isOrdered, base.prev);
+    this.#changes = possibleChanges(this.#rpcs);
     this.#rpcs.forEach((rpc, at) => {
       const { from, id, request, response, stage, to } = rpc;
       if (response !== null) this.#responses.set(this.#pairings.get(at)?.at ?? at, response);
@@ -234,25 +256,26 @@ class Translation {
     const event = (node: number, happened: LogEvent["happened"]): LogEvent => ({ node, at: time, line, happened });
     if (request === null) return response === null ? [] : this.#translateResponse(at, response, event);
     const isAfterCall = (stage === "failed" || stage === "returned") && !isSequential;
-    const flaws = [
+    const remarks = [
+      ...(this.#changes.get(at) ?? []).map((possibleChange) => event(0, { possibleChange })),
       ...isIncomplete ? [unreadable(line)] : [],
       ...[isAfterCall ? GAPS.afterCall : gap].flatMap((gap) => gap === undefined ? [] : [event(0, { gap })]),
     ];
-    if (stage === "sent") return [event(from, { sent: request }), ...flaws];
+    if (stage === "sent") return [event(from, { sent: request }), ...remarks];
     if (stage === "failed") {
-      return [event(from, { sent: request }), event(from, { remark: { type: "unreachable", peer: to } }), ...flaws];
+      return [event(from, { sent: request }), event(from, { remark: { type: "unreachable", peer: to } }), ...remarks];
     }
     const answer = this.#responses.get(at);
     const delivery = event(to, {
       message: request,
       ...answer && { reply: replyOf(request, answer, response !== null) },
     });
-    if (response === null) return [{ ...delivery, causeLine: this.#sends.get(keyOf(rpc)) }, ...flaws];
+    if (response === null) return [{ ...delivery, causeLine: this.#sends.get(keyOf(rpc)) }, ...remarks];
     const rest = [
       event(from, { message: answerTo(request, response, rpc.isChunk) }),
       ...checkTerms(request, response, line).map((happened) => event(to, happened)),
     ];
-    return [delivery, ...rest.map((one) => ({ ...one, writer: to })), ...flaws];
+    return [delivery, ...rest.map((one) => ({ ...one, writer: to })), ...remarks];
   }
 
   #translateResponse(
@@ -270,10 +293,12 @@ class Translation {
     if (message === null) return [unreadable(this.#lines[at])];
     if (stage === "sent") return [event(from, { sent: message })];
     const causeLine = this.#sends.get(keyOf(rpc)) ?? this.#lines[pairing?.at ?? -1];
+    const possibleVotes = rpc.id !== undefined && request !== null ? [] : response.mayVoteIn ?? [];
     const isUnsure = pairing?.isBound && message.type === "AppendResponse" && O.isNone(message.hint);
     return [
       { ...event(to, { message }), causeLine },
       ...request === null ? [] : checkTerms(request, response, this.#lines[at]).map((one) => event(to, one)),
+      ...possibleVotes.map((term) => ({ ...event(to, { possibleVote: { from, to, term } }), writer: to })),
       ...isUnsure ? [event(0, { gap: GAPS.unpaired, keepsMajorityRules: true })] : [],
     ];
   }
@@ -281,7 +306,7 @@ class Translation {
   #unpairedAnswer({ from, to }: LoggedRpc, { answers, term, verdict }: RpcResponse, index: number): PeerMessage | null {
     const wasAsked = (isVote: boolean): boolean => this.#asked.has(`${to} ${from} ${term} ${isVote}`);
     const [header, kind] = [{ from, to, term }, answers ?? (wasAsked(true) && !wasAsked(false) ? "vote" : "append")];
-    if (verdict) this.hasInexactTerms ||= !wasAsked(kind !== "append");
+    if (verdict && kind !== "preVote") this.hasInexactTerms ||= !wasAsked(kind !== "append");
     if (kind !== "append") {
       const type = kind === "vote" ? "RequestVoteResponse" : "RequestPreVoteResponse";
       return verdict === null ? null : { type, ...header, granted: verdict };
@@ -290,6 +315,31 @@ class Translation {
       ? { type: "AppendResponse", ...header, index: 0, hint: REJECTED }
       : { type: "AppendResponse", ...header, index, hint: O.none };
   }
+}
+
+/**
+ * The entries that may change the membership, by the position of the first RPC that carries each. Numeric types 0 and 1
+ * are usually a command and a leader's empty entry, so they count only if entries with data have both.
+ */
+function possibleChanges(rpcs: readonly LoggedRpc[]): ReadonlyMap<number, readonly EntryId[]> {
+  const found = new Map<string, { readonly at: number; readonly entry: EntryId; readonly kind: "change" | number }>();
+  rpcs.forEach(({ entryKinds, request }, at) =>
+    entryKinds?.forEach((kind, i) => {
+      if (kind === null || request?.type !== "Append") return;
+      const [entry, previous] = [request.entries[i], request.entries[i - 1] ?? request.prev];
+      const isEmpty = kind !== "change" && entry.data.length === 0 && entry.term > previous.term;
+      const key = `${entry.index}/${entry.term}`;
+      if (!isEmpty && !found.has(key)) found.set(key, { at, entry, kind });
+    })
+  );
+  const types = new Set([...found.values()].map(({ kind }) => kind).filter((kind) => kind !== "change"));
+  const changes = new Map<number, EntryId[]>();
+  for (const { at, entry, kind } of found.values()) {
+    if (kind === "change" || kind > 1 || (types.size > 1 && ![...types].some((type) => type > 1))) {
+      pushTo(changes, at, entry);
+    }
+  }
+  return changes;
 }
 
 const REJECTED = O.some({ index: 0, term: 0 });

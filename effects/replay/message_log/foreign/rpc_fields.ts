@@ -56,6 +56,7 @@ export const NAMES = {
   direction: names("event|direction|dir|action"),
   payload: names("command|cmd|op|data|value|payload|operation|item|msg|message"),
   entryTerm: names("term|logterm|termid|termnumber|termreceived"),
+  entryType: names("|entry|log|command|cmd type|kind|typ"),
   entryIndex: names("logindex|index|idx"),
   group: names("group|gid"),
   preVote: names("prevote|isprevote"),

@@ -8,6 +8,7 @@ import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } fr
 import {
   entryOf,
   hasFailed,
+  hasWaited,
   hint,
   isDefaultLog,
   majorityOf,
@@ -223,7 +224,7 @@ class Elections {
     const votes = [...candidacy.voters].filter(([id, { answer }]) =>
       answer?.verdict === "granted" && answer.term === term && !this.#group.played.has(id)
     );
-    if (votes.length + 1 >= majorityOf(this.#group.nodes.length)) candidacy.wonTerms.add(term);
+    if (votes.length + 1 >= majorityOf((this.#group.voters ?? this.#group.nodes).length)) candidacy.wonTerms.add(term);
   }
 
   #isUnexplained(vote: Vote, { last, node, term }: Candidacy): boolean {
@@ -300,7 +301,9 @@ class Elections {
 
   #unclaimedWin({ node, term, voters, wonTerms }: Candidacy): readonly Hint[] {
     const group = this.#group;
-    if (isDefaultLog(group) || !wonTerms.has(term) || wonTerms.size < (hasFailed(group) ? 1 : 3)) return [];
+    if (
+      isDefaultLog(group) || !wonTerms.has(term) || wonTerms.size < (hasWaited(group) ? 1 : hasFailed(group) ? 2 : 3)
+    ) return [];
     return [hint(
       "votes-without-leader",
       `${nodesIn(group, node)} receives a majority of votes in term ${term}, but no append or heartbeat of it follows`,
@@ -336,8 +339,10 @@ class Elections {
   #lostCampaigns(candidacy: Candidacy, { candidacies, endLine, stepDown }: Outage): readonly Hint[] {
     const group = this.#group;
     const { firstLine, hasYielded, node, roundLines, rounds } = candidacy;
+    // A removed node campaigns in vain.
+    if (!isDefaultLog(group) && group.voters?.includes(node) === false) return [];
     if (hasYielded && FORMATS[group.format].hidesFoundLeaders && rounds < 3) return [];
-    const peers = (this.#voters ?? (isDefaultLog(group) ? [...candidacy.voters.keys()] : group.nodes))
+    const peers = (this.#voters ?? (isDefaultLog(group) ? null : group.voters) ?? [...candidacy.voters.keys()])
       .filter((id) => id !== node).map((id) => ({ id, ...this.#voter(candidacy, id) }));
     const isQuiet = ({ answer, delivered, failed, sent }: Voter): boolean =>
       answer === null || Math.max(sent, delivered, failed) >= 2;
@@ -353,17 +358,23 @@ class Elections {
     );
     const blocks = (count: number): boolean => peers.length + 1 - count < majorityOf(peers.length + 1);
     const unexplained = refusing.find(({ reason }) => reason === "unexplained");
-    const isSuspicious = hasFailed(group) && (deaf.length > 0 || unexplained !== undefined);
+    const isSuspicious = hasWaited(group) && (deaf.length > 0 || unexplained !== undefined);
     const isCutOff = isDefaultLog(group) && blocks(peers.filter(({ failed }) => failed > 0).length) && peers.length > 1;
-    // A test that runs servers waits for several election timeouts before it fails.
+
     const { hasWholeCalls } = FORMATS[group.format];
-    const hasGivenUp = hasFailed(group) && rounds === 1 && deaf.length === 0 && hasWholeCalls &&
+    const hasGivenUp = hasWaited(group) && rounds === 1 && deaf.length === 0 && hasWholeCalls &&
       (this.#seenTerms.get(node) ?? 0) < candidacy.term + MIN_ROUNDS_WITHOUT_RIVAL;
     const rivalTerm = Math.max(0, ...refusing.map(({ id }) => candidacies.get(id)?.term ?? 0));
     const isUnrivalled = hasWholeCalls && unexplained === undefined &&
       refusing.every(({ id }) => candidacy.terms.has(this.#voter(candidacy, id).answer?.term ?? 0)) &&
       [...candidacy.terms].filter((term) => term > rivalTerm).length >= MIN_ROUNDS_WITHOUT_RIVAL;
-    const minRounds = isSuspicious || isCutOff || hasGivenUp ? 1 : hasFailed(group) || isDefaultLog(group) ? 2 : 6;
+    const minRounds = isSuspicious || isCutOff || hasGivenUp
+      ? 1
+      : hasWaited(group) || isDefaultLog(group)
+      ? 2
+      : hasFailed(group)
+      ? 3
+      : 6;
     const opposed = deaf.length + silent.length + refusing.length;
     if (
       rounds < minRounds ||

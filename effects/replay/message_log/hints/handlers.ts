@@ -294,23 +294,30 @@ function checkPositions({ group, leaders, supported }: Run, report: Report): voi
     const message = messageOf(event);
     return message === null ? [] : [{ message, line: event.line }];
   });
+  const first = requests.map(({ message }) => message).filter((one) => one.type === "RequestVote").reduce<
+    RequestVote | undefined
+  >((a, b) => a === undefined || b.term < a.term ? b : a, undefined);
+  // All nodes may start with the entries of the first candidate.
+  const isInitial = ({ index, term }: EntryId): boolean => term === first?.last.term && index <= first.last.index;
   for (const { line, message } of requests) {
     const { from, term, to } = message;
     if (message.type === "InstallSnapshot") received.add(`${to} ${message.snapshot.index}/${message.snapshot.term}`);
-    if (message.type === "Append" && message.prev.term === 0) known.add(to).add(from);
+    if (message.type === "Append" && (message.prev.term === 0 || isInitial(message.prev))) known.add(to).add(from);
     const own = message.type === "RequestVote" && leaders.get(term) === from ? [message.last] : [];
     for (const entry of message.type === "Append" ? message.entries : own) {
       if (entry.term > 0) entryOf(terms, `${term} ${entry.index}`, () => ({ term: entry.term, line }));
       if (message.type === "Append") received.add(`${to} ${entry.index}/${entry.term}`);
     }
   }
-  const firstTerm = requests.find(({ message }) => message.type === "RequestVote")?.message.term ?? Infinity;
+
+  const firstTerm = first?.term ?? Infinity;
   for (const { line, message } of requests) {
     const [{ from, term }, sender] = [message, nodesIn(group, message.from)];
     if (message.type === "RequestVote" && (group.gap === null || (message.last.term >= term && term > firstTerm))) {
       const { last } = message;
       const key = `${from} ${last.index}/${last.term}`;
-      const isKnown = received.has(key) || (!known.has(from) && last.term < term) || last.term < firstTerm ||
+      const isKnown = isInitial(last) || received.has(key) || (!known.has(from) && last.term < term) ||
+        last.term < firstTerm ||
         (last.term < term && (!leaders.has(last.term) || supported.get(from)?.has(last.term)) && last.index > 0);
       const text = `${sender} campaigns in term ${term} with a log that ends at ${
         describePosition(last)

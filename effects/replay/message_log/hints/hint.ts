@@ -47,6 +47,16 @@ export function hasFailed({ test }: LogGroup): boolean {
   return test?.outcome === "failed";
 }
 
+/**
+ * Whether a failed test gave its last election time to finish. A test that stops at its first bad state may end anywhere.
+ * A unit test delivers all messages before it asserts.
+ */
+export function hasWaited(group: LogGroup): boolean {
+  const isTimeout = ({ text }: { readonly text: string }): boolean =>
+    /no leader|got none|timed? ?out|reach agreement/i.test(text);
+  return hasFailed(group) && (group.isUnit || (group.test?.assertions?.some(isTimeout) ?? false));
+}
+
 export function isDefaultLog({ format }: LogGroup): boolean {
   return FORMATS[format].isDefaultLog === true;
 }

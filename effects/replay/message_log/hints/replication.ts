@@ -9,6 +9,7 @@ import { reignsOf } from "./campaigns.ts";
 import {
   entryOf,
   hasFailed,
+  hasWaited,
   hint,
   isDefaultLog,
   isFromLeader,
@@ -51,6 +52,8 @@ class Follower {
   /** Whether the follower lagged when the latest heartbeat or empty append reached it. */
   wasLagging = false;
   lastResponseLine = 0;
+  /** The number of requests, minus that of responses. Merging can put a response before its request. */
+  missingResponses = 0;
   /** The leader's messages since the last response, and the heartbeats among them. */
   readonly unanswered = new Streak();
   readonly unansweredBeats = new Streak();
@@ -129,6 +132,7 @@ class Leader {
       // Some implementations respond with no term, or with the one that they had before the request.
       const follower = this.#follower(from);
       if (term < this.term && follower.unanswered.count === 0) return;
+      follower.missingResponses--;
       follower.unanswered.reset();
       follower.unansweredBeats.reset();
       follower.answeredBeats = type === "HeartbeatResponse" && follower.unansweredAppends.count > 0
@@ -169,6 +173,7 @@ class Leader {
 
   #takeRequest(message: Append | Heartbeat | InstallSnapshot, follower: Follower, line: number): void {
     this.#takeSend(message, follower, line);
+    follower.missingResponses++;
     follower.unanswered.add(line);
     if (message.type === "Heartbeat") follower.unansweredBeats.add(line);
     this.#sendsHeartbeats ||= message.type === "Heartbeat";
@@ -200,8 +205,9 @@ class Leader {
     Object.assign(follower, { match: index, matchLine: line, wasLagging: false });
     follower.idle.reset();
     follower.snapshots.reset();
-    const matches = [...this.#followers.values()].map(({ match }) => match).sort((a, b) => b - a);
-    const replicated = Math.min(matches[majorityOf(this.#group.nodes.length) - 2] ?? 0, this.#lastIndex);
+    const voters = this.#group.voters ?? this.#group.nodes;
+    const matches = voters.map((id) => this.#followers.get(id)?.match ?? 0).sort((a, b) => b - a);
+    const replicated = Math.min(matches[majorityOf(voters.length) - 2] ?? 0, this.#lastIndex);
     if (replicated > this.#replicated) [this.#replicated, this.#replicatedLine] = [replicated, line];
   }
 
@@ -296,7 +302,8 @@ class Leader {
       )];
     }
     // Appends come in bursts, so only heartbeats show that time passes.
-    if ((this.#sendsHeartbeats ? follower.unansweredBeats : unanswered).count >= this.#min(3, 12)) {
+    const { count } = this.#sendsHeartbeats ? follower.unansweredBeats : unanswered;
+    if (Math.min(count, follower.missingResponses) >= this.#min(3, 12)) {
       return [hint(
         "unanswered-requests",
         `${node} receives ${unanswered.count} messages in a row from ${leader}, but no answer arrives`,
@@ -336,8 +343,10 @@ class Leader {
     const stale = longest(followers.map(({ staleCommits }) => staleCommits));
     const isSettled = hasFailed(group) && !this.#waitsForHeartbeat &&
       followers.every(({ unanswered }) => unanswered.count === 0);
+    // A handler logs its response even if that never arrives.
+    const minStale = this.#waitsForHeartbeat && !hasWaited(group) ? 12 : this.#min(3, 12);
     const isCommittable = group.nodes.length > 2 && this.#replicated >= this.#ownIndex;
-    if (isCommittable && this.#commit < this.#replicated && (isSettled || stale.count >= this.#min(3, 12))) {
+    if (isCommittable && this.#commit < this.#replicated && (isSettled || stale.count >= minStale)) {
       return [hint(
         "commit-stalled",
         `a majority has acknowledged index ${this.#replicated}, but ${leader} announces only commit index ${this.#commit}`,
@@ -345,12 +354,13 @@ class Leader {
         "The leader does not update its own or the followers' match index, needs too many copies, or does not tell the followers when the commit index rises.",
       )];
     }
-    const silent = group.nodes.filter((id) =>
+    const voters = group.voters ?? [];
+    const silent = voters.filter((id) =>
       id !== this.id && (this.#followers.get(id)?.lastResponseLine ?? 0) < waiting.first &&
       (this.#followers.get(id)?.match ?? 0) < this.#lastIndex
     );
-    const hasQuorum = group.nodes.length - silent.length >= majorityOf(group.nodes.length);
-    if (!hasQuorum && this.#replicated < this.#lastIndex && waiting.count >= this.#min(5, 20)) {
+    const hasQuorum = group.voters === null || voters.length - silent.length >= majorityOf(voters.length);
+    if (!hasQuorum && this.#replicated < this.#lastIndex && waiting.count >= (hasWaited(group) ? 5 : 20)) {
       return [hint(
         "no-quorum",
         `${leader} cannot commit index ${this.#lastIndex}, because it hears nothing from ${nodesIn(group, ...silent)}`,

@@ -24,7 +24,7 @@ export const HEADER_EXAMPLE = '{"nodes":[1,2,3]}';
 export const MESSAGE_EXAMPLE = '{"node":1,"message":{"type":"Campaign"}}';
 
 export const INVALID_NODES =
-  `"nodes" must be an array of node ids (positive integers, without quotes), or of states with an "id", such as ${HEADER_EXAMPLE}`;
+  `"nodes" must be an array of node ids (positive integers), or of states with an "id", such as ${HEADER_EXAMPLE}`;
 
 /**
  * How a node gets the messages that follow a disk write: `Persisted` and its own votes and acknowledgements. They are

@@ -8,6 +8,8 @@ import { isPeerType, MESSAGE_TYPES } from "../../../runtime/wire/message_table.t
 import { listInWords } from "../../../runtime/words.ts";
 import { RecordingError } from "../../recording/record.ts";
 import { type JsonObject, JsonObjectSplitter } from "./json_objects.ts";
+import type { JsonCodec } from "../../recording/json_values.ts";
+import { STATEMENT_FORMS, statementOf } from "../statements.ts";
 import { SUPPORTED_FORMATS } from "../formats.ts";
 import type { EventReader, LogEvent } from "../log_event.ts";
 import {
@@ -23,11 +25,14 @@ import {
 } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { type BootstrapArguments, partialNodeCodec } from "./node.ts";
-import { expandShorthand } from "./shorthand.ts";
-import { isObject, previewJson } from "../../recording/json_struct.ts";
+import { expandShorthand, isRemark, withPlainSpelling } from "./shorthand.ts";
+import { isObject, previewJson, UNKNOWN_FIELD } from "../../recording/json_struct.ts";
 
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
 const MAX_TICKS = 10_000;
+
+/** Each ignored field costs another attempt to decode its line. */
+const MAX_IGNORED_FIELDS = 20;
 
 const PEER_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter(isPeerType));
 const LOCAL_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter((type) => !isPeerType(type)));
@@ -40,7 +45,10 @@ export class LogReader implements EventReader {
   disk: DiskMode | null = null;
   /** Whether the log involves several nodes but has no header, so that their initial states are unknown. */
   lacksHeader = false;
+  /** The unknown fields that were ignored, each with its first line. */
+  readonly ignoredFields = new Map<string, number>();
   readonly #file: string;
+  readonly #isStrict: boolean;
   readonly #objects = new JsonObjectSplitter((reason, line) => this.#failure(reason, line));
   #linesRead = 0;
   /** The first line of the current object. */
@@ -53,8 +61,9 @@ export class LogReader implements EventReader {
   /** The last index of the latest append on each link, keyed by `from>to`. */
   readonly #appended = new Map<string, number>();
 
-  /** `file` is used in error messages. */
-  constructor(file: string) {
+  /** `file` is used in error messages. A strict reader refuses quoted ids, unknown fields and types in another case. */
+  constructor(file: string, { isStrict = false }: { readonly isStrict?: boolean } = {}) {
+    this.#isStrict = isStrict;
     this.#file = file;
   }
 
@@ -64,7 +73,12 @@ export class LogReader implements EventReader {
   }
 
   take(text: string): readonly LogEvent[] {
-    const objects = this.#objects.take(text, ++this.#linesRead);
+    const line = ++this.#linesRead;
+    const { happened } = (text.startsWith("raftfold: ") ? statementOf(text, (name) => this.#statedId(name)) : null) ??
+      {};
+    if (happened === null) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
+    if (happened !== undefined) return [{ node: 0, at: null, line, happened }];
+    const objects = this.#objects.take(text, line);
     return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
   }
 
@@ -72,10 +86,30 @@ export class LogReader implements EventReader {
     this.#objects.finish();
   }
 
-  #read({ line, value }: JsonObject): readonly LogEvent[] {
+  #statedId(name: string): NodeId {
+    if (isId(Number(name))) return Number(name);
+    throw this.#failure(`a node id must be a positive integer, got ${previewJson(name)}`, this.#linesRead);
+  }
+
+  /** Decodes an object without the fields that are only its author's remarks. */
+  #decodeObject<A>(codec: JsonCodec<A>, value: unknown): A {
+    const decoded = codec.decode(value);
+    if (E.isRight(decoded)) return decoded.right;
+    const [{ context, message = "" }] = decoded.left;
+    const name = context[context.length - 1].key;
+    const isIgnored = !this.#isStrict && message.includes(UNKNOWN_FIELD) && isRemark(name) &&
+      this.ignoredFields.size < MAX_IGNORED_FIELDS;
+    if (!isIgnored || !isObject(value) || !Object.hasOwn(value, name)) return this.#unwrap(decodeLine(codec, value));
+    this.ignoredFields.set(name, this.ignoredFields.get(name) ?? this.#line);
+    const { [name]: _, ...known } = value;
+    return this.#decodeObject(codec, known);
+  }
+
+  #read({ line, value: typed }: JsonObject): readonly LogEvent[] {
+    const value = this.#isStrict ? typed : withPlainSpelling(typed);
     this.#line = line;
     if ("nodes" in value) return this.#readHeader(value);
-    if ("message" in value || "state" in value) return this.#readEvent(this.#unwrap(decodeLine(eventLineCodec, value)));
+    if ("message" in value || "state" in value) return this.#readEvent(this.#decodeObject(eventLineCodec, value));
     if (!("type" in value)) {
       const hint = this.#started.size === 0 ? `. ${SUPPORTED_FORMATS}` : "";
       throw this.#failure(`expected a header such as ${HEADER_EXAMPLE} or a message such as ${MESSAGE_EXAMPLE}${hint}`);
@@ -86,7 +120,7 @@ export class LogReader implements EventReader {
 
   #readHeader(value: unknown): readonly LogEvent[] {
     if (this.#started.size > 0) throw this.#failure("another log begins here. Put each log in its own file");
-    const { disk, nodes, options: given, version } = this.#unwrap(decodeLine(headerCodec, value));
+    const { disk, nodes, options: given, version } = this.#decodeObject(headerCodec, value);
     const options = version.minor <= LAST_VERSION_WITH_STALLS.minor ? withEtcdStalls(given) : given;
     this.disk = disk;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
@@ -126,14 +160,14 @@ export class LogReader implements EventReader {
       if (!isId(count) || count > MAX_TICKS) {
         throw this.#failure(`the count of a Tick must be an integer from 1 to ${MAX_TICKS}, got ${previewJson(count)}`);
       }
-      return [this.#unwrap(decodeLine(Message, tick)), count];
+      return [this.#decodeObject(Message, tick), count];
     }
     if (isObject(fields) && fields.to === undefined && PEER_TYPES.has(fields.type)) fields = { ...fields, to: id };
     if (isObject(fields) && isObject(json) && json.success === true && isId(fields.from)) {
       // The paper's response has no index: it acknowledges the request that it answers.
       fields = { index: this.#appended.get(`${id}>${fields.from}`), ...fields };
     }
-    const message = this.#unwrap(decodeLine(Message, fields));
+    const message = this.#decodeObject(Message, fields);
     if (message.type === "Append") {
       this.#appended.set(`${message.from}>${id}`, message.prev.index + message.entries.length);
     }

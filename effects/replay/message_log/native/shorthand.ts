@@ -1,5 +1,6 @@
 // Rewrites what people write by hand into the form that the message codec reads: the message and field names of the
 // Raft paper's Figure 2, and any JSON value as a command.
+import { MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
 import { isObject } from "../../recording/json_struct.ts";
 
 type Json = Readonly<Record<string, unknown>>;
@@ -22,6 +23,35 @@ const POSITION_FIELDS: ReadonlyMap<string, readonly [field: string, part: string
 
 const ENTRY_FIELDS: ReadonlySet<string> = new Set(["index", "term", "type", "size"]);
 const ENTRY_TYPES: ReadonlySet<unknown> = new Set([undefined, "normal", "confChange", "confChangeV2", "empty"]);
+
+const ID_FIELDS = ["node", "id", "from", "to", "leaderId", "candidateId", "peer", "transferee"];
+const TYPES_IN_LOWER_CASE: ReadonlyMap<string, string> = new Map(
+  [...MESSAGE_TYPES.names, "AppendEntries", "AppendEntriesResponse", "AppendEntriesReply", "RequestVoteReply"].map((
+    type,
+  ) => [type.toLowerCase(), type]),
+);
+
+/** Removes the quotes around the node ids of a line, and reads a type such as `REQUEST_VOTE` as `RequestVote`. */
+export function withPlainSpelling(line: Json, isNested = false): Json {
+  const plain = { ...line };
+  const respell = (value: unknown): unknown =>
+    isObject(value) && !isNested
+      ? withPlainSpelling(value, true)
+      : typeof value === "string" && /^\d{1,15}$/.test(value)
+      ? Number(value)
+      : value;
+  for (const name in line) if (ID_FIELDS.includes(name) || name === "message") plain[name] = respell(line[name]);
+  if (Array.isArray(line.nodes)) plain.nodes = line.nodes.map(respell);
+  if (typeof line.type === "string") {
+    plain.type = TYPES_IN_LOWER_CASE.get(line.type.toLowerCase().replace(/[_-]/g, "")) ?? line.type;
+  }
+  return plain;
+}
+
+/** Whether an unknown field can be ignored. One that may be a field of Raft under another name would change the meaning. */
+export function isRemark(name: string): boolean {
+  return !/term|index|idx|comm?it|^ent|prev|last|rej|succ|accept|^ok$|grant|vote|hint|rand|^opt/i.test(name);
+}
 
 /** Expands the shorthand in a message. Anything else is left for the codec to accept or reject. */
 export function expandShorthand(message: unknown): unknown {

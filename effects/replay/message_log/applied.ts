@@ -1,0 +1,154 @@
+// State Machine Safety (§5.4.3) from the lines `raftfold: applied`, with the messages that led to a violation.
+import type { Entry, NodeId } from "../../../core/entry.ts";
+import { digestOf } from "../checks/safety/evidence.ts";
+import { describePosition } from "../checks/safety/leader_logs.ts";
+import { type ProofLine, type SafetyViolation, violation } from "../checks/safety/rules.ts";
+import { type AppliedCommand, type LogEvent, peerMessageOf } from "./log_event.ts";
+
+/** Each one costs a search of the log, and the later ones usually follow from the first. */
+const MAX_REPORTED = 5;
+const MAX_QUOTED_CHARS = 80;
+
+const CAUSES = {
+  unknown:
+    "A node applies entries that are not committed, or at the wrong index, or a committed entry was overwritten.",
+  unverified:
+    "A follower may raise its commit index only to the last entry of an append that it accepts: min(leaderCommit, index of last new entry). Its later entries may be another leader's.",
+  unchecked:
+    "A follower must reject an append unless its entry at prevLogIndex has prevLogTerm. Heartbeats need that check too.",
+  kept: "A follower must delete an entry whose term differs from the leader's, and store the new one at that index.",
+  overwritten:
+    "Two leaders committed different entries. The first committed too early, or the second was elected without a committed entry.",
+  sameEntry:
+    "The messages gave both nodes the same entry. One stores or applies it at the wrong index, or the printed text depends on the node.",
+} as const;
+
+interface Application extends AppliedCommand {
+  readonly line: number;
+  /** The position among the events. */
+  readonly at: number;
+}
+
+/** What the messages show of one index in one node's log. */
+interface History {
+  readonly node: NodeId;
+  /** The different entries that it sent or was sent, in order. */
+  readonly copies: { readonly entry: Entry; readonly line: number; readonly from: NodeId }[];
+  /** The first message since the last of them whose commit index covers the index. */
+  commit: { readonly line: number; readonly from: NodeId; readonly term: number; readonly isVerified: boolean } | null;
+}
+
+/** `indexOffset` is what was added to the indexes of the messages. */
+export function checkApplied(events: readonly LogEvent[], indexOffset: number): readonly SafetyViolation[] {
+  const firsts = new Map<number, Application>();
+  const found = new Map<number, SafetyViolation>();
+  for (let at = 0; at < events.length && found.size < MAX_REPORTED; at++) {
+    const { happened, line } = events[at];
+    if (!("applied" in happened)) continue;
+    const { node, text } = happened.applied;
+    const index = happened.applied.index + indexOffset;
+    const [first, second] = [firsts.get(index), { node, index, text, line, at }];
+    if (first === undefined) firsts.set(index, second);
+    else if (first.text !== text && !found.has(index)) found.set(index, conflict(events, first, second));
+  }
+  return [...found.values()];
+}
+
+function conflict(events: readonly LogEvent[], first: Application, second: Application): SafetyViolation {
+  const quote = ({ text }: Application): string =>
+    `\`${text.slice(0, MAX_QUOTED_CHARS)}${text.length > MAX_QUOTED_CHARS ? "…" : ""}\``;
+  const message = `node ${second.node} applies ${
+    quote(second)
+  } at index ${second.index}, where node ${first.node} applied ${quote(first)}`;
+  const histories = [historyOf(events, first), historyOf(events, second)];
+  const { cause, step } = diagnose(events, histories, second.index);
+  const proof = [
+    { line: first.line, note: `node ${first.node} applies index ${first.index}` },
+    ...histories.flatMap(({ copies, node }) =>
+      copies.slice(-2).map(({ entry, from, line }) => ({
+        line,
+        note: `node ${node} ${from === node ? "sends" : "is sent"} ${describePosition(entry)}`,
+      }))
+    ),
+    ...step === undefined ? [] : [step],
+  ];
+  const distinct = [...new Map(proof.map((one) => [one.line, one])).values()];
+  return { ...violation("invariant", second.line, message, distinct, cause), section: "§5.4.3" };
+}
+
+function historyOf(events: readonly LogEvent[], { at, index, node }: Application): History {
+  const history: History = { node, copies: [], commit: null };
+  let latestTerm = 0;
+  // A handler that applies entries prints them before its own line, so the node's next request may belong here too.
+  for (let i = 0; i < events.length && (i < at || history.commit === null); i++) {
+    const [{ happened, line }, message] = [events[i], peerMessageOf(events[i])];
+    if (message === null || !("commit" in message) || (message.from !== node && message.to !== node)) continue;
+    const { commit, from, term } = message;
+    if (i > at && commit < index) break;
+    if (term < latestTerm) continue;
+    latestTerm = term;
+    const isTaken = from === node || !("reply" in happened) || happened.reply?.isPositive === true;
+    const entry = isTaken && message.type === "Append" ? message.entries.find((one) => one.index === index) : undefined;
+    if (entry !== undefined && !isSameEntry(entry, history.copies.at(-1)?.entry)) {
+      history.copies.push({ entry, line, from });
+      history.commit = null;
+    }
+    const isVerified = from === node ||
+      (isTaken && message.type === "Append" && message.prev.index + message.entries.length >= index);
+    if (commit >= index && !history.commit?.isVerified) history.commit = { line, from, term, isVerified };
+  }
+  return history;
+}
+
+function isSameEntry(a: Entry, b: Entry | undefined): boolean {
+  return a.term === b?.term && digestOf(a.data) === digestOf(b.data);
+}
+
+/** The usual cause, and the step at which the nodes diverge if the messages show it. */
+function diagnose(
+  events: readonly LogEvent[],
+  histories: readonly History[],
+  index: number,
+): { readonly cause: string; readonly step?: ProofLine } {
+  const at = (line: number, what: string, cause: string) => ({
+    cause,
+    step: { line, note: `the logs diverge: ${what}` },
+  });
+  for (const { commit, copies, node } of histories) {
+    if (commit === null || commit.from === node) continue;
+    const wanted = entrySentIn(events, commit.term, index);
+    if (
+      wanted === undefined || isSameEntry(wanted, copies.at(-1)?.entry) || (commit.isVerified && copies.length === 0)
+    ) continue;
+    const what =
+      `node ${node} learns that index ${index} is committed, but has not accepted the leader's entry of term ${wanted.term}`;
+    return at(commit.line, what, commit.isVerified ? CAUSES.unchecked : CAUSES.unverified);
+  }
+  const [a, b] = histories.map(({ copies }) => copies.at(-1));
+  if (a === undefined || b === undefined) return { cause: CAUSES.unknown };
+  if (!isSameEntry(a.entry, b.entry)) {
+    const { entry, from, line } = a.entry.term > b.entry.term ? a : b;
+    const cause = histories.every(({ commit }) => commit?.isVerified) ? CAUSES.overwritten : CAUSES.unknown;
+    return at(line, `leader ${from} sends another entry, ${describePosition(entry)}`, cause);
+  }
+  const { copies, node } =
+    histories.findLast(({ copies, node }) => copies.length > 1 && copies.at(-1)?.from !== node) ?? {};
+  if (copies === undefined) return { cause: CAUSES.sameEntry };
+  return at(
+    copies[copies.length - 1].line,
+    `node ${node} must replace its entry with ${describePosition(a.entry)}`,
+    CAUSES.kept,
+  );
+}
+
+/** The entry at `index` that the leader of `term` sends to any node. */
+function entrySentIn(events: readonly LogEvent[], term: number, index: number): Entry | undefined {
+  for (const event of events) {
+    const message = peerMessageOf(event);
+    const entry = message?.type === "Append" && message.term === term
+      ? message.entries.find((one) => one.index === index)
+      : undefined;
+    if (entry !== undefined) return entry;
+  }
+  return undefined;
+}

@@ -1,0 +1,114 @@
+/** Membership changes, pre-votes, unusual starts and early ends get no correct run blamed, and hide no bug. */
+import { assert, assertEquals, assertGreater } from "@std/assert";
+import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
+import { right } from "../../either.ts";
+import { longTest } from "../../long.ts";
+import { times } from "../../times.ts";
+import { type Convention, PLAIN, printRuns, randomConvention, reportOn } from "./conventions.ts";
+import { type Extensions, simulate } from "./homemade_raft.ts";
+import { randomFrom, type Run } from "./runs.ts";
+
+type OneOf = <const A>(options: readonly A[]) => A;
+
+const EXTENSIONS: Readonly<Record<string, (oneOf: OneOf) => Extensions>> = {
+  "membership changes": (oneOf) => ({ sizes: oneOf([[3, 5], [5, 3], [1, 3], [4, 2], [2, 5]]) }),
+  "pre-votes": (oneOf) => ({ preVote: oneOf(["request's term", "voter's term"]) }),
+  "a first entry": (oneOf) => ({ firstEntry: oneOf([[1, 0], [1, 1], [3, 2], [7, 7]]) }),
+  "a leader that appoints itself": () => ({ isAppointed: true }),
+};
+
+/** Every other seed combines the named extension with a second one. */
+function sample(name: string, seed: number): { extensions: Extensions; convention: Convention; label: string } {
+  const random = randomFrom(seed);
+  const oneOf: OneOf = (options) => options[random(options.length)];
+  const extensions = { ...seed % 2 === 1 && oneOf(Object.values(EXTENSIONS))(oneOf), ...EXTENSIONS[name](oneOf) };
+  const usual = randomConvention(random);
+  const convention: Convention = {
+    ...usual,
+    // Node's runner prints no titles, and only an ordinary first election shows where a test begins.
+    runner: usual.runner === "Node" ? "marker" : usual.runner,
+    statesFacts: oneOf([true, false]),
+    flagsResponses: oneOf([true, false]),
+    entryTypes: oneOf([[0, 2], [0, 1], ["COMMAND", "CONFIG"]]),
+  };
+  return { extensions, convention, label: JSON.stringify({ seed, ...extensions, ...convention }) };
+}
+
+function findingsOf({ hints, violations }: Pick<LogReport, "hints" | "violations">): readonly string[] {
+  return [...violations.slice(0, 1), ...hints].map(({ message }) => message);
+}
+
+async function assertCorrect(name: string, seed: number): Promise<void> {
+  const { convention, extensions, label } = sample(name, seed);
+  const run = simulate("", seed, extensions);
+  const { hints, skippedRules, violations } = await reportOn([run.slice(0, 150), run], convention);
+  // If the log does not state its changing voters, the report may ask for them.
+  const mayAsk = extensions.sizes !== undefined && !convention.statesFacts;
+  const others = hints.filter(({ kind }) => !mayAsk || kind !== "assumed-voters");
+  assertEquals(findingsOf({ hints: others, violations }), [], label);
+  if (!mayAsk || convention.files === "one") assertEquals(skippedRules.map(({ reason }) => reason), [], label);
+}
+
+function reportOnFailure(run: Run, convention: Convention): LogReport {
+  const [lines] = printRuns([run], { ...convention, files: "one", runner: null }, randomFrom(0));
+  return right(checkLog(["=== RUN   TestRaft", ...lines, "    raft_test.go:9: bad state", "--- FAIL: TestRaft (1s)"]));
+}
+
+for (const name of Object.keys(EXTENSIONS)) {
+  longTest(`correct runs with ${name} are checked in full, and get no finding`, async () => {
+    for (let seed = 0; seed < times(30, 4); seed++) await assertCorrect(name, seed);
+  });
+
+  longTest(`bugs are found in runs with ${name}`, async () => {
+    const { extensions } = sample(name, 0);
+    const convention: Convention = { ...PLAIN, form: "matchIndex", statesFacts: true };
+    for (
+      const [bug, rule] of [["commits with a minority", "commit-without-majority"], [
+        "counts refusals",
+        "leader-without-majority",
+      ]]
+    ) {
+      for (let seed = 0;; seed++) {
+        const { violations } = await reportOn([simulate(bug, seed, extensions)], convention);
+        if (violations.some((one) => one.rule === rule)) break;
+        assert(seed < 5, bug);
+      }
+    }
+  });
+}
+
+longTest("a correct run whose test fails during an election gets no finding", () => {
+  for (let seed = 0; seed < times(10, 2); seed++) {
+    const { convention, label } = sample("pre-votes", seed);
+    const run = simulate("", seed);
+    const start = run.findIndex((one) => "call" in one && one.call.request.term === 2);
+    for (let end = start + 1; end < start + 12; end++) {
+      assertEquals(findingsOf(reportOnFailure(run.slice(0, end), convention)), [], `${end} of ${label}`);
+    }
+  }
+});
+
+longTest("a run that stops when two nodes apply different commands gets that violation", () => {
+  let diverged = 0;
+  for (const bug of ["never truncates", "skips the term check", "appends blindly", "skips the up-to-date check"]) {
+    for (let seed = 0; seed < times(10, 2); seed++) {
+      const [run, commands] = [simulate(bug, seed), [] as string[]];
+      const end = run.findIndex((one) => "command" in one && (commands[one.index] ??= one.command) !== one.command);
+      if (end < 0) continue;
+      diverged++;
+      const convention = { ...randomConvention(randomFrom(seed)), statesFacts: true };
+      const { skippedRules, violations } = reportOnFailure(run.slice(0, end + 1), convention);
+      const found = violations.find(({ section }) => section === "§5.4.3");
+      assertGreater(found?.evidence.length ?? 0, 1, `${bug}, seed ${seed}`);
+      assertEquals(violations.filter(({ rule }) => skippedRules.some(({ rules }) => rules.includes(rule))), []);
+    }
+  }
+  assertGreater(diverged, 3);
+});
+
+longTest("the violations of one test hide none of a later test", async () => {
+  const [noisy, later] = [simulate("commits with a minority", 0), simulate("votes twice", 0)];
+  const { violations } = await reportOn([...Array(11).fill(noisy), later], { ...PLAIN, runner: "marker" });
+  assertGreater(violations.length, 99);
+  assertEquals(violations.find(({ test }) => test === "test_11")?.rule, "two-votes");
+});
