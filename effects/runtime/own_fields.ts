@@ -29,17 +29,33 @@ export function withoutCollisions<A extends object>(object: A, filters: Readonly
   });
 }
 
-/** The name of every option in `Options`. The compiler reports a missing one. */
-export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
+export const number: MemberFilter = (value) => typeof value === "number" ? value : undefined;
+
+/** Accepts an array whose items all have the type `type`. */
+export function arrayOf(type: "number" | "string"): MemberFilter {
+  const hasType = (item: unknown): boolean => type === "number" ? typeof item === "number" : typeof item === "string";
+  return (value) => Array.isArray(value) && value.every(hasType) ? value : undefined;
+}
+
+/** What an inherited field must look like to count as the option of its name. `true` accepts anything but a method. */
+type OptionFilter = true | MemberFilter;
+
+/** Every option in `Options`. The compiler reports a missing one. */
+export type OptionNames<Options> = Readonly<Record<keyof Options, OptionFilter>>;
 
 /**
  * Copies `options` into a plain object, which can be spread. A spread alone would drop the getters of a class and whatever
  * else is inherited. Only inherited fields among `names` are read, because a user's own getter may throw.
  */
-export function plainOptions<Options extends object>(options: Options, names: Readonly<Record<string, true>>): Options {
+export function plainOptions<Options extends object>(
+  options: Options,
+  names: Readonly<Record<string, OptionFilter>>,
+): Options {
   const plain = { ...options };
-  for (const name of Object.keys(names)) {
-    const value = Object.hasOwn(plain, name) ? undefined : Object(options)[name];
+  for (const [name, filter] of Object.entries(names)) {
+    if (Object.hasOwn(plain, name)) continue;
+    const found = Object(options)[name];
+    const value = filter !== true ? filter(found) : method(found) ? undefined : found;
     if (value !== undefined) Reflect.set(plain, name, typeof value === "function" ? value.bind(options) : value);
   }
   return plain;

@@ -68,6 +68,18 @@ for (const [form, wrap] of [["getters", asInstance], ["inherited", Object.create
   });
 }
 
+Deno.test("a class's own members are not taken for options, and do not move a store", async () => {
+  const { errors, options, run } = simulatedWorld(1);
+  const calls: string[] = [];
+  const methods = ["listen", "join", "recorder", "meters", "clients", "onLeaderChange"]
+    .map((name) => [name, () => calls.push(name)]);
+  const own = { ...Object.fromEntries(methods), seeds: 3, tracer: {}, electionMs: "500", address: "Main Street 1" };
+  const store = await run(replicate(Object.assign(Object.create(own), options(1)), add, 0));
+  assertEquals([await run(store.dispatch(1)), calls, store.node.status().leader?.address], [1, [], "n1:1"]);
+  assertEquals(errors, ["The option `address` is ignored, because it is inherited. To use it, make it a plain field."]);
+  await run(store.close());
+});
+
 testsThatNeed("net")("a server requires a token that is a getter", async () => {
   const { clock, options, run } = simulatedWorld(1);
   const stateMachine = kvStateMachine(memoryStore());
@@ -103,6 +115,8 @@ Deno.test("a test can replace the node of a handle, and put it back", async () =
   const { options, run } = simulatedWorld(2);
   for (const handle of [await run(replicate(options(1), add, 0)), await run(runOnLeader(options(2), () => {}))]) {
     for (const node of [{}, handle.node]) assertStrictEquals(Object.assign(handle, { node }).node, node);
+    Object.create(handle).node = {};
+    assertEquals(typeof handle.node.status, "function");
     await run(handle.close());
   }
 });

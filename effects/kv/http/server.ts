@@ -6,7 +6,7 @@ import type { HttpServer } from "../../runtime/http/server.ts";
 import type { ServerCertificate } from "../../runtime/http/server_certificate.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { nodeServer } from "../../runtime/monitor/node_server.ts";
-import { type OptionNames, plainOptions } from "../../runtime/own_fields.ts";
+import { method, type OptionNames, plainOptions } from "../../runtime/own_fields.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
@@ -60,17 +60,17 @@ const OPTION_NAMES: OptionNames<HttpServerOptions> = {
   listen: true,
   node: true,
   clock: true,
-  token: true,
-  readToken: true,
-  adminToken: true,
+  token: method,
+  readToken: method,
+  adminToken: method,
   origins: true,
   hosts: true,
   dataDir: true,
   logger: true,
   tracer: true,
   limits: true,
-  metrics: true,
-  tls: true,
+  metrics: method,
+  tls: (value) => value,
 };
 
 /** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound. */

@@ -14,7 +14,7 @@ import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import { errorLogger } from "../../runtime/logging/writers.ts";
 import { containerMemory } from "../../runtime/node/contract/memory_budget.ts";
-import { type OptionNames, plainOptions } from "../../runtime/own_fields.ts";
+import { method, type OptionNames, plainOptions } from "../../runtime/own_fields.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
@@ -37,16 +37,16 @@ import { Subscriptions } from "./subscriptions.ts";
 const OPTION_NAMES: OptionNames<RespServerOptions> = {
   listen: true,
   node: true,
-  password: true,
-  readPassword: true,
-  adminPassword: true,
-  tls: true,
+  password: method,
+  readPassword: method,
+  adminPassword: method,
+  tls: (value) => value,
   readOnlyDefault: true,
-  clientAddress: true,
-  info: true,
+  clientAddress: method,
+  info: method,
   memoryBytes: true,
   limits: true,
-  hasRoom: true,
+  hasRoom: method,
   logger: true,
   clock: true,
   random: true,

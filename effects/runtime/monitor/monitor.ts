@@ -13,6 +13,7 @@ import { withPreconditions } from "../http/conditions.ts";
 import { REQUEST_LIMITS } from "../http/limits.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
+import { type OptionNames, plainOptions } from "../own_fields.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import type { NodeSettings } from "../node/contract/settings.ts";
 import type { Address } from "../storage/storage.ts";
@@ -32,6 +33,17 @@ export type MonitorSettings = Pick<
 
 /** The node has stopped by then, so only a download can still be in flight. */
 const GRACE_MS = 1_000;
+
+const OPTION_NAMES: OptionNames<MonitorOptions> = {
+  listen: true,
+  advertise: true,
+  token: true,
+  readToken: true,
+  insecure: true,
+  hosts: true,
+  origins: true,
+  tls: true,
+};
 
 const ENDPOINTS = [...MONITORING_ENDPOINTS, endpoint("/members", { GET: withPreconditions(getMembers) })];
 
@@ -58,7 +70,7 @@ export class Monitor {
   constructor({ clients, clock = systemClock, logger = errorLogger, meters, monitor }: MonitorSettings) {
     const options: MonitorOptions = this.#options = typeof monitor === "string"
       ? { listen: monitor }
-      : { listen: "", ...monitor };
+      : plainOptions(monitor ?? { listen: "" }, OPTION_NAMES);
     const mistake = findMistake(options);
     const { readToken, tls, token } = options;
     const security = mistake === null

@@ -89,6 +89,7 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
 
 export const MEMBER_OPTIONS: OptionNames<DiscoveringMemberOptions> = {
   ...NODE_SETTINGS,
+  clients: true, // as for `onLeaderChange`
   closeOnSignal: true,
   dataDir: true,
   ephemeralMember: true,

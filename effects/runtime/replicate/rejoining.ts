@@ -4,14 +4,16 @@ import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { NodeHandle } from "../node/api.ts";
 import { extendTimeout } from "../node/state/engine.ts";
-import { plainOptions } from "../own_fields.ts";
+import { method, plainOptions } from "../own_fields.ts";
 import { reasonOf } from "../problem.ts";
 import type { ClusterMember, MemberOptions, Restart } from "./member.ts";
 import { DEFAULT_TIMEOUT_MS, StoreError, type StoreRequestOptions } from "./store_request.ts";
 
 type Start<Handle> = (restart?: Restart) => Promise<Handle>;
 
-const REQUEST_OPTIONS = { idempotencyKey: true, result: true, signal: true } as const;
+const PLAIN_FIELD: PropertyDescriptor = { configurable: true, enumerable: true, writable: true };
+
+const REQUEST_OPTIONS = { idempotencyKey: true, result: method, signal: true } as const;
 
 export class Rejoining<Handle extends ClusterMember> {
   /** Called with each member after the first, before it has applied anything. */
@@ -58,7 +60,8 @@ export class Rejoining<Handle extends ClusterMember> {
       },
       // Programs' tests assign a stub, and later the real node again.
       set node(node) {
-        stub = node === current().node ? undefined : node;
+        if (this !== handle) Object.defineProperty(this, "node", { ...PLAIN_FIELD, value: node }); // a derived object
+        else stub = node === current().node ? undefined : node;
       },
       get isLeader() {
         return current().isLeader;
@@ -67,7 +70,8 @@ export class Rejoining<Handle extends ClusterMember> {
       close,
       [Symbol.asyncDispose]: close,
     };
-    return Object.defineProperties(fields, Object.getOwnPropertyDescriptors(member)) as Fields & ClusterMember;
+    const handle = Object.defineProperties(fields, Object.getOwnPropertyDescriptors(member)) as Fields & ClusterMember;
+    return handle;
   }
 
   /** Sends a request, and repeats it in the next member if it had no effect because this one gave way. */

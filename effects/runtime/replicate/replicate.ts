@@ -1,7 +1,7 @@
 // Replicates a `(state, action) => state` reducer, without codec or snapshot code.
 import * as E from "fp-ts/lib/Either.js";
 import { errorLogger } from "../logging/writers.ts";
-import { plainOptions } from "../own_fields.ts";
+import { method, plainOptions } from "../own_fields.ts";
 import { attemptNow } from "../problem.ts";
 import { JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, invalidSetting, Member, MEMBER_OPTIONS, type Restart, startMember } from "./member.ts";
@@ -89,7 +89,7 @@ export async function replicate<State, Action>(
   if (job !== undefined && typeof job !== "function") {
     throw invalidSetting(`job must be a function, got ${typeof job}.`);
   }
-  options = plainOptions(options, { ...MEMBER_OPTIONS, migrate: true });
+  options = storeOptions(options);
   const { migrate } = options;
   if (migrate !== undefined && (typeof migrate !== "function" || !options.appVersion)) {
     throw invalidSetting("migrate must be a function, and needs an appVersion of at least 1.");
@@ -117,6 +117,24 @@ export async function replicate<State, Action>(
       };
     },
   });
+}
+
+/** The options that decide where a store keeps its data, and how its peers reach it. */
+const PLACEMENT_OPTIONS = ["address", "dataDir", "join", "listen", "storage", "tls", "transport"] as const;
+
+/**
+ * Up to 0.5.0, a store whose `cluster` was a plain field ran without its inherited options. Such a store must stay
+ * where it is, or it would lose its data or its peers.
+ */
+function storeOptions<State>(given: ReplicateOptions<State>): ReplicateOptions<State> {
+  const [own, options] = [{ ...given }, plainOptions(given, { ...MEMBER_OPTIONS, migrate: method })];
+  if (own.cluster === undefined || own.id !== options.id) return options;
+  for (const name of PLACEMENT_OPTIONS.filter((name) => name in options && !(name in own))) {
+    const message = `The option \`${name}\` is ignored, because it is inherited. To use it, make it a plain field.`;
+    (options.logger ?? errorLogger).log("error", message);
+    Reflect.deleteProperty(options, name);
+  }
+  return options;
 }
 
 async function startStore<State, Action>(

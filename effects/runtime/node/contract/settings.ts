@@ -9,7 +9,7 @@ import type { Outbox } from "../../../../core/outbox.ts";
 import { type Clock, systemClock } from "../../clock/clock.ts";
 import { errorLogger } from "../../logging/writers.ts";
 import type { Logger } from "../../logging/logger.ts";
-import type { OptionNames } from "../../own_fields.ts";
+import { arrayOf, method, number, objectWith, type OptionNames } from "../../own_fields.ts";
 import type { MonitorOptions } from "./monitor_options.ts";
 import { type Random, systemRandom } from "../../random/random.ts";
 import type { SessionLimits } from "../../session/sessions.ts";
@@ -143,37 +143,37 @@ export const NODE_SETTINGS: OptionNames<NodeSettings<never, never, never, never>
   cluster: true,
   join: true,
   acceptJoins: true,
-  seeds: true,
-  appVersion: true,
+  seeds: arrayOf("string"),
+  appVersion: number,
   address: true,
   peers: true,
-  clients: true,
+  clients: method,
   monitor: true,
-  onLeaderChange: true,
+  onLeaderChange: true, // a method of this name is the program's own
   storage: true,
   transport: true,
   stateMachine: true,
-  recorder: true,
+  recorder: objectWith("begin"),
   clock: true,
   random: true,
   logger: true,
-  tracer: true,
-  meters: true,
-  electionMs: true,
-  heartbeatMs: true,
+  tracer: objectWith("proposal"),
+  meters: objectWith("sync"),
+  electionMs: number,
+  heartbeatMs: number,
   fastFailover: true,
-  requestTimeoutMs: true,
+  requestTimeoutMs: number,
   leaseReads: true,
-  leaderPriority: true,
-  integrityCheckMs: true,
-  memoryBytes: true,
+  leaderPriority: number,
+  integrityCheckMs: number,
+  memoryBytes: number,
   compaction: true,
   sessions: true,
-  skipEntries: true,
-  maxWaiting: true,
-  mostWaiting: true,
-  maxCommandBytes: true,
-  mostCommandBytes: true,
+  skipEntries: arrayOf("number"),
+  maxWaiting: number,
+  mostWaiting: number,
+  maxCommandBytes: number,
+  mostCommandBytes: number,
 };
 
 /** The settings that have no default. */
