@@ -36,6 +36,22 @@ export function describePlace({ file, at, unit }: Place): string {
 }
 
 /**
+ * Makes `instanceof` recognize the errors of another copy of the library, as bundlers create them. Every exported error
+ * class calls it, with a name that survives minification. A subclass that does not keeps the ordinary test.
+ */
+export function recognizeAcrossCopies(errorClass: { readonly prototype: Error }, name: string): void {
+  const brand = Symbol.for(`raftfold.error.${name}`);
+  Object.defineProperty(errorClass.prototype, brand, { value: true });
+  Object.defineProperty(errorClass, Symbol.hasInstance, {
+    configurable: true,
+    value(this: unknown, value: unknown): boolean {
+      return Function.prototype[Symbol.hasInstance].call(this, value) ||
+        (this === errorClass && Object.getPrototypeOf(Object(value))?.[brand] === true);
+    },
+  });
+}
+
+/**
  * An expected failure. The message says what went wrong, where, and what to do.
  *
  * @category Errors
@@ -52,6 +68,7 @@ export class Problem extends Error {
     this.place = place;
   }
 }
+recognizeAcrossCopies(Problem, "Problem");
 
 /** Runs `work` and returns a thrown {@linkcode Problem} as a `Left`. Rethrows other exceptions. */
 export function attempt<A>(work: () => A | Promise<A>): TaskEither<Problem, A> {

@@ -4,7 +4,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { Durability, Restored, SystemRecord } from "../../runtime/node/contract/state_machine.ts";
-import { Problem } from "../../runtime/problem.ts";
+import { Problem, recognizeAcrossCopies } from "../../runtime/problem.ts";
 import type { Pair, Pairs, StoredFamily } from "./pair.ts";
 
 /**
@@ -99,3 +99,4 @@ export class StoreFailure extends Problem {
   /** The name of the error. */
   override name = "StoreFailure";
 }
+recognizeAcrossCopies(StoreFailure, "StoreFailure");

@@ -6,6 +6,7 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Found } from "../../runtime/storage/storage.ts";
+import { recognizeAcrossCopies } from "../../runtime/problem.ts";
 
 /** A check's view of one machine. */
 export interface HostView {
@@ -76,6 +77,7 @@ export class Violation extends Error {
     this.sentence = sentence;
   }
 }
+recognizeAcrossCopies(Violation, "Violation");
 
 /** Throws a {@linkcode Violation} of the invariant named `check`. */
 export function violated(check: string, sentence: string): never {

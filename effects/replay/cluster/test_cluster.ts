@@ -16,6 +16,7 @@ import {
   type TestClusterOptions,
 } from "./state.ts";
 import * as transitions from "./transitions.ts";
+import { recognizeAcrossCopies } from "../../runtime/problem.ts";
 
 /** Selects messages in flight, by a predicate or by fields that must all match. `id` is the packet's ID. */
 export type MessageFilter =
@@ -279,6 +280,7 @@ export class ClusterViolation extends Violation {
     this.cluster = cluster;
   }
 }
+recognizeAcrossCopies(ClusterViolation, "ClusterViolation");
 
 function matches(packet: Packet, filter: MessageFilter = {}): boolean {
   const { message } = packet;

@@ -2,7 +2,7 @@
 // fails.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { Problem } from "../problem.ts";
+import { Problem, recognizeAcrossCopies } from "../problem.ts";
 
 /**
  * A file system. Paths are relative to the disk's root and use `/` as the separator.
@@ -72,3 +72,4 @@ export class DiskError extends Problem {
     this.path = path;
   }
 }
+recognizeAcrossCopies(DiskError, "DiskError");

@@ -1,7 +1,7 @@
 // The error for invalid user input.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { Problem } from "../problem.ts";
+import { Problem, recognizeAcrossCopies } from "../problem.ts";
 
 /**
  * An invalid option, argument or input file.
@@ -12,6 +12,7 @@ export class BadInput extends Problem {
   /** Always `"BadInput"`. */
   override name = "BadInput";
 }
+recognizeAcrossCopies(BadInput, "BadInput");
 
 /** Returns a `BadInput` error as a `Left`. */
 export function refused(why: string): Either<BadInput, never> {

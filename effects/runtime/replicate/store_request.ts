@@ -6,7 +6,7 @@ import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";
 import { type Clock, wait } from "../clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import type { ProposeError, RequestOptions, Status, WhyRejected } from "../node/contract/raft_node.ts";
-import { Problem, reasonOf } from "../problem.ts";
+import { Problem, reasonOf, recognizeAcrossCopies } from "../problem.ts";
 import { nodesInWords } from "../words.ts";
 import { NotJson } from "./frozen_json.ts";
 
@@ -28,6 +28,7 @@ export class StoreError extends Problem {
     if (cause !== undefined) this.cause = cause;
   }
 }
+recognizeAcrossCopies(StoreError, "StoreError");
 
 const rolloutTimeouts = new WeakSet<object>();
 

@@ -6,7 +6,7 @@ import type { Log } from "../../../core/log.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import type { DiskSpace } from "../disk/disk.ts";
-import { Problem } from "../problem.ts";
+import { Problem, recognizeAcrossCopies } from "../problem.ts";
 
 /** The random id of a data directory, as 16 hexadecimal digits. It changes when a node's directory is recreated. */
 export type Incarnation = string;
@@ -198,3 +198,4 @@ export class StorageFailure extends Problem {
     this.reason = reason;
   }
 }
+recognizeAcrossCopies(StorageFailure, "StorageFailure");

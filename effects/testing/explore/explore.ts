@@ -9,6 +9,7 @@ import type { App } from "../sim/app.ts";
 import { type Bounds, type Limits, limitsOf } from "./bounds.ts";
 import type { Exploration, ExploreOptions, Trace } from "./exploration.ts";
 import { Search } from "./search.ts";
+import { recognizeAcrossCopies } from "../../runtime/problem.ts";
 
 /** The invariant that the `app` option adds. */
 const SAME_REPLIES_INVARIANT = "Every node gives the same replies";
@@ -71,6 +72,7 @@ export class ExplorationFailure extends Error {
     this.exploration = exploration;
   }
 }
+recognizeAcrossCopies(ExplorationFailure, "ExplorationFailure");
 
 /** Expectations for {@linkcode assertExplored}. */
 export interface Demands {

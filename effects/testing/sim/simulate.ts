@@ -29,6 +29,7 @@ import { runPlan } from "./run_plan.ts";
 import { seedRanges, type Seeds, seedsIn } from "./plan/seeds.ts";
 import { tellFailure } from "./observe/describe.ts";
 import { addTallies, emptyTally } from "./observe/tally.ts";
+import { recognizeAcrossCopies } from "../../runtime/problem.ts";
 
 /** Which simulations to run. */
 export interface SimulateOptions extends Omit<PlanOptions, "faults"> {
@@ -66,6 +67,7 @@ export class SimulationFailure extends Error {
     this.plan = plan;
   }
 }
+recognizeAcrossCopies(SimulationFailure, "SimulationFailure");
 
 /**
  * Simulates `app` for each seed in turn and returns the summed counters. Throws a {@linkcode SimulationFailure} at the

@@ -2,7 +2,7 @@
 import { REPLACE_NODE_ADVICE } from "../../../../core/forming/running.ts";
 import type { FaultReason } from "../../../../core/outbox.ts";
 import type { StartError } from "../../../../core/start.ts";
-import { Problem, reasonOf } from "../../problem.ts";
+import { Problem, reasonOf, recognizeAcrossCopies } from "../../problem.ts";
 import { type StorageError, StorageFailure } from "../../storage/storage.ts";
 import type { StopReason } from "./raft_node.ts";
 
@@ -39,6 +39,7 @@ export class StartFailure extends Problem {
     this.reason = reason;
   }
 }
+recognizeAcrossCopies(StartFailure, "StartFailure");
 
 export { REPLACE_NODE_ADVICE };
 

@@ -1,7 +1,7 @@
 // The interface of a replicated state machine (§2). Every node applies the same commands in the same order.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../../core/entry.ts";
-import { Problem } from "../../problem.ts";
+import { Problem, recognizeAcrossCopies } from "../../problem.ts";
 import type { SystemRecord } from "../../session/system_record.ts";
 
 export type { SystemRecord };
@@ -151,6 +151,7 @@ export class StateCorruption extends Problem {
   /** The name of the error. */
   override name = "StateCorruption";
 }
+recognizeAcrossCopies(StateCorruption, "StateCorruption");
 
 /** The context of a query. */
 export interface QueriedAt {
