@@ -22,11 +22,20 @@ export function bytesReply(bytes: Bytes, mediaType?: string): Response {
   return new Response(new Uint8Array(bytes), { headers });
 }
 
+const streamed = new WeakSet<Response>();
+
+/** Reading `body` to find this out would turn every response into a stream. */
+export function isStreamed(response: Response): boolean {
+  return streamed.has(response);
+}
+
 export function streamReply(
   stream: ReadableStream<Uint8Array<ArrayBuffer>>,
   headers: Readonly<Record<string, string>>,
 ): Response {
-  return new Response(stream, { headers: { ...BYTES_HEADERS, ...headers } });
+  const response = new Response(stream, { headers: { ...BYTES_HEADERS, ...headers } });
+  streamed.add(response);
+  return response;
 }
 
 export function textReply(text: string, contentType: string): Response {

@@ -1,11 +1,6 @@
 // Binds a `Request` to `Response` function to a port, in Deno, Node and Bun.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
-import { once } from "node:events";
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { createServer as createSecureServer } from "node:https";
-import { Readable } from "node:stream";
-import { pipeline } from "node:stream/promises";
 import type { Clock } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
@@ -15,6 +10,7 @@ import { formatAddress, type HostAndPort } from "../transport/address.ts";
 import { cannotListen } from "./cannot_listen.ts";
 import type { HttpService } from "./front_end.ts";
 import { INTERNAL_ERROR } from "./http_problem.ts";
+import { type HttpListener, serveInDeno, serveInNode } from "./listeners.ts";
 import { problemReply } from "./reply.ts";
 import { currentOf, type ServerCertificate } from "./server_certificate.ts";
 
@@ -29,7 +25,8 @@ export interface HttpServer {
   readonly listening: Promise<Either<Problem, Address>>;
   /**
    * Stops accepting requests and ends all watches. Resolves when the requests in flight are answered, or after
-   * `graceMs` (default 5,000). Any that remain are answered when the node closes.
+   * `graceMs` (default 5,000). Any that remain are answered when the node closes, unless their
+   * connections are closed first, so that no client keeps the process alive.
    */
   close(options?: { readonly graceMs?: number }): Promise<void>;
   /** Closes idle keep-alive connections. Requests in flight are still answered. */
@@ -40,12 +37,14 @@ export interface HttpServer {
 export function serveHttp(
   at: HostAndPort,
   handler: (request: Request) => Promise<Response>,
-  parts: RunningParts & { readonly tls: ServerCertificate | (() => ServerCertificate) | undefined },
+  parts: RunningParts & {
+    readonly tls: ServerCertificate | (() => ServerCertificate) | undefined;
+    readonly serveWith?: typeof serveInDeno;
+  },
 ): Either<Problem, HttpServer> {
-  const { clock, listen, logger, tls } = parts;
+  const { clock, listen, logger, serveWith = "Deno" in globalThis ? serveInDeno : serveInNode, tls } = parts;
   const settings = {
     ...at,
-    onListen: () => {},
     onError: (error: unknown) => {
       logger.log("error", "An HTTP request failed outside its handler.", { error: String(error) });
       return problemReply(INTERNAL_ERROR);
@@ -54,7 +53,7 @@ export function serveHttp(
   const serve = (port: number): HttpListener => {
     const secure = tls && currentOf(tls);
     const options = { ...settings, port, ...secure && { cert: secure.certificate, key: secure.key } };
-    return "Deno" in globalThis ? Deno.serve(options, handler) : serveInNode(options, handler);
+    return serveWith(options, handler);
   };
   try {
     return E.right(
@@ -81,7 +80,7 @@ class RunningServer implements HttpServer {
   #server: HttpListener | null;
   #last: HttpListener;
   /** Previous listeners that are still draining their requests. */
-  readonly #draining = new Set<Promise<void>>();
+  readonly #draining = new Map<HttpListener, Promise<void>>();
   #isClosed = false;
   readonly listening: Promise<Either<Problem, Address>>;
 
@@ -108,8 +107,11 @@ class RunningServer implements HttpServer {
     const { clock, service: { admission, streams } } = this.#parts;
     streams.close();
     return new Promise((resolve) => {
-      const cancel = clock.after(graceMs, resolve);
-      void Promise.all(this.#draining).then(() => {
+      const cancel = clock.after(graceMs, () => {
+        for (const server of this.#draining.keys()) server.abandon();
+        resolve();
+      });
+      void Promise.all(this.#draining.values()).then(() => {
         cancel();
         admission.close();
         resolve();
@@ -138,11 +140,12 @@ class RunningServer implements HttpServer {
   }
 
   #end(): void {
-    if (this.#server === null) return;
-    const ending = this.#server.shutdown().catch(() => {}); // `#watch` logs failures
+    const server = this.#server;
+    if (server === null) return;
+    const ending = server.shutdown(this.#isClosed).catch(() => {}); // `#watch` logs failures
     this.#server = null;
-    this.#draining.add(ending);
-    void ending.then(() => this.#draining.delete(ending));
+    this.#draining.set(server, ending);
+    void ending.then(() => this.#draining.delete(server));
   }
 
   /** Retries until the bind succeeds: the OS takes a moment to release the port. */
@@ -164,81 +167,3 @@ class RunningServer implements HttpServer {
 const BIND_RETRY_MS = 5;
 
 const GRACE_MS = 5_000;
-
-/** The subset of `Deno.HttpServer` that this module uses. */
-export interface HttpListener {
-  readonly addr: HostAndPort;
-  /** Resolves once the port is bound, or rejects. Absent for `Deno.serve`, which binds synchronously. */
-  readonly listening?: Promise<void>;
-  /** Resolves when the server has stopped. Rejects if accepting connections fails. */
-  readonly finished: Promise<void>;
-  /** Stops accepting requests and resolves when those in flight are answered. */
-  shutdown(): Promise<void>;
-}
-
-export interface ListenOptions extends HostAndPort {
-  /** Certificate and private key as PEM, for HTTPS. */
-  readonly cert?: string;
-  readonly key?: string;
-  /** Produces the response when the handler throws. */
-  readonly onError: (error: unknown) => Response;
-}
-
-/** Matches Deno's limit. It includes the request line, which may hold a long key. */
-const MAX_HEADER_BYTES = 400_000;
-
-/** An equivalent of `Deno.serve` for Node and Bun. */
-export function serveInNode(
-  { hostname, port, cert, key, onError }: ListenOptions,
-  handler: (request: Request) => Promise<Response>,
-): HttpListener & Required<Pick<HttpListener, "listening">> {
-  const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
-    // Writing fails if the client has disconnected.
-    handleRequest(request, response, (request) => handler(request).catch(onError)).catch(() => response.destroy());
-  };
-  const options = { cert, key, maxHeaderSize: MAX_HEADER_BYTES };
-  const server = cert === undefined ? createServer(options, answerTo) : createSecureServer(options, answerTo);
-  const listening = once(server, "listening").then(() => {});
-  listening.catch(() => {}); // `finished` rejects with the same error
-  const finished = once(server, "close").then(() => {});
-  server.listen(port, hostname);
-  return {
-    get addr() {
-      const bound = server.address();
-      return { hostname, port: bound === null || typeof bound === "string" ? port : bound.port };
-    },
-    listening,
-    finished,
-    shutdown: () =>
-      new Promise((resolve) => {
-        const close = (): void => {
-          server.close(() => resolve());
-          server.closeIdleConnections();
-        };
-        if (server.listening) close(); // synchronously, so that a new listener can bind the port
-        else listening.then(close, resolve); // closing before the bind completes would not prevent it
-      }),
-  };
-}
-
-async function handleRequest(
-  incoming: IncomingMessage,
-  outgoing: ServerResponse,
-  handler: (request: Request) => Promise<Response>,
-): Promise<void> {
-  const { method = "GET", url = "/", headers } = incoming;
-  const disconnected = new AbortController();
-  outgoing.once("close", () => disconnected.abort());
-  const target = url.startsWith("/") ? `http://${headers.host ?? "localhost"}${url}` : url;
-  const request = new Request(target, {
-    method,
-    headers: Object.entries(headers).map(([name, value]): [string, string] => [name, String(value)]),
-    signal: disconnected.signal,
-    ...method === "GET" || method === "HEAD" ? {} : { body: Readable.toWeb(incoming), duplex: "half" },
-  });
-  Object.defineProperty(request, "url", { value: target }); // `Request` would normalize dots in keys
-  const { status, headers: own, body } = await handler(request);
-  outgoing.writeHead(status, Object.fromEntries(own));
-  if (body === null) outgoing.end();
-  else await pipeline(body, outgoing);
-}

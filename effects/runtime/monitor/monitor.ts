@@ -5,12 +5,14 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { isIP } from "node:net";
 import { type Clock, systemClock } from "../clock/clock.ts";
 import { expiryAlarm } from "../diagnosis/observation.ts";
 import { allowedHosts, announcedAddresses, withConfiguredHost } from "../http/announced_addresses.ts";
 import { type ClientSecurity, loadSecurity } from "../http/client_security.ts";
 import { withPreconditions } from "../http/conditions.ts";
 import { REQUEST_LIMITS } from "../http/limits.ts";
+import { serveInNode } from "../http/listeners.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { type OptionNames, plainOptions } from "../own_fields.ts";
@@ -106,14 +108,22 @@ export class Monitor {
   async serve(node: MonitoredNode): Promise<Either<StartFailure, () => Promise<void>>> {
     const { advertise, hosts, listen, origins } = this.#options;
     const { readToken, tls, token, validity, watch } = this.#security;
-    const server = nodeServer({
-      ...{ listen, node, origins, readToken, tls, token },
-      clock: this.#clock,
-      hosts: allowedHosts(listen, advertise, hosts),
-      limits: REQUEST_LIMITS,
-      logger: this.#logger,
-      metrics: () => [...this.#histograms.metrics(), expiryGauge("client", validity()?.to)],
-    }, ROUTES);
+    // Speed hardly matters here, and only `node:http` can close every connection of a stalled client. For a host
+    // name, however, it needs Deno's permission for the resolved address too.
+    const at = parseAddress(listen);
+    const serveWith = E.isRight(at) && isIP(at.right.hostname) !== 0 ? serveInNode : undefined;
+    const server = nodeServer(
+      {
+        ...{ listen, node, origins, readToken, tls, token },
+        clock: this.#clock,
+        hosts: allowedHosts(listen, advertise, hosts),
+        limits: REQUEST_LIMITS,
+        logger: this.#logger,
+        metrics: () => [...this.#histograms.metrics(), expiryGauge("client", validity()?.to)],
+      },
+      ROUTES,
+      serveWith,
+    );
     if (E.isLeft(server)) return cannotServe(server.left);
     const address = await server.right.listening;
     if (E.isLeft(address)) return cannotServe(address.left);
