@@ -1,4 +1,4 @@
-/** Runs the programs of the quickstart guide as three processes, and kills one. */
+/** Runs the programs of the quickstart and of some recipes as real processes. */
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
@@ -7,13 +7,20 @@ import { longTest } from "../../long.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 
-async function example(block: number, edit = (source: string): string => source) {
-  const guide = await Deno.readTextFile(new URL("docs/guides/quickstart.md", ROOT));
-  const source = edit([...guide.matchAll(/```ts.*\n([^]*?)```/g)][block][1]);
+/** `block` is a position in the quickstart, or the heading of a recipe. */
+async function example(block: number | string, edit = (source: string): string => source) {
+  const page = (name: string): string => Deno.readTextFileSync(new URL(`docs/guides/${name}.md`, ROOT));
+  const [guide, index] = typeof block === "number"
+    ? [page("quickstart"), block]
+    : [page("recipes").split(`## ${block}`)[1], 0];
+  const source = edit([...guide.matchAll(/```ts.*\n([^]*?)```/g)][index][1]);
   const cwd = await Deno.makeTempDir();
   await Deno.writeTextFile(
     `${cwd}/main.ts`,
-    source.replace(/\["127.*\]/, JSON.stringify(freeAddresses(3))).replace("@raftfold/raftfold", `${ROOT}mod.ts`),
+    source.replace(/\["127.*\]/, (list) => JSON.stringify(freeAddresses(JSON.parse(list).length))).replace(
+      "@raftfold/raftfold",
+      `${ROOT}mod.ts`,
+    ),
   );
   const kills: (() => Promise<unknown>)[] = [];
   return {
@@ -108,4 +115,44 @@ longTest("a job refuses a reordered cluster instead of starting with an empty di
   assertEquals((await second.child.status).code, 1);
   await second.kill();
   assertStringIncludes(second.errors, "belongs to node 1");
+});
+
+longTest("the migration recipe runs no step again after a restart", async () => {
+  await using program = await example("A migration that runs once");
+  for (const expected of [2, 0]) {
+    const processes = [1, 2, 3].map(program.start);
+    await eventually(() => processes.every(({ output }) => output.includes("serving")));
+    await Promise.all(processes.map(({ kill }) => kill()));
+    assertEquals(new Set(processes.flatMap(({ output }) => output.match(/CREATE \w+/g) ?? [])).size, expected);
+  }
+});
+
+longTest("the reload recipe keeps its store, and runs the new reducer and work", async () => {
+  const reload = `
+    console.log("sum", await (await getStore()).dispatch(1));
+    if (import.meta.main) {
+      const source = Deno.readTextFileSync("main.ts");
+      Deno.writeTextFileSync("edited.ts", source.replace("+ add", "+ 10 * add").replace("working", "edited"));
+      await import(import.meta.resolve("./edited.ts"));
+    }`;
+  await using program = await example("A module that is reloaded", (source) => source + reload);
+  const process = program.start(1);
+  await eventually(() => /sum 11.*edited/s.test(process.output));
+  assertEquals(process.errors, "");
+});
+
+longTest("the unit test recipe works while the global timers stand still, and keeps no state", async () => {
+  const tests = `
+    const { replicate } = await import("${ROOT}mod.ts");
+    Object.assign(globalThis, { setTimeout() {}, setInterval() {}, setImmediate() {} });
+    Date.now = performance.now = () => 7;
+    for (const name of ["first", "second"]) {
+      await using store = await replicate(testOptions(), (sum) => sum + Date.now(), 0);
+      console.log(name, await store.dispatch(null));
+    }`;
+  await using program = await example("Unit tests", (source) => source + tests);
+  const process = program.start(1);
+  const { code } = await process.child.status;
+  await process.kill();
+  assertEquals([code, process.output], [0, "first 7\nsecond 7\n"], process.errors);
 });
