@@ -97,3 +97,25 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} cannot send snapshots" }
+      # The rules for the job of `runOnLeader` or `replicate`. A program without a job has none of these metrics.
+      # A node that is cut off sees no job, so all nodes must agree.
+      - alert: RaftfoldJobAbsent
+        expr: min by (job) (raftfold_job_state{state="absent"}) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "the job runs nowhere; raftfold status says why" }
+      - alert: RaftfoldJobFailing
+        expr: max by (job) (raftfold_job_state{state="failing"}) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "the job keeps failing; raftfold status shows its last error" }
+      - alert: RaftfoldJobRestarting
+        expr: sum by (job) (increase(raftfold_job_aborts_total[30m]) + increase(raftfold_job_failures_total[30m])) > 4
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "the job was interrupted more than 4 times in 30 minutes; run raftfold doctor" }
+      - alert: RaftfoldJobStuck
+        expr: raftfold_job_stuck == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "an aborted run of the job does not return on {{ $labels.instance }}" }

@@ -39,6 +39,7 @@ import "../testing/sim/clients/kv_history_test.ts";
 import "../testing/sim/clients/workload_test.ts";
 import "../testing/sim/deployment_test.ts";
 import "../testing/sim/describe_test.ts";
+import "../testing/sim/diagnosis/claims_test.ts";
 import "../testing/sim/diagnosis/diagnosis_test.ts";
 import "../testing/sim/host/parts_test.ts";
 import "../testing/sim/host/pause_test.ts";

@@ -118,12 +118,14 @@ export const statusCommand: CliCommand<typeof statusOptions> = command({
   name: "status",
   summary: "show the health and members of a running cluster",
   description:
-    "Shows ongoing problems, how many more failures the cluster tolerates, and each member's role, version, lag, " +
+    "Shows ongoing problems, the job, how many more failures the cluster tolerates, and each member's role, version, lag, " +
     "last contact, clock offset and free disk. For the same in a browser, open any node's HTTP address. For " +
     "your own program, that is the address of its `monitor` option.\n\n" +
-    "Exit codes: 0 healthy, 1 degraded or unavailable, 2 usage error or no node answered.",
+    "Exit codes: 0 healthy, 1 degraded or unavailable, 2 usage error or no node answered. " +
+    "The job counts only with --require-job.",
   examples: [
     "deno run -A effects/cli.ts status",
+    "deno run -A effects/cli.ts status 127.0.0.1:9001 --require-job",
     "deno run -A effects/cli.ts status db1:8080 db2:8080 --token-file token --json",
   ],
   parameters: statusOptions,
@@ -136,7 +138,8 @@ export const doctorCommand: CliCommand<typeof doctorOptions> = command({
   description: "Collects the last hours' observations from every member: stalls, slow disks, network " +
     "partitions, elections, restarts, clock offsets and failed requests. Reports what went wrong and when. For " +
     "your own program, pass the address of its `monitor` option.\n\n" +
-    "Exit codes: 0 no problem found, 1 problems found, 2 invalid usage or no node answered.",
+    "Exit codes: 0 no problem found, 1 problems found, 2 invalid usage or no node answered. " +
+    "The job counts only with --require-job.",
   examples: [
     "deno run -A effects/cli.ts doctor 127.0.0.1:6480",
     "deno run -A effects/cli.ts doctor db1:8080 db2:8080 --token-file token --json",

@@ -24,7 +24,9 @@ import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { escapeControls } from "../../runtime/logging/writers.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 import { ClusterStatus } from "../../runtime/status/cluster_status.ts";
+import { adviseOnJob, describeJob, jobAlarm } from "../../runtime/status/describe_job.ts";
 import { statusText } from "../../runtime/status/format.ts";
+import { summarizeIfPossible } from "../../runtime/status/summarize.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
@@ -71,10 +73,22 @@ export function doctor(
     TE.flatMapEither(checkReports),
     TE.map((answers): ExitCode => {
       const findings = diagnoseCollected(answers);
-      output.out(json ? asJson(findings, answers) : asText(findings, answers));
-      return [...findings, ...describeForeign(answers), ...describeDiscovering(answers)].length === 0 ? 0 : 1;
+      const overview = summarizeIfPossible(answers);
+      output.out((json ? asJson : asText)(findings, answers, overview));
+      const isFine = describeProblems(findings, answers, overview).length === 0;
+      return meetsJobRequirement(options, overview, output) && isFine ? 0 : 1;
     }),
   );
+}
+
+/** A deploy that waits for these commands must be able to ship the fix for a failing job, so the job needs a flag. */
+function meetsJobRequirement(
+  { requireJob = false }: { readonly requireJob?: boolean },
+  overview: ClusterStatus | undefined,
+  output: Output,
+): boolean {
+  if (requireJob && overview?.job === undefined) output.err("--require-job was given, but no member reports a job.");
+  return !requireJob || overview?.job?.state === "running";
 }
 
 function systemParts(tls: TlsChoice): DoctorParts {
@@ -110,11 +124,13 @@ function checkReports(answers: CollectedReports): Either<Problem, CollectedRepor
   return E.right(answers);
 }
 
-function asJson(findings: readonly Finding[], answers: CollectedReports): string {
+function asJson(findings: readonly Finding[], answers: CollectedReports, overview?: ClusterStatus): string {
   const { foreign = [], reports, unanswered } = answers;
   return JSON.stringify({
     findings: findings.map((finding) => ({ text: describeFinding(finding), ...finding })),
-    nextSteps: adviseCollected(findings, answers),
+    problems: overview?.problems,
+    job: overview?.job,
+    nextSteps: [...adviseCollected(findings, answers), ...adviseOnJob(overview?.job)],
     otherClusters: foreign.map(({ address, report: { cluster, clusterId, id } }) => ({
       address,
       id,
@@ -126,14 +142,19 @@ function asJson(findings: readonly Finding[], answers: CollectedReports): string
   });
 }
 
-function asText(findings: readonly Finding[], answers: CollectedReports): string {
+function asText(findings: readonly Finding[], answers: CollectedReports, overview?: ClusterStatus): string {
   const { reports, unanswered } = answers;
   const shown = sortByImportance(findings);
   const more = findings.length - shown.length;
-  const problems = [...describeForeign(answers), ...shown.map(describeFinding), ...describeDiscovering(answers)];
+  const problems = describeProblems(shown, answers, overview);
+  const [job, alarm] = [overview?.job, overview && jobAlarm(overview)];
+  const hasSetback = (job?.lastFailure ?? job?.lastAbort ?? job?.stuck) !== undefined;
+  const allClear = hasSetback ? "No problem was found in the cluster." : "No problem was found.";
   const lines = [
-    ...problems.length === 0 ? ["No problem was found."] : problems,
-    ...adviseCollected(findings, answers).map((step) => `Next: ${step}`),
+    ...alarm === undefined
+      ? [...problems.length === 0 ? [allClear] : problems, ...describeJob(job)]
+      : [alarm, ...describeJob(job), ...problems],
+    ...[...adviseCollected(findings, answers), ...adviseOnJob(job)].map((step) => `Next: ${step}`),
     "",
     ...more === 0 ? [] : [`${more} more, older or less severe: see --json.`],
     reports.length === 0 ? "No member of a cluster answered." : describeScope(reports),
@@ -143,6 +164,23 @@ function asText(findings: readonly Finding[], answers: CollectedReports): string
     ...describeMissing(reports, unanswered),
   ];
   return lines.map(escapeControls).join("\n");
+}
+
+function describeProblems(
+  findings: readonly Finding[],
+  answers: CollectedReports,
+  overview?: ClusterStatus,
+): readonly string[] {
+  // A finding needs some seconds of evidence, but the overview already shows a member that is missing now.
+  const recent = findings.some(({ to }) => to === null) ? [] : overview?.problems ?? [];
+  return [
+    ...new Set([
+      ...describeForeign(answers),
+      ...recent,
+      ...findings.map(describeFinding),
+      ...describeDiscovering(answers),
+    ]),
+  ];
 }
 
 function describeDiscovering({ unanswered }: CollectedReports): readonly string[] {
@@ -185,6 +223,7 @@ export interface StatusOptions extends TlsChoice {
   readonly nodes: readonly string[];
   readonly tokenFile: string | undefined;
   readonly json: boolean;
+  readonly requireJob?: boolean;
 }
 
 /** The default HTTP addresses of `start`. */
@@ -207,7 +246,7 @@ const HTTP_STATUS_HINTS: Readonly<Record<number, string>> = {
 };
 
 export function status(
-  { json, nodes, tokenFile, ...tls }: StatusOptions,
+  { json, nodes, requireJob, tokenFile, ...tls }: StatusOptions,
   output: Output,
 ): TaskEither<Problem, ExitCode> {
   return async () => {
@@ -227,7 +266,7 @@ export function status(
     }
     if (overview === undefined) return refused(`No node returned its status: ${failures.join(", ")}.`);
     output.out(json ? JSON.stringify(overview) : statusText(overview));
-    return E.right(overview.health === "healthy" ? 0 : 1);
+    return E.right(meetsJobRequirement({ requireJob }, overview, output) && overview.health === "healthy" ? 0 : 1);
   };
 }
 

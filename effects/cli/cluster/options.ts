@@ -80,12 +80,15 @@ const tlsOptions = {
   tlsCa: optional("<file>", "connect with HTTPS, also trusting the CAs in this file", text),
 };
 
+const requireJob = flag("also exit with 1 unless the job of runOnLeader or replicate runs without repeated setbacks");
+
 export const statusOptions = {
   nodes: argumentList(
     "[host:port...]",
     "HTTP addresses or URLs of nodes, tried in order (default: the local cluster of start)",
   ),
   tokenFile: optional("<file>", "file with the client token (default: RAFTFOLD_TOKEN)", text),
+  requireJob,
   ...tlsOptions,
   json,
 };
@@ -96,11 +99,12 @@ export const doctorOptions = {
     "the HTTP address of one or more nodes; the other members are discovered",
   ),
   tokenFile: optional("<file>", "file with the client token (default: RAFTFOLD_TOKEN)", text),
+  requireJob,
   ...tlsOptions,
   json,
 };
 
-export type DoctorOptions = ValuesOf<typeof doctorOptions>;
+export type DoctorOptions = Omit<ValuesOf<typeof doctorOptions>, "requireJob"> & { readonly requireJob?: boolean };
 
 export const backupOptions = {
   file: argument("<file>", "the file to write", text),

@@ -12,7 +12,7 @@ import { THRESHOLDS } from "./thresholds.ts";
 type CauseTypes = readonly Cause["type"][];
 
 /** Problems that clients notice. */
-const SYMPTOMS: CauseTypes = ["WritesWaited", "FailedRequests", "NoLeader"];
+export const SYMPTOMS: CauseTypes = ["WritesWaited", "FailedRequests", "NoLeader"];
 /** Faults that take a node out of the quorum. */
 const OUTAGES: CauseTypes = ["StoodStill", "Crashed", "Restarted", "Down", "Refused", "LostData", "Empty"];
 /** The symptoms that an unavailable node causes on its peers. */
@@ -43,6 +43,10 @@ const SIDE_EFFECTS: Partial<Record<Cause["type"], CauseTypes>> = {
 const SLOW_LINK_DETECTION_MS = 20_000;
 /** A starved process shows only its longer stalls. The shorter ones, up to this much earlier or later, delay it too. */
 const STARVED_MARGIN_MS = 10_000;
+/** Nodes notice one outage on different ticks, so a shorter gap does not show that the links worked. */
+const MIN_WORKING_MS = 300;
+/** Fewer short faults are a coincidence, not a series. */
+const MIN_SERIES = 3;
 const MAX_LISTED_ELECTIONS = 5;
 
 /** Returns the findings: ongoing ones first, then by their impact. */
@@ -158,7 +162,9 @@ function isSideEffect(fault: TimedCause, candidates: readonly Incident[], eviden
   const explains = (cause: Cause): boolean | undefined =>
     cause.type === "Alert" ? cause.code === "DiskFull" && type === "Behind" : SIDE_EFFECTS[cause.type]?.includes(type);
   const sources = candidates.filter(({ cause }) => explains(cause))
-    .flatMap((source) => isStarved(source) && isDelay(type) ? [widen(source, STARVED_MARGIN_MS)] : activeParts(source))
+    .flatMap((source) =>
+      isStarved(source) && isDelay(type) ? source.episodes.map((one) => widen(one, STARVED_MARGIN_MS)) : source.episodes
+    )
     .filter((part) => !isTransferee(part) || overlaps(part, fault, evidence.timeoutMs / 2))
     .filter(isAffected);
   return accountFor(sources, fault, evidence);
@@ -191,7 +197,7 @@ function accountFor(faults: readonly TimedCause[], effect: Span, { end, timeoutM
 /** A fault delays requests only if it affects the leader, the client's node, or together with others a quorum. */
 function causeOfSymptom(symptom: TimedCause, roots: readonly Incident[], evidence: Evidence): Incident | undefined {
   const nearby = (root: Incident): readonly TimedCause[] =>
-    activeParts(root).filter((part) => precedes(part, symptom, evidence));
+    root.episodes.filter((part) => precedes(part, symptom, evidence));
   const present = roots.filter((root) => root.cause.type in SIDE_EFFECTS && precedes(root, symptom, evidence));
   const victims = (root: Incident): readonly NodeId[] => nearby(root).flatMap(({ cause }) => impairedNodes(cause));
   const needed = [evidence.leaderAt(symptom.from), ...nodesOf(symptom.cause)];
@@ -209,7 +215,7 @@ function causeOfElection(election: Election, roots: readonly Incident[], evidenc
   // A leader that shuts down transfers leadership just before it exits.
   const span = { from: at, to: at + evidence.timeoutMs };
   const victims = (root: Incident): readonly NodeId[] =>
-    activeParts(root).filter((part) => precedes(part, span, evidence)).flatMap(({ cause }) => impairedNodes(cause));
+    root.episodes.filter((part) => precedes(part, span, evidence)).flatMap(({ cause }) => impairedNodes(cause));
   const transfer = roots.find((root) =>
     root.cause.type === "HandedOver" && root.cause.to === node &&
     overlaps(root, { from: at, to: at }, evidence.timeoutMs)
@@ -231,13 +237,8 @@ function precedes(fault: TimedCause, effect: Span, { timeoutMs }: Evidence): boo
 }
 
 function closestTo(at: number, incidents: readonly Incident[]): Incident | undefined {
-  const distance = (incident: Incident): number => -maxOf(activeParts(incident), ({ from }) => -Math.abs(from - at));
+  const distance = (incident: Incident): number => -maxOf(incident.episodes, ({ from }) => -Math.abs(from - at));
   return incidents.toSorted((a, b) => distance(a) - distance(b))[0];
-}
-
-/** Restarts and silences can be far apart, with a healthy cluster between them. Other incidents are continuous. */
-function activeParts(incident: Incident): readonly TimedCause[] {
-  return ["Crashed", "Restarted", "Unheard"].includes(incident.cause.type) ? incident.parts : [incident];
 }
 
 /** The nodes that a fault impairs, excluding those that only observe it. */
@@ -295,11 +296,13 @@ function summarizeSymptoms(
 interface Incident extends TimedCause {
   readonly activeMs: number;
   readonly parts: readonly TimedCause[];
+  /** The periods in which the fault can explain other problems. */
+  readonly episodes: readonly TimedCause[];
 }
 
 function mergeFacts(facts: readonly TimedCause[], { timeoutMs, end }: Evidence): readonly Incident[] {
   const groups = [...groupBy(facts, ({ cause }) => subjectOf(cause)).values()]
-    .flatMap((same) => groupNearby(same, maxGapMs(same[0].cause, timeoutMs)));
+    .flatMap((same) => joinSeries(groupNearby(same, maxGapMs(same[0].cause, timeoutMs)), timeoutMs));
   // Faults of several nodes or links are one incident only if they coincide, as in a power failure or a partition.
   const spans = groups.map((parts) => ({ ...extentOf(parts), cause: parts[0].cause }));
   const isNear = (a: number, b: number): boolean =>
@@ -318,8 +321,49 @@ function mergeFacts(facts: readonly TimedCause[], { timeoutMs, end }: Evidence):
   return [...simultaneous.values()].flatMap((indexes) => byLinks(indexes.flatMap((i) => groups[i]))).map((parts) => {
     const active = parts.map(({ from, to, activeMs }) => ({ from, to: activeMs === undefined ? to : from + activeMs }));
     const span = extentOf(parts);
-    return { ...span, cause: mergeCauses(parts), activeMs: coveredMs({ ...span, to: end }, active), parts };
+    const cause = mergeCauses(parts, end);
+    const episodes = episodesOf({ ...span, cause }, parts, timeoutMs);
+    return { ...span, cause, activeMs: coveredMs({ ...span, to: end }, active), episodes, parts };
   });
+}
+
+/** Joins short outages of one link or process that keep recurring. On their own, most would be too small to report. */
+function joinSeries(groups: readonly (readonly TimedCause[])[], timeoutMs: number): readonly (readonly TimedCause[])[] {
+  const isShort = (parts: readonly TimedCause[]): boolean =>
+    parts.every((part) => mayRecur(part.cause) && !part.isEndUnknown && lengthOf(part) < timeoutMs) &&
+    parts.some((part) => part.cause.type === "Cut" || longestDelayMs(part) >= THRESHOLDS.longDelayMs);
+  const short = groups.filter(isShort).map((parts) => ({ ...enclosingSpan(parts), parts }));
+  const series = groupNearby(short, THRESHOLDS.restartGapMs).map((near) => near.map(({ parts }) => parts));
+  return [
+    ...groups.filter((parts) => !isShort(parts)),
+    ...series.flatMap((near) => near.length >= MIN_SERIES ? [near.flat()] : near),
+  ];
+}
+
+function mayRecur({ type }: Cause): boolean {
+  return type === "Cut" || type === "StoodStill";
+}
+
+/** Restarts, silences and the faults of a series can be far apart. Other incidents are continuous. */
+function episodesOf(whole: TimedCause, parts: readonly TimedCause[], timeoutMs: number): readonly TimedCause[] {
+  const { cause } = whole;
+  if (["Crashed", "Restarted", "Unheard"].includes(cause.type)) return parts;
+  if (!mayRecur(cause)) return [whole];
+  // The journals merge the symptoms of faults that are this close.
+  return groupNearby(parts, Math.max(THRESHOLDS.lagMs, maxGapMs(cause, timeoutMs))).map((near) => ({
+    ...extentOf(near),
+    cause,
+  }));
+}
+
+/** The outages of some links, between which all of them are known to have worked. */
+function outagesOf(parts: readonly TimedCause[]): readonly Span[] {
+  const outages: Omit<TimedCause, "cause">[] = [];
+  for (const next of groupNearby(parts, MIN_WORKING_MS).map(extentOf)) {
+    const unfinished = outages.at(-1)?.isEndUnknown ? outages.pop() : undefined;
+    outages.push({ ...next, from: (unfinished ?? next).from });
+  }
+  return outages;
 }
 
 function byLinks(parts: readonly TimedCause[]): readonly (readonly TimedCause[])[] {
@@ -346,7 +390,7 @@ function maxGapMs({ type }: Cause, timeoutMs: number): number {
   return type === "StoodStill" ? timeoutMs : THRESHOLDS.recoveryTimeouts * timeoutMs;
 }
 
-function mergeCauses(parts: readonly TimedCause[]): Cause {
+function mergeCauses(parts: readonly TimedCause[], end: number): Cause {
   const [{ cause }] = parts;
   const all = <C extends Cause>(like: C): readonly C[] =>
     parts.map((part) => part.cause).filter((other): other is C => other.type === like.type);
@@ -374,8 +418,11 @@ function mergeCauses(parts: readonly TimedCause[]): Cause {
     }
     case "Empty":
       return all(cause).find(({ isInSecondCluster }) => isInSecondCluster) ?? cause;
-    case "Restarted":
-      return { ...cause, nodes: sorted(all(cause).flatMap(({ nodes }) => nodes)) };
+    case "Restarted": {
+      const byNode = groupBy(all(cause).flatMap(({ nodes }) => nodes), (id) => id);
+      const times = maxOf([...byNode.values()], ({ length }) => length);
+      return { ...cause, nodes: sorted(byNode.keys()), ...times > 1 && { times } };
+    }
     case "SlowDisk":
       return { ...cause, slowestMs: maxOf(all(cause), ({ slowestMs }) => slowestMs) };
     case "WritesWaited":
@@ -386,7 +433,11 @@ function mergeCauses(parts: readonly TimedCause[]): Cause {
       return { ...cause, refused: sum(cause, ({ refused }) => refused) };
     case "FailedRequests":
       return { ...cause, refused: sum(cause, (one) => one.refused), undecided: sum(cause, (one) => one.undecided) };
-    case "Cut":
+    case "Cut": {
+      const outages = outagesOf(parts);
+      const longestMs = maxOf(outages, ({ from, to }) => Math.min(to, end) - from);
+      return { ...cause, ...mergeLinks(all(cause)), ...outages.length > 1 && { times: outages.length, longestMs } };
+    }
     case "LockedOut":
       return { ...cause, ...mergeLinks(all(cause)) };
     case "SlowMessages":

@@ -151,5 +151,6 @@ export function adviseCollected(
 ): readonly string[] {
   const voters = votersIn(reports);
   const hasLeader = reports.some(({ id, lead }) => lead !== null && voters.includes(id));
-  return nextSteps(findings, { voters, hasLeader, hasRival: foreign.length > 0 });
+  const protocols = reports.flatMap(({ protocols = [] }) => protocols);
+  return nextSteps(findings, { voters, hasLeader, protocols, hasRival: foreign.length > 0 });
 }

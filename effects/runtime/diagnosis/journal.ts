@@ -39,7 +39,7 @@ interface OpenEntry {
   readonly last: number;
   readonly activeMs: number;
   readonly isLogged: boolean;
-  /** Set if the condition is known to be over. The entry continues if it recurs soon. */
+  /** Set if the condition is known to be over. If it recurs, that is a new entry. */
   readonly isOver?: boolean;
   /** When the observation last included a refused handshake. */
   readonly refusedAt?: number;
@@ -86,7 +86,10 @@ export class Journal {
     const subject = subjectOf(noticed);
     const last = dateOf(this.#parts.clock);
     const open = this.#open.get(subject);
-    if (open !== undefined && POLLED_CONDITIONS.includes(noticed.type) && last - ms - open.last > ONGOING_MS) {
+    if (open?.isOver) {
+      this.#end(subject, open);
+      return this.recordOngoing(noticed, Math.max(0, Math.min(ms, last - open.last)));
+    } else if (open !== undefined && POLLED_CONDITIONS.includes(noticed.type) && last - ms - open.last > ONGOING_MS) {
       this.#end(subject, open);
     } else if (open?.refusedAt !== undefined && last - open.refusedAt > LOCKOUT_END_MS && !("refusal" in noticed)) {
       this.#end(subject, { ...open, last: open.refusedAt });
@@ -102,7 +105,6 @@ export class Journal {
           ...before,
           noticed: mergeObservations(before.noticed, noticed),
           last,
-          isOver: false,
           refusedAt,
           activeMs: before.activeMs + Math.min(ms, last - before.last),
         },

@@ -33,6 +33,8 @@ export interface NodeReport {
   readonly since: number;
   readonly lead: NodeId | null;
   readonly timing?: Journal["timing"];
+  /** The names of the node's client addresses, such as `resp` or `monitor`. */
+  readonly protocols?: readonly string[];
   readonly members: readonly ReportedMember[];
   /** Oldest first. */
   readonly observations: readonly Observation[];
@@ -59,6 +61,7 @@ export function reportOf(node: ReportSource): NodeReport {
     since: node.journal.since,
     timing: node.journal.timing,
     lead: O.toNullable(lead),
+    protocols: Object.keys(members.find((member) => member.id === id)?.clients ?? {}),
     members: members.map(({ clients, clockAheadMs, connected, id, part, tieBreaker }) => ({
       ...part === "learner" && { isLearner: true },
       ...tieBreaker && { tieBreaker },
@@ -103,6 +106,7 @@ const Report = t.type({
   since: t.number,
   lead: NumberOrNull,
   timing: t.union([t.type({ electionMs: t.number, heartbeatMs: t.number }), t.undefined]),
+  protocols: t.union([t.array(t.string), t.undefined]),
   members: t.array(Member),
   observations: t.array(t.unknown),
 });

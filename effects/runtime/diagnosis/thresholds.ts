@@ -23,7 +23,7 @@ export const THRESHOLDS = {
   backlogEntries: 100,
   /** Fewer entries suffice if they are this large in total, because one entry can hold hundreds of merged writes. */
   largeBacklog: { entries: 40, kib: 2_048 },
-  /** Restarts within this time of each other form one incident. */
+  /** Restarts, or a series of short outages, within this time of each other form one incident. */
   restartGapMs: 60_000,
   /** The effects of a fault may outlast it by this many election timeouts. */
   recoveryTimeouts: 3,

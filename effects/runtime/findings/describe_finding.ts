@@ -74,6 +74,10 @@ function describeCause(cause: Cause): string {
     case "SlowDisk":
       return `The disk of ${cause.leader ? "leader" : "node"} ${cause.node} was slow`;
     case "Cut":
+      // Nodes sample their links, so they can miss the shortest outages.
+      if (cause.times !== undefined) {
+        return `Connectivity ${describeLinks(cause)} was lost at least ${cause.times} times`;
+      }
       return cause.bothWays
         ? `Connectivity ${describeLinks(cause)} was lost`
         : `No message from ${nodesInWords(cause.senders)} reached ${nodesInWords(cause.receivers)}`;
@@ -93,7 +97,9 @@ function describeCause(cause: Cause): string {
       return `Node ${cause.node} ran as a removed member`;
     case "Crashed":
       if (cause.others !== undefined) {
-        return `${capital(nodesInWords([cause.node, ...cause.others].sort((a, b) => a - b)))} crashed and were down`;
+        return `${capital(nodesInWords([cause.node, ...cause.others].sort((a, b) => a - b)))} crashed ${
+          cause.times === 1 ? "and were down" : `up to ${cause.times} times each`
+        }`;
       }
       return cause.times === 1
         ? `${nodeOrLeader(cause)} crashed and was down`
@@ -101,7 +107,9 @@ function describeCause(cause: Cause): string {
     case "Restarted":
       return `${capital(nodesInWords(cause.nodes))} ${
         cause.nodes.length === 1 ? "was" : "were"
-      } shut down gracefully and started again`;
+      } shut down gracefully and started again${cause.times !== undefined && cause.nodes.length > 1 ? " up to" : ""}${
+        repeatCountSuffix(cause)
+      }`;
     case "Down":
       return `${nodeOrLeader(cause)} was ${cause.recordingEnd === undefined ? "down" : "absent"}`;
     case "HandedOver":
@@ -171,6 +179,10 @@ function detailsOf(cause: Cause): string {
       return cause.slowestMs === undefined ? "" : `: writes took up to ${durationInWords(cause.slowestMs)}`;
     case "StoodStill":
       return cause.times === undefined ? "" : ": its process was busy, paused or short of CPU";
+    case "Cut":
+      return cause.longestMs === undefined
+        ? ""
+        : `: the longest outage lasted about ${durationInWords(cause.longestMs)}`;
     case "LockedOut":
       return `: ${cause.reason.replace(/\.$/, "")}`;
     case "Overload":

@@ -33,8 +33,8 @@ export type Cause =
   | { readonly type: "StoodStill"; readonly node: NodeId; readonly leader: boolean; readonly times?: number }
   /** Fsyncs were slow. */
   | { readonly type: "SlowDisk"; readonly node: NodeId; readonly leader: boolean; readonly slowestMs: number }
-  /** No message arrived on these links. */
-  | { readonly type: "Cut" } & Ways
+  /** No message arrived on these links. With `times`, they worked in between, and `longestMs` is the longest outage. */
+  | { readonly type: "Cut"; readonly times?: number; readonly longestMs?: number } & Ways
   /** Some messages were lost between nodes that otherwise heard each other. */
   | { readonly type: "LostMessages"; readonly lost: number; readonly of: number } & Ways
   /** Messages were delayed. */
@@ -66,8 +66,8 @@ export type Cause =
     readonly times: number;
     readonly others?: readonly NodeId[];
   }
-  /** Nodes were shut down gracefully and restarted. */
-  | { readonly type: "Restarted"; readonly nodes: readonly NodeId[] }
+  /** Nodes were shut down gracefully and restarted, one of them `times` times. */
+  | { readonly type: "Restarted"; readonly nodes: readonly NodeId[]; readonly times?: number }
   /** A node was not running as a member. */
   | {
     readonly type: "Down";

@@ -11,6 +11,8 @@ export interface Situation {
   readonly hasLeader: boolean;
   /** Whether nodes of another cluster answered. */
   readonly hasRival?: boolean;
+  /** The names of the nodes' client addresses, which show how the operator can change the membership. */
+  readonly protocols?: readonly string[];
 }
 
 /**
@@ -19,7 +21,7 @@ export interface Situation {
  */
 export function nextSteps(
   findings: readonly Finding[],
-  { hasLeader, hasRival = false, voters }: Situation,
+  { hasLeader, hasRival = false, protocols = [], voters }: Situation,
 ): readonly string[] {
   const ongoing = findings.filter(({ to }) => to === null).map(({ cause }) => cause);
   const having = (isMatch: (cause: Cause) => boolean, except: readonly NodeId[] = []): readonly NodeId[] =>
@@ -65,7 +67,9 @@ export function nextSteps(
     ...step(
       dead,
       (nodes) =>
-        `Before you stop or replace another node, bring ${nodes} back or, if gone for good, run ${removals(dead)}.`,
+        `Before you stop or replace another node, bring ${nodes} back or, if gone for good, ${
+          removals(dead, protocols)
+        }.`,
     ),
     ...isMinority(survivors)
       ? step(
@@ -77,7 +81,7 @@ export function nextSteps(
       : step(
         lost,
         (nodes) =>
-          `If the current data of ${nodes} is gone for good, run ${removals(lost)}, and add an empty ` +
+          `If the current data of ${nodes} is gone for good, ${removals(lost, protocols)}, and add an empty ` +
           "node under a new id; with discovery it joins by itself. Otherwise start the node with its own volume.",
       ),
     ...step(
@@ -94,7 +98,7 @@ export function nextSteps(
       `Start ${nodes}. ` +
       (isMinority(running) && !isMinority(survivors)
         ? `Only if a majority of the volumes is gone for good, ${recover(running)}.`
-        : "If a node is gone for good, remove it with `RAFT MEMBER REMOVE` (in a program, `changeMembers`).")),
+        : `If a node is gone for good, ${removals(down.length === 1 ? down : ["ID"], protocols)}.`)),
     ...step(
       absent,
       (nodes) => `If the process of ${nodes} is running already, \`raftfold doctor\` says what it waits for.`,
@@ -110,9 +114,13 @@ export function nextSteps(
   ];
 }
 
-function removals(ids: readonly NodeId[]): string {
-  const commands = ids.map((id) => `\`RAFT MEMBER REMOVE ${id}\``).join(" and ");
-  return `${commands} (in a program, \`changeMembers({ remove: [${ids.join(", ")}] })\`)`;
+function removals(ids: readonly (NodeId | "ID")[], protocols: readonly string[]): string {
+  const each = (prefix: string): string => ids.map((id) => `\`${prefix}${id}\``).join(" and ");
+  const [command, call] = [each("RAFT MEMBER REMOVE "), `changeMembers({ remove: [${ids.join(", ")}] })`];
+  if (protocols.includes("resp")) return `run ${command}`;
+  if (protocols.includes("monitor")) return `call \`node.${call}\` in a running process`;
+  if (protocols.includes("http")) return `send ${each("DELETE /members/")}`;
+  return `run ${command} (in a program, \`${call}\`)`;
 }
 
 /** The alert about a node's disk ends soon after the node stops, although the disk is still full. */

@@ -3,6 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { RoleName } from "../../../core/outbox.ts";
 import type { Observation } from "../diagnosis/observation.ts";
 import type { AlertCode } from "../findings/finding.ts";
+import { JOB_STATES } from "../node/contract/job_status.ts";
 import type { IntegrityStatus, MemberStatus, Status } from "../node/contract/raft_node.ts";
 import type { Meters } from "../node/contract/settings.ts";
 import { Histogram, type Metric, type Sample } from "../telemetry/metric.ts";
@@ -58,6 +59,7 @@ export function nodeMetrics(status: Status, running: boolean, observed: readonly
       ),
     ),
     ...diskGauges(status),
+    ...jobGauges(status),
     gauge(
       "raftfold_integrity_problem",
       "1 while the node has this problem with its data.",
@@ -116,6 +118,21 @@ function diskGauges({ disk, diskFull }: Status): readonly Metric[] {
   ];
 }
 
+function jobGauges({ id, job }: Status): readonly Metric[] {
+  if (job === undefined) return [];
+  return [
+    gauge(
+      "raftfold_job_state",
+      "1 for the job's state in the cluster, as this node knows it, 0 for the others.",
+      JOB_STATES.map((state) => ({ labels: { state }, value: Number(state === job.state) })),
+    ),
+    gauge("raftfold_job_running", "1 while this process runs the job.", [{ value: Number(job.run?.node === id) }]),
+    gauge("raftfold_job_stuck", "1 while an aborted run does not return in this process.", [
+      { value: Number(job.stuck?.includes(id) ?? false) },
+    ]),
+  ];
+}
+
 function positionGauges(status: Status): readonly Metric[] {
   const one = (name: string, help: string, value: number): Metric => gauge(name, help, [{ value }]);
   return [
@@ -158,6 +175,9 @@ const COUNTER_HELP: Readonly<Record<string, string>> = {
   snapshotsMade: "Snapshots created.",
   snapshotsSent: "Snapshots delivered to peers.",
   snapshotsFailed: "Snapshot transfers that failed.",
+  jobRuns: "Runs of the job that this process started.",
+  jobFailures: "Runs of the job that threw.",
+  jobAborts: "Runs of the job that were aborted, except by a shutdown or a leadership transfer.",
   peersRefused: "Peers refused because of their identity or data directory.",
   violations: "Peer messages that violated the protocol.",
   transportViolations: "Peer connections refused or closed for invalid input.",

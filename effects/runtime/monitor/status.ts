@@ -33,7 +33,7 @@ export function getStatus({ query, service }: NodeCall): HttpResult {
   );
 }
 
-export function statusJson(service: NodeService): object {
+export function statusJson(service: Pick<NodeService, "node" | "stopped">): object {
   const status = service.node.status();
   return {
     ...status,
@@ -126,7 +126,9 @@ export function getDiagnosis({ query, service }: NodeCall): HttpResult {
 }
 
 /** The node's report, with the `status` that the cluster overview needs. */
-export function reportJson(service: NodeService): NodeReport & { readonly status: object } {
+export function reportJson(
+  service: Pick<NodeService, "dataDir" | "node" | "stopped">,
+): NodeReport & { readonly status: object } {
   const space = service.dataDir === undefined ? null : volumeSpace(service.dataDir);
   const status = { ...statusJson(service), release: VERSION, freeDiskBytes: space?.freeBytes };
   return { ...reportOf(service.node), status };

@@ -53,6 +53,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       const probed = withoutUndefined({
         clockAheadMs: running.probes.aheadOf(id),
         lastContactMs: contactMs && Math.round(contactMs),
+        appendWaitMs: running.selfWatch.appendWaitMs(id),
         applied: report?.applied,
         leaderPriority: report?.priority,
         stalled: report?.stalled ?? undefined,

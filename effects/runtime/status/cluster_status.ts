@@ -1,5 +1,6 @@
 // The cluster overview that `GET /cluster`, the status page and `raftfold status` show.
 import * as t from "io-ts";
+import { type JobStatus, JobStatusCodec } from "../node/contract/job_status.ts";
 
 /** Null means unknown in every field. */
 export interface MemberOverview {
@@ -27,10 +28,12 @@ export interface ClusterStatus {
   readonly problems: readonly string[];
   /** What to do about the problems. Older releases do not send it. */
   readonly nextSteps?: readonly string[];
-  /** Limits of this overview, such as members whose HTTP port did not answer. */
+  /** Remarks that do not affect `health`, such as members whose HTTP port did not answer, or the job's trouble. */
   readonly notes: readonly string[];
-  /** How many more voters can fail without losing the quorum. Null if it is already lost. */
+  /** How many more voters can fail before writes stop. Null if the quorum is already lost. */
   readonly failureTolerance: number | null;
+  /** The job, if a member has one. It affects neither `health` nor `problems`, so that a deploy can ship its fix. */
+  readonly job?: JobStatus;
   readonly cluster: string;
   readonly leader: number | null;
   readonly term: number;
@@ -45,7 +48,7 @@ export const StringOrNull: t.Type<string | null> = t.union([t.string, t.null]);
 
 /** Enumerations are plain strings, so that the CLI can show the status of a newer release. */
 export const ClusterStatus: t.Type<ClusterStatus> = t.intersection([
-  t.partial({ nextSteps: t.readonlyArray(t.string) }),
+  t.partial({ job: JobStatusCodec, nextSteps: t.readonlyArray(t.string) }),
   t.type({
     health: t.string,
     problems: t.readonlyArray(t.string),

@@ -3,6 +3,7 @@ import { durationInWords } from "../findings/describe_finding.ts";
 import { escapeControls } from "../logging/writers.ts";
 import { capital } from "../words.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
+import { describeJob, jobAlarm } from "./describe_job.ts";
 
 export const COLUMNS: readonly (readonly [title: string, cell: (member: MemberOverview) => string])[] = [
   ["Node", ({ id }) => `${id}`],
@@ -16,6 +17,17 @@ export const COLUMNS: readonly (readonly [title: string, cell: (member: MemberOv
   ["Peer address", ({ address }) => orDash(address, String)],
 ];
 
+/** For a program with a job, the job is the service, so its trouble comes first. */
+export function headlineOf(status: ClusterStatus): string {
+  const alarm = jobAlarm(status);
+  return alarm === undefined ? capital(status.health) : `${alarm} The cluster is ${status.health}`;
+}
+
+/** The notes repeat the job's alarm, for clients that do not know the field `job`. */
+export function footnotesOf(status: ClusterStatus): readonly string[] {
+  return [...status.notes.filter((note) => note !== jobAlarm(status)), describeSource(status)];
+}
+
 export function describeTolerance({ failureTolerance: spare, members }: ClusterStatus): string {
   const voters = members.filter(({ role }) => !["learner", "removed", "none"].includes(role));
   if (voters.length === 0) return "This node is not a member of a cluster.";
@@ -24,7 +36,7 @@ export function describeTolerance({ failureTolerance: spare, members }: ClusterS
   return `${up} Tolerates ${spare === 0 ? "no" : spare} more ${spare === 1 ? "failure" : "failures"}.`;
 }
 
-export function describeSource({ cluster, commit, observer, term }: ClusterStatus): string {
+function describeSource({ cluster, commit, observer, term }: ClusterStatus): string {
   return `Cluster ${cluster}, term ${term}, commit index ${commit}, as seen by node ${observer}. Lag is in entries; times are UTC.`;
 }
 
@@ -37,10 +49,11 @@ export function statusText(status: ClusterStatus): string {
   const widths = COLUMNS.map((_, column) => Math.max(...rows.map((row) => row[column].length)));
   const table = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column])).join("  ").trimEnd());
   return [
-    `${capital(status.health)}. ${describeTolerance(status)}`,
+    `${headlineOf(status)}. ${describeTolerance(status)}`,
     ...status.problems.map((problem) => `  ! ${problem}`),
+    ...describeJob(status.job).map((line) => `  ${line}`),
     ...(status.nextSteps ?? []).map((step) => `  Next: ${step}`),
-    ...status.cluster === "" ? [] : ["", ...table, "", ...status.notes, describeSource(status)],
+    ...status.cluster === "" ? [] : ["", ...table, "", ...footnotesOf(status)],
   ].map(escapeControls).join("\n");
 }
 

@@ -1,27 +1,27 @@
 // The read-only status page. The server renders it; a small script refreshes it and supplies the token.
 import { createHash } from "node:crypto";
 import { textReply } from "../http/reply.ts";
-import { capital } from "../words.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
-import { COLUMNS, describeSource, describeTolerance } from "./format.ts";
+import { describeJob, jobAlarm } from "./describe_job.ts";
+import { COLUMNS, describeTolerance, footnotesOf, headlineOf } from "./format.ts";
 
 export function statusPage(status: ClusterStatus): Response {
-  const { health, members, nextSteps = [], notes, problems } = status;
+  const { health, job, members, nextSteps = [], problems } = status;
+  const isAlarming = jobAlarm(status) !== undefined;
+  const headline = headlineOf(status) + (isAlarming ? "." : "");
   const list = (title: string, items: readonly string[]): string =>
-    items.length === 0
-      ? ""
-      : `<h2>${title}</h2><ul>${items.map((item) => `<li>${escapeHtml(item)}</li>`).join("")}</ul>`;
+    items.length === 0 ? "" : `<h2>${title}</h2><ul>${items.map((item) => `<li>${withCode(item)}</li>`).join("")}</ul>`;
   return page(
-    capital(health),
-    `<section class="summary ${escapeHtml(health)}">
-      <h1>${escapeHtml(capital(health))}</h1><p>${escapeHtml(describeTolerance(status))}</p>
-      ${list("Ongoing problems", problems)}${list("Next steps", nextSteps)}
+    headline,
+    `<section class="summary ${isAlarming ? "alarming" : escapeHtml(health)}">
+      <h1>${escapeHtml(headline)}</h1><p>${escapeHtml(describeTolerance(status))}</p>
+      ${list("Ongoing problems", problems)}${list("Job", describeJob(job))}${list("Next steps", nextSteps)}
     </section>
     <table aria-label="Members">
       <thead><tr>${COLUMNS.map(([title]) => `<th scope="col">${title}</th>`).join("")}</tr></thead>
       <tbody>${members.map(memberRow).join("")}</tbody>
     </table>
-    ${[...notes, describeSource(status)].map((note) => `<p class="note">${escapeHtml(note)}</p>`).join("")}`,
+    ${footnotesOf(status).map((note) => `<p class="note">${withCode(note)}</p>`).join("")}`,
   );
 }
 
@@ -31,7 +31,7 @@ export function signInPage(): Response {
     "Token required",
     `<form class="summary">
       <h1>Token required</h1>
-      <p><label for="token">Enter the token from the node's token file. It is kept only until you leave this page.</label></p>
+      <p><label for="token">Enter the token that the node was started with. It is kept only until you leave this page.</label></p>
       <input id="token" type="password" autocomplete="off" required autofocus> <button>Show status</button>
     </form>`,
   );
@@ -56,6 +56,11 @@ function page(title: string, content: string): Response {
       "form-action 'none'; frame-ancestors 'none'",
   );
   return response;
+}
+
+/** Escapes a sentence, and shows what it has between backticks as code. */
+function withCode(text: string): string {
+  return escapeHtml(text).replace(/`([^`]+)`/g, "<code>$1</code>");
 }
 
 function escapeHtml(text: string): string {
@@ -86,7 +91,7 @@ async function refresh() {
   } catch {
     main.className = "stale";
     document.title = "No response · raftfold";
-    alert.textContent = "This node is not responding. Last updated at " + updated.toLocaleTimeString() + ".";
+    alert.textContent = "This node is not responding. Last updated at " + updated.toISOString().slice(11, 19) + " UTC.";
   }
   schedule();
 }
@@ -111,12 +116,13 @@ body { max-width: 70rem; margin: 0 auto; padding: 1.5rem 1rem; background: var(-
   font: 16px/1.5 system-ui, sans-serif; overflow-wrap: break-word; }
 .healthy, .up { --tone: var(--good); }
 .degraded, .stalled { --tone: var(--warn); }
-.unavailable, .unreachable { --tone: var(--bad); }
+.alarming, .unavailable, .unreachable { --tone: var(--bad); }
 .summary, table { background: var(--card); border: 1px solid var(--line); border-radius: 8px; margin: 1rem 0; }
 .summary { padding: 1rem 1.25rem; border-left: 6px solid var(--tone, var(--line)); }
 h1 { margin: 0; font-size: 1.75rem; color: var(--tone); }
 h2 { margin: 1rem 0 0; font-size: 1rem; }
 p, ul { margin: .25rem 0; }
+code { font-size: .9em; padding: 0 .25em; border-radius: 4px; background: var(--page); }
 ul { padding-left: 1.25rem; }
 table { width: 100%; border-spacing: 0; font-variant-numeric: tabular-nums; }
 th, td { padding: .65rem .85rem; text-align: left; white-space: nowrap; }

@@ -1,5 +1,6 @@
 // Combines the members' own views into one cluster overview.
 import * as t from "io-ts";
+import { SYMPTOMS } from "../diagnosis/diagnose.ts";
 import {
   adviseCollected,
   type CollectedReports,
@@ -8,14 +9,18 @@ import {
 } from "../diagnosis/fetch_reports.ts";
 import { removedIn } from "../diagnosis/node_report.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
+import { JobStatusCodec } from "../node/contract/job_status.ts";
 import { supports } from "../node/state/cluster_record.ts";
 import { nodesInWords } from "../words.ts";
 import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } from "./cluster_status.ts";
+import { adviseOnJob, jobAlarm } from "./describe_job.ts";
+import { spareAmong, toleratedFailures } from "./tolerance.ts";
 
 const MemberView = t.intersection([
   t.type({ id: t.number, address: StringOrNull, part: t.string, match: NumberOrNull, connected: t.boolean }),
   t.partial({
     lastContactMs: t.number,
+    appendWaitMs: t.number,
     clockAheadMs: t.number,
     stalled: t.string,
     version: t.number,
@@ -40,7 +45,7 @@ const NodeView = t.intersection([
     configuration: t.type({ voters: t.array(t.number), votersOutgoing: t.array(t.number) }),
     members: t.array(MemberView),
   }),
-  t.partial({ clusterId: t.string, freeDiskBytes: t.number, stalled: t.string }),
+  t.partial({ clusterId: t.string, freeDiskBytes: t.number, job: JobStatusCodec, stalled: t.string }),
 ]);
 
 type MemberView = t.TypeOf<typeof MemberView>;
@@ -48,6 +53,12 @@ type NodeView = t.TypeOf<typeof NodeView>;
 
 /** Members exchange reports once a second, so this is several missed ones. */
 const MAX_SILENCE_MS = 3_000;
+
+/** The overview, unless no report has a status. */
+export function summarizeIfPossible(answers: CollectedReports): ClusterStatus | undefined {
+  const id = answers.reports.find((report) => NodeView.is(Object(report).status))?.id;
+  return id === undefined ? undefined : summarize(id, answers);
+}
 
 /** Builds the overview. `answers` must include the report of the node `askedId`, with its status. */
 export function summarize(askedId: number, answers: CollectedReports): ClusterStatus {
@@ -85,32 +96,37 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
     const overview = overviewOf(member, current.find(({ id }) => id === member.id), observer, maxSilenceMs);
     return isEmpty(member.id) && overview.state !== "up" ? { ...overview, state: "empty" } : overview;
   });
-  const { voters, votersOutgoing } = observer.configuration;
-  // Joint consensus needs a majority of both voter sets.
-  const spareAmong = (states: readonly string[], excluded: readonly number[] = []): number => {
-    const counts = (id: number): boolean =>
-      !excluded.includes(id) && members.some((member) => member.id === id && states.includes(member.state));
-    const spareIn = (ids: readonly number[]): number => ids.filter(counts).length - Math.floor(ids.length / 2) - 1;
-    return Math.min(spareIn(voters), votersOutgoing.length > 0 ? spareIn(votersOutgoing) : Infinity);
-  };
-  const spare = spareAmong(["up"]);
-  // A minority with full disks falls behind and counts as failed. If the others are no majority, all voters keep up.
-  const full = ongoing.flatMap(({ cause }) => cause.type === "Alert" && cause.code === "DiskFull" ? [cause.node] : []);
-  const spareWithRoom = spareAmong(["up"], full);
+  const { configuration } = observer;
+  const voters = [...configuration.voters, ...configuration.votersOutgoing];
+  const votersIn = (...states: readonly string[]): readonly number[] =>
+    members.filter(({ id, state }) => voters.includes(id) && states.includes(state)).map(({ id }) => id);
+  const spare = spareAmong(configuration, votersIn("up"));
+  const blocked = votersIn("up").filter((id) => (memberIn(observer, id)?.appendWaitMs ?? 0) > maxSilenceMs);
+  const appending = votersIn("up").filter((id) => !blocked.includes(id));
+  const misses = (from: number, to: number): boolean =>
+    current.some((view) => view.id === from && !hears(view, memberIn(view, to), maxSilenceMs));
+  const tolerance = toleratedFailures(
+    configuration,
+    keepingUp(appending, observer, answers),
+    (a, b) => !misses(a, b) && !misses(b, a),
+  );
   const stalled = members.filter(({ role, state }) => state === "stalled" && role !== "learner").map(({ id }) => id);
   const leader = members.find(({ role }) => role === "leader")?.id ?? null;
   const outage = voters.length === 0
     ? [`Node ${observer.id} has not joined a cluster yet.`]
-    : spareAmong(["up", "stalled"]) < 0
+    : spareAmong(configuration, votersIn("up", "stalled")) < 0
     ? [`No quorum: node ${observer.id} cannot reach a majority of the voters.`]
     : spare < 0
     ? [`Requests wait for a stalled disk or state machine on ${nodesInWords(stalled)}.`]
     : leader === null
     ? [`Node ${observer.id} is not in contact with a leader.`]
+    : spareAmong(configuration, appending) < 0
+    ? [`Writes cannot commit: they wait for ${nodesInWords(blocked)} to store new entries.`]
     : [];
   // The diagnosis waits for evidence, so it may not mention a member that has only just failed.
   const unexplained = members.filter(({ id, state }) =>
-    state !== "up" && !ongoing.some(({ cause }) => "node" in cause && cause.node === id)
+    (state !== "up" || blocked.includes(id)) &&
+    !ongoing.some(({ cause }) => "node" in cause && cause.node === id && !SYMPTOMS.includes(cause.type))
   );
   const losesQuorum = ongoing.filter(({ effects }) => spare < 0 && effects.some(({ type }) => type === "NoQuorum"));
   const up = members.filter(({ state }) => state === "up");
@@ -119,18 +135,51 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
     ...describeForeign(answers),
     ...losesQuorum.length > 0 ? losesQuorum.map(describeFinding) : outage,
     ...ongoing.filter((finding) => !losesQuorum.includes(finding)).map(describeFinding),
-    ...unexplained.map(({ id, state }) => `Node ${id} is ${state}.`),
+    ...unexplained.map(({ id, state }) =>
+      `Node ${id} is ${state === "up" ? "up, but is not storing new entries" : state}.`
+    ),
     ...lacksProgram ? ["Only tie-breakers are up, so no process runs your program."] : [],
   ];
+  // A leader of an older release knows nothing about jobs.
+  const job = observer.job ?? current.find(({ job, term }) => job !== undefined && term === observer.term)?.job;
+  const alarm = jobAlarm({ job, leader });
   return {
     ...common,
+    ...job && { job },
+    nextSteps: [...common.nextSteps, ...adviseOnJob(job)],
     health: outage.length > 0 ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
     problems,
-    notes: [...describeRollout(observer.members), ...missingReports(members, answers)],
-    failureTolerance: spare < 0 ? null : spareWithRoom < 0 ? spare : spareWithRoom,
+    notes: [...alarm ? [alarm] : [], ...describeRollout(observer.members), ...missingReports(members, answers)],
+    failureTolerance: spare < 0 ? null : tolerance,
     leader,
     members: relativeToMedianClock(members),
   };
+}
+
+function memberIn({ members }: NodeView, id: number): MemberView | undefined {
+  return members.find((member) => member.id === id);
+}
+
+function hears(view: NodeView, member: MemberView | undefined, maxSilenceMs: number): boolean {
+  if (member === undefined) return false;
+  const { connected, id, lastContactMs = 0, version } = member;
+  // Followers of an older release send nothing to each other, so their silence means nothing.
+  const expectsContact = view.role === "leader" || id === view.lead || supports(version, "record");
+  return id === view.id || (connected && !(expectsContact && lastContactMs > maxSilenceMs));
+}
+
+/** Leaves out the voters that could not take the next entry, although they may have taken the last one. */
+function keepingUp(ids: readonly number[], observer: NodeView, { reports }: CollectedReports): readonly number[] {
+  const ongoing = reports.flatMap(({ observations }) => observations).filter(({ to }) => to === null);
+  const current = ids.filter((id) =>
+    (memberIn(observer, id)?.match ?? 0) >= observer.commit ||
+    !ongoing.some((one) => one.type === "Behind" && one.peer === id)
+  );
+  const withRoom = current.filter((id) =>
+    !ongoing.some((one) => one.type === "Alert" && one.code === "DiskFull" && one.peer === id)
+  );
+  // A minority with full disks falls behind. If the others are no majority, writes are limited so that all keep up.
+  return spareAmong(observer.configuration, withRoom) < 0 ? current : withRoom;
 }
 
 function overviewOf(
@@ -139,13 +188,10 @@ function overviewOf(
   observer: NodeView,
   maxSilenceMs: number,
 ): MemberOverview {
-  const { address, connected, id, match, part } = member;
+  const { address, id, match, part } = member;
   const isObserver = id === observer.id;
   const lastContactMs = isObserver ? 0 : member.lastContactMs ?? null;
-  // Followers of an older release send nothing to each other, so their silence means nothing.
-  const expectsContact = observer.role === "leader" || id === observer.lead || supports(member.version, "record");
-  const isSilent = expectsContact && (lastContactMs ?? 0) > maxSilenceMs;
-  const isReachable = own?.running !== false && (isObserver || (connected && !isSilent));
+  const isReachable = own?.running !== false && hears(observer, member, maxSilenceMs);
   return {
     id,
     role: part === "learner" ? "learner" : !isReachable ? "voter" : id === observer.lead ? "leader" : "follower",

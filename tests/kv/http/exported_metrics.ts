@@ -9,12 +9,12 @@ import { STATUS } from "./fake_node.ts";
 /** Returns one table row per metric: name, type, labels and help. The counters come from a real node. */
 export async function exportedMetrics(): Promise<readonly string[][]> {
   const { options, run } = simulatedWorld(1);
-  const { counters } = (await run(replicate(options(1), (state) => state, 0))).node.status();
+  const { counters, job } = (await run(replicate(options(1), (state) => state, 0, () => {}))).node.status();
   let text = "";
   await withServer(
     { metrics: () => [...new NodeHistograms().metrics(), expiryGauge("client", 0)] },
     async ({ ask, node }) => {
-      node.current = { ...STATUS, counters, certificateExpiresAt: 0 };
+      node.current = { ...STATUS, counters, job, certificateExpiresAt: 0 };
       await (await ask("GET", "/leader")).body?.cancel();
       text = await (await ask("GET", "/metrics")).text();
     },

@@ -3,22 +3,35 @@ import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { diagnoseReports, type NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
-import { decodeReport, type NodeReport, reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
+import { decodeReport, type NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
+import type { MonitoredNode } from "../../../effects/runtime/monitor/service.ts";
+import { reportJson } from "../../../effects/runtime/monitor/status.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { allChecks } from "../../../effects/testing/invariants/mod.ts";
 import { Machine } from "../../../effects/testing/sim/host/machine.ts";
 import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
 import { right } from "../../either.ts";
-import { Cluster } from "../node/cluster.ts";
+import { Cluster, type Wishes } from "../node/cluster.ts";
+
+/** A running node's report, as `doctor` receives it. */
+export function servedReport(node: MonitoredNode): NodeReport {
+  return right(
+    decodeReport(JSON.parse(JSON.stringify(reportJson({ node, dataDir: undefined, stopped: () => undefined })))),
+  );
+}
 
 export class FaultyCluster {
   readonly cluster: Cluster;
   readonly #machines: Machine[] = [];
   readonly #violations: string[] = [];
+  readonly #wishes: Wishes;
+  /** The node whose connections are closed. */
+  #disconnected: number | undefined;
   #isOver = false;
 
-  constructor(size: number, seed = 1) {
+  constructor(size: number, seed = 1, wishes: Wishes = {}) {
+    this.#wishes = wishes;
     const { clock, members } = this.cluster = new Cluster(size, seed);
     const fail = (check: string, sentence: string) => this.#violations.push(`${check}: ${sentence}`);
     const observer = new Observer({ checks: allChecks(), cluster: { hosts: this.#machines }, fail });
@@ -29,17 +42,38 @@ export class FaultyCluster {
   }
 
   /** A cluster that has a leader, and a client that writes through every node. */
-  static async started(size = 3): Promise<FaultyCluster> {
-    const world = new FaultyCluster(size);
-    for (const id of world.cluster.members.keys()) await world.start(id);
-    await world.cluster.leader();
-    for (const id of world.cluster.members.keys()) void world.#write(id);
-    await world.pass(10_000);
-    return world;
+  static started(size = 3, seed = 1): Promise<FaultyCluster> {
+    return new FaultyCluster(size, seed).startAll();
+  }
+
+  async startAll(): Promise<this> {
+    for (const id of this.cluster.members.keys()) await this.start(id);
+    await this.cluster.leader();
+    for (const id of this.cluster.members.keys()) void this.#write(id);
+    await this.pass(10_000);
+    return this;
   }
 
   async start(id: number): Promise<void> {
-    await this.cluster.start(id, this.machine(id).boot(this.cluster.network.transport(`node-${id}`)).settings);
+    const { settings } = this.machine(id).boot({
+      open: async (local, handler) => {
+        const transport = right(await this.cluster.network.transport(`node-${id}`).open(local, handler));
+        const counters = transport.counters.bind(transport);
+        const isClosed = (peer: number): boolean => this.#disconnected === id || this.#disconnected === peer;
+        transport.counters = () =>
+          new Map(Array.from(counters(), ([peer, one]) => [peer, isClosed(peer) ? { ...one, connected: false } : one]));
+        return E.right(transport);
+      },
+    });
+    await this.cluster.start(id, { ...settings, ...this.#wishes });
+  }
+
+  /** Closes a node's connections for `ms`. Unlike a partition, both ends notice that at once. */
+  async disconnect(id: number, ms: number): Promise<void> {
+    this.cluster.isolate(this.#disconnected = id);
+    await this.pass(ms);
+    this.#disconnected = undefined;
+    this.cluster.network.healAll();
   }
 
   machine(id: number): Machine {
@@ -70,9 +104,7 @@ export class FaultyCluster {
 
   /** The running nodes' reports, after a JSON round trip. */
   reports(): readonly NodeReport[] {
-    return [...this.cluster.nodes.values()].map((node) =>
-      right(decodeReport(JSON.parse(JSON.stringify(reportOf(node)))))
-    );
+    return [...this.cluster.nodes.values()].map(servedReport);
   }
 
   /** The formatted findings. */

@@ -157,6 +157,8 @@ export interface MemberStatus {
   readonly promised?: true;
   /** The highest index known to be replicated on the member. Only a leader reports it. */
   readonly match: Option<number>;
+  /** For how many milliseconds the member has lacked entries without storing any. A leader reports it after two seconds. */
+  readonly appendWaitMs?: number;
   /** Whether the reporting node has a connection to the member. */
   readonly connected: boolean;
   /** The highest cluster version that the member supports. Absent if it has not connected. */

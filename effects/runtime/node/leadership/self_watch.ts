@@ -1,6 +1,7 @@
 // Records elections, unreachable or restarted members and stalled writes in the journal. It samples once per tick,
 // which keeps the cost off the request path.
 import * as O from "fp-ts/lib/Option.js";
+import { positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Leader } from "../../../../core/node.ts";
 import type { RoleChanged } from "../../../../core/outbox.ts";
@@ -30,6 +31,8 @@ const START_MS = 10_000;
 /** Longer than a restart usually takes. */
 const DEAD_AFTER_MS = 10_000;
 
+const MIN_APPEND_WAIT_MS = 2_000;
+
 const MAX_LAG_SECONDS = THRESHOLDS.lagMs / 1_000;
 
 export class SelfWatch {
@@ -55,6 +58,8 @@ export class SelfWatch {
   /** The commit index in each of the last seconds, oldest first. */
   #commitPerSecond: readonly number[] = [];
   #secondAt = 0;
+  /** On a leader, the match index of each member that lacks entries, and when it was first sampled. */
+  #lacking = new Map<NodeId, { readonly match: number; readonly since: number }>();
   readonly #tickMs: number;
   /** One entry whose latency is being measured, and when it was seen in the log. */
   #probe = { index: 0, at: 0 };
@@ -126,10 +131,30 @@ export class SelfWatch {
     this.#checkPeers(instant);
     if (now - this.#secondAt < 1_000) return;
     this.#secondAt = now;
+    this.#sampleMatches(now);
     this.#commitPerSecond = node.role === "leader"
       ? [...this.#commitPerSecond, node.commit].slice(-MAX_LAG_SECONDS)
       : [];
     if (node.role === "leader" && this.#commitPerSecond.length === MAX_LAG_SECONDS) this.#checkLaggards(node, now);
+  }
+
+  /** For how long this leader has waited for a member to store any entry, whatever the reason. Short waits are omitted. */
+  appendWaitMs(id: NodeId): number | undefined {
+    const [{ node }, lacking] = [this.#parts.engine, this.#lacking.get(id)];
+    if (node.role !== "leader" || lacking === undefined) return undefined;
+    const ms = Math.round(this.#tickAt - Math.max(lacking.since, this.#listensSince));
+    const { match } = node.own.progress[positionOf(node.configuration, id)];
+    return match === lacking.match && ms >= MIN_APPEND_WAIT_MS ? ms : undefined;
+  }
+
+  #sampleMatches(now: number): void {
+    const [{ node }, before] = [this.#parts.engine, this.#lacking];
+    this.#lacking = new Map();
+    if (node.role !== "leader") return;
+    node.configuration.members.forEach((id, position) => {
+      const [{ match }, known] = [node.own.progress[position], before.get(id)];
+      if (match < node.log.lastIndex) this.#lacking.set(id, known?.match === match ? known : { match, since: now });
+    });
   }
 
   get #unwitnessed(): Unwitnessed {

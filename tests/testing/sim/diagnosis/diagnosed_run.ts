@@ -1,15 +1,12 @@
 // Runs the lasting phase on a calm cluster, and collects what `status`, `doctor` and `explain` say about it.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { findingsOf } from "../../../../effects/replay/findings/findings_of.ts";
 import { openTimeline } from "../../../../effects/replay/timeline/open_timeline.ts";
 import { type CollectedReports, diagnoseCollected } from "../../../../effects/runtime/diagnosis/fetch_reports.ts";
-import { decodeReport, reportOf } from "../../../../effects/runtime/diagnosis/node_report.ts";
 import type { Finding } from "../../../../effects/runtime/findings/finding.ts";
 import type { Recorder } from "../../../../effects/runtime/node/contract/settings.ts";
 import { orThrow } from "../../../../effects/runtime/problem.ts";
 import { summarize } from "../../../../effects/runtime/status/summarize.ts";
-import { VERSION } from "../../../../effects/runtime/version.ts";
 import { RunRecording } from "../../../../effects/testing/sim/batch/recording.ts";
 import { Clients } from "../../../../effects/testing/sim/clients/workload.ts";
 import type { InjectedFault } from "../../../../effects/testing/sim/lasting/faults.ts";
@@ -20,7 +17,7 @@ import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";
 import { runWorld } from "../../../../effects/testing/sim/run_plan.ts";
 import { World } from "../../../../effects/testing/sim/world.ts";
 import { CALM } from "../../../../effects/testing/trials/faults.ts";
-import { right } from "../../../either.ts";
+import { servedReport } from "../../../runtime/diagnosis/faulty_cluster.ts";
 import { counterApp } from "../setup.ts";
 import { type Truth, untruthsIn, untruthsInStatus } from "./truth.ts";
 
@@ -114,19 +111,7 @@ function inspect(
   const { members = [] } = world.configuration ?? {};
   const hosts = world.hosts.filter(({ id }) => members.includes(id));
   const running = hosts.flatMap(({ gate, raft }) => raft === null || gate.frozen ? [] : [raft]);
-  const reports = running.map((node) => {
-    const status = node.status();
-    const json = {
-      ...status,
-      ...{ lead: O.toNullable(status.lead), release: VERSION, running: true },
-      members: status.members.map((member) => ({
-        ...member,
-        address: O.toNullable(member.address),
-        match: O.toNullable(member.match),
-      })),
-    };
-    return right(decodeReport(JSON.parse(JSON.stringify({ ...reportOf(node), status: json }))));
-  });
+  const reports = running.map(servedReport);
   const unanswered = hosts.filter(({ id }) => !reports.some((report) => report.id === id)).map(({ id, raft }) => {
     return {
       id,

@@ -1,0 +1,58 @@
+// The wording of the job's status, shared by `status`, `doctor` and the page.
+import { type JobStatus, RECENT_MINUTES } from "../node/contract/job_status.ts";
+import { nodesInWords } from "../words.ts";
+import type { ClusterStatus } from "./cluster_status.ts";
+
+/** The sentence that a headline begins with, or undefined unless the job is in trouble. */
+export function jobAlarm({ job, leader }: Pick<ClusterStatus, "job" | "leader">): string | undefined {
+  switch (job?.state) {
+    case "failing":
+      return "The job is failing.";
+    case "restarting":
+      return "The job keeps restarting.";
+    case "absent":
+      // The nodes that cannot be reached may have a leader among them.
+      return leader === null ? "The job is not running on any reachable node." : "The job is not running.";
+    default:
+      return undefined;
+  }
+}
+
+/** Where the job runs, and its recent setbacks. */
+export function describeJob(job: JobStatus | undefined): readonly string[] {
+  if (job === undefined) return [];
+  const { aborts, failures, lastAbort, lastFailure, reason, run, stuck } = job;
+  return [
+    run === undefined
+      ? `No run of the job is known: ${reason}.`
+      : `The job has been running on node ${run.node} since ${dateInWords(run.since)}.`,
+    ...describeSetbacks("failed", failures, lastFailure),
+    ...describeSetbacks("was aborted", aborts, lastAbort),
+    ...stuck === undefined ? [] : [`An aborted run has not returned on ${nodesInWords(stuck)}.`],
+  ];
+}
+
+export function adviseOnJob(job: JobStatus | undefined): readonly string[] {
+  const { lastAbort, lastFailure, state, stuck } = job ?? {};
+  return [
+    ...state === "failing" ? [`Read the job's stack trace in the log of node ${lastFailure?.node}.`] : [],
+    ...state === "restarting"
+      ? [`Check node ${lastAbort?.node} for blocking work, CPU limits and network delays, or increase \`electionMs\`.`]
+      : [],
+    ...stuck === undefined
+      ? []
+      : [`Restart ${nodesInWords(stuck)}, and pass \`signal\` or a timeout to everything that the job awaits.`],
+  ];
+}
+
+function describeSetbacks(verb: string, count: number, last: JobStatus["lastFailure"]): readonly string[] {
+  if (last === undefined) return [];
+  const repeats = count > 1 ? ` ${count} times in the last ${RECENT_MINUTES} minutes, most recently` : "";
+  return [`The job ${verb}${repeats} on node ${last.node} at ${dateInWords(last.at)}: ${last.reason}.`];
+}
+
+/** A run can last for months, so the time of day is not enough. */
+function dateInWords(at: number): string {
+  const text: string | null = new Date(at).toJSON();
+  return text === null ? "an unknown time" : `${text.slice(0, 19).replace("T", " ")} UTC`;
+}

@@ -1,0 +1,161 @@
+// What `status()`, the commands, the metrics and the log say about the job.
+import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
+import { doctorCommand, statusCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
+import { type LogFields, type MemberOptions, replicate, seededRandom, type StoreJob } from "../../../effects/mod.ts";
+import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { Machine } from "../../../effects/testing/sim/host/machine.ts";
+import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
+import { right } from "../../either.ts";
+import { longTest } from "../../long.ts";
+import { simulatedWorld } from "../replicate/world.ts";
+import { servedJob } from "./served_job.ts";
+
+/** Three stores on machines that can be paused, five seconds after their start. */
+async function started(
+  jobOf: (id: number, clock: Clock) => StoreJob<number, number> | undefined,
+  more: (id: number) => Partial<MemberOptions> = () => ({}),
+) {
+  const world = simulatedWorld(3);
+  const { clock, ids, options, run } = world;
+  const observer = new Observer({ checks: [], cluster: { hosts: [] }, fail: (_, why) => assert(false, why) });
+  const machines = ids.map((id) => new Machine(id, { clock, observer, random: seededRandom(id) }));
+  const runs: { readonly node: number; readonly since: number }[] = [];
+  const errors: LogFields[] = [];
+  const stores = await run(Promise.all(ids.map((id) => {
+    const [job, { settings }] = [jobOf(id, clock), machines[id - 1].boot(options(id).transport)];
+    return replicate(
+      {
+        ...options(id),
+        ...settings,
+        ...more(id),
+        logger: { log: (level, message, fields) => level === "error" && errors.push({ message, ...fields }) },
+      },
+      (sum: number, by: number) => sum + by,
+      0,
+      job && ((...given) => (runs.push({ node: id, since: settings.clock.date!() }), job(...given))),
+    );
+  })));
+  await clock.advance(5_000);
+  const job = (id: number) => stores[id - 1].node.status().job!;
+  return {
+    ...{ ...world, errors, job, machines, runs, stores },
+    leader: () => runs.at(-1)!.node,
+    /** Asserts the state and the numbers of failures and aborts on every node. */
+    assertAll(...expected: readonly [string, number, number]): void {
+      for (const { aborts, failures, state } of ids.map(job)) assertEquals([state, failures, aborts], [...expected]);
+    },
+  };
+}
+
+Deno.test("every node knows where and since when a job runs, and an early return or a transfer is no setback", async () => {
+  const { assertAll, clock, errors, ids, job, leader, run, runs, stores } = await started(() => () => {});
+  right(await run(stores[0].node.transferLeadership()));
+  await clock.advance(1_500);
+  assertAll("running", 0, 0);
+  assertEquals([runs.length, errors], [2, []]);
+  for (const { run } of ids.map(job)) {
+    assertEquals(run?.node, leader());
+    assertLess(Math.abs(run!.since - runs[1].since), 5);
+  }
+});
+
+longTest("one failure is logged with its stack and causes, and is no alarm", async () => {
+  let runs = 0;
+  const { assertAll, errors, job } = await started(() =>
+    function sendInvoices() {
+      if (runs++ === 0) throw new Error("fetch failed", { cause: new Error("certificate has expired") });
+    }
+  );
+  assertAll("running", 1, 0);
+  assertEquals([errors[0].error, job(1).lastFailure?.reason], [
+    "fetch failed",
+    "fetch failed: certificate has expired",
+  ]);
+  assertMatch(String(errors[0].stack), /sendInvoices.*Caused by: Error: certificate has expired/s);
+});
+
+longTest("a job is failing while each run throws, even after a long time, and recovers when one lasts", async () => {
+  let isBroken = true;
+  const { assertAll, clock } = await started((_, clock) => async (signal) => {
+    await wait(15_000, clock, signal);
+    if (isBroken) throw new Error("Out of paper.");
+  });
+  await clock.advance(57_000);
+  assertAll("failing", 3, 0);
+  isBroken = false;
+  await clock.advance(20_000);
+  assertAll("running", 3, 0);
+});
+
+longTest("a pause beyond the lease is logged as an error, and repeated ones show as restarts", async () => {
+  const { assertAll, clock, errors, job, leader, machines } = await started(() => () => {});
+  for (const ms of [300, 4_000, 4_000, 4_000]) {
+    const { gate } = machines[leader() - 1];
+    gate.freeze();
+    await clock.advance(ms);
+    gate.thaw();
+    await clock.advance(3_000);
+  }
+  assertAll("restarting", 0, 3);
+  assertMatch(job(1).lastAbort!.reason, /event loop was blocked/);
+  assertEquals(errors.map(({ message }) => /Another process may have run the job/.test(`${message}`)), [
+    true,
+    true,
+    true,
+  ]);
+});
+
+longTest("an isolated leader reports its abort and its stuck run, but no overlap", async () => {
+  const { clock, errors, isolate, job, leader } = await started(() => () => new Promise(() => {}));
+  const id = leader();
+  isolate(id);
+  await clock.advance(7_000);
+  const { lastAbort, run, state, stuck } = job(id);
+  assertEquals([state, run, stuck, lastAbort?.reason], [
+    "absent",
+    undefined,
+    [id],
+    "the lease was not renewed in time",
+  ]);
+  assertEquals(errors.filter((fields) => "overdueMs" in fields), []);
+});
+
+longTest("the job is absent when the only process that has it is down", async () => {
+  const { clock, job, run, stores } = await started((id) => id === 1 ? () => {} : undefined);
+  await run(stores[0].close());
+  await clock.advance(3_000);
+  for (const { reason, state } of [2, 3].map(job)) {
+    assertMatch(`${state}: ${reason}`, /^absent: leader [23] has no job/);
+  }
+  assertEquals((await started(() => undefined)).job(1), undefined);
+});
+
+longTest("a job that times out while it waits for a rollout has not failed", async () => {
+  const { clock, job, runs } = await started(
+    (id) => id === 1 ? (_signal, _fence, store) => store.dispatch(1, { timeoutMs: 500 }) : undefined,
+    (id) => ({ appVersion: id === 1 ? 1 : 0 }),
+  );
+  await clock.advance(10_000);
+  assertLess(3, runs.length);
+  assertEquals(job(2).failures, 0);
+});
+
+longTest("a failing job is in the headlines and the metrics, but changes no probe or default exit code", async () => {
+  await using served = await servedJob(1); // With more processes, `doctor` also reports the leadership transfers.
+  const nodes = [served.addresses[0]];
+  const assertScreens = async (headline: RegExp, requiredCode: number): Promise<void> => {
+    for (const command of [statusCommand, doctorCommand]) {
+      const output = new CapturedOutput();
+      const codes = [await command.run({ nodes }, output), await command.run({ nodes, requireJob: true }, output)];
+      assertMatch(output.lines.join("\n"), headline);
+      assertEquals(codes, [0, requiredCode], output.lines[0]);
+    }
+  };
+  await assertScreens(/^(Healthy|No problem).*\n *The job has been running on node \d since/, 0);
+  await served.failWith(new Error("The password has expired."));
+  await assertScreens(/^The job is failing\..*failed \d times .*: The password has expired\.\n/s, 1);
+  const get = async (path: string): Promise<string> => await (await fetch(`http://${nodes[0]}${path}`)).text();
+  assertStringIncludes(await get("/health"), '"healthy":true');
+  assertMatch(await get("/metrics"), /job_state\{state="failing"\} 1.*\nraftfold_job_failures_total \d/s);
+});
