@@ -98,10 +98,12 @@ function isAhead(view: View, { answer: { roster, standing } }: Answered): boolea
   return isOurs && roster !== undefined && roster.highestId > view.highestId && !roster.members.includes(view.id);
 }
 
+/** The finding is stored, or the node would serve again after each restart until a peer has reached it. */
 function stopIfAlone(state: Running, view: View): FormingStep {
-  return leads(view) && isSoleVoter(view)
-    ? stop(state, view, "runs on an old copy of its data, from the time when it was the only voter", false)
-    : [state, []];
+  if (!leads(view) || !isSoleVoter(view)) return [state, []];
+  const problem = "runs on an old copy of its data, from the time when it was the only voter";
+  const [next, actions] = stop(state, view, problem, false);
+  return [next, view.isOldCopy ? actions : [{ type: "Store", stored: { rolledBack: true } }, ...actions]];
 }
 
 function stop({ config }: Running, { id }: View, problem: string, restarts: boolean): FormingStep {

@@ -58,6 +58,8 @@ export interface Stored {
   /** Addresses of that cluster, which the configured list may not lead to. */
   readonly contacts?: readonly Address[];
   readonly gaveWay?: GaveWay;
+  /** Whether the directory is known to be an old copy. */
+  readonly rolledBack?: boolean;
 }
 
 export type Forming = Idle | Searching | Running;
