@@ -1,6 +1,7 @@
 // All mutants.
 import { CLIENTS } from "./list/clients.ts";
 import { DISCOVERY } from "./list/discovery.ts";
+import { PROCESSES } from "./list/processes.ts";
 import { DURABILITY } from "./list/durability.ts";
 import { ELECTIONS } from "./list/elections.ts";
 import { FAILOVER } from "./list/failover.ts";
@@ -21,5 +22,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...RUNTIME,
   ...SERVICE,
   ...DISCOVERY,
+  ...PROCESSES,
   ...VERSIONS,
 ];

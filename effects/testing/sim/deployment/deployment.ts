@@ -79,6 +79,7 @@ export class Deployment {
   readonly #world: World;
   readonly #permanent: Pick<FormedCluster, "hosts" | "observer"> | null;
   readonly #nodesSetAside = new WeakSet<RunningProgram["node"]>();
+  readonly #onCrash = new WeakMap<Pod, () => void>();
   #added = 0;
   #written = 0;
 
@@ -129,6 +130,7 @@ export class Deployment {
   crash(pod: Pod, { wipe = false } = {}): void {
     this.check();
     pod.machine.crash();
+    this.#onCrash.get(pod)?.();
     if (pod.endpoint !== null) this.#world.network.detach(pod.endpoint);
     [pod.endpoint, pod.program] = [null, null];
     this.tell(pod, wipe ? "is down and loses its volume" : "is down");
@@ -141,7 +143,8 @@ export class Deployment {
   async close(pod: Pod): Promise<void> {
     const { process } = pod.machine;
     this.tell(pod, "closes");
-    await pod.program?.close();
+    // The `close` of a process that is killed meanwhile never returns.
+    await Promise.race([pod.program?.close(), new Promise<void>((resolve) => this.#onCrash.set(pod, resolve))]);
     if (process?.isDead === false) this.crash(pod);
   }
 

@@ -21,7 +21,7 @@ export type ProgramOptions =
   & (MemberOptions | DiscoveringMemberOptions)
   & Process["settings"]
   & Required<Pick<MemberOptions, "logger" | "random">>
-  & Pick<DiscoveringMemberOptions, "cluster" | "expect">;
+  & Pick<DiscoveringMemberOptions, "cluster" | "ephemeralMember" | "expect">;
 
 export type WriteOutcome = "answered" | "rejected" | "unknown";
 

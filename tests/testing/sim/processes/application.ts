@@ -105,10 +105,14 @@ function commandOf(value: number | null): KvCommand {
     : { type: "AppendValue", cf: "default", key: encode("list"), value: encode(`,${value}`) };
 }
 
-function settingsOf({ address, cluster: peers, expect, id, join = false }: ProgramOptions): RaftKvSettings {
+function settingsOf(
+  { address, cluster: peers, ephemeralMember, expect, id, join = false }: ProgramOptions,
+): RaftKvSettings {
   return {
     ...TIMING,
-    placement: id === undefined ? { peers, expect } : { id, cluster: new Map(peers.map((at, i) => [i + 1, at])) },
+    placement: id === undefined
+      ? { peers, expect, ephemeralMember }
+      : { id, cluster: new Map(peers.map((at, i) => [i + 1, at])) },
     ...{ advertise: address, join, listen: "0.0.0.0:7001", insecure: true, data: "data", store: "memory" },
     ...{ compactBytes: 2 ** 24, memoryBytes: Infinity, leaseReads: false, timeoutMs: 5_000 },
     ...{ peers: undefined, resp: undefined, http: undefined, tls: undefined, tokenFile: undefined },

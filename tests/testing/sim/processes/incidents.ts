@@ -86,12 +86,18 @@ class IncidentRun {
   readonly #advised = new Set<Pod>();
   /** The pods that may need the operator, once. */
   readonly #damaged = new Set<Pod>();
+  /** The old copies that have stopped once, and so know that they are old. */
+  readonly #knownOld = new Set<Pod>();
+  /** The members that a waiting process has asked the operator to remove. */
+  readonly #toRemove = new Set<number>();
   /** For each pod, a copy of its volume from before its last start. */
   readonly #copies = new Map<Pod, MemoryDisk>();
   /** The ids that the operator has assigned. */
   readonly #assignedIds = new Map<Pod, number>();
   /** Until this time, the old copy of a sole voter cannot know that it is old. */
   #unawareUntil = 0;
+  /** Under stale DNS, an emptied sole founder can fork again. The operator therefore keeps writes away from it. */
+  #isRepairing = false;
   /** What has happened in a second cluster. */
   #second = { isWritten: false, hasAcknowledged: false, hasReported: false };
 
@@ -242,6 +248,10 @@ class IncidentRun {
       options.logger.log(level, message, fields);
       if (process.isDead) return;
       if (level === "error" && Number(fields?.acknowledged) > 0) this.#second.hasReported = true;
+      // If a stale answer shows a second process under the only name, the founder goes by its IP address from then on.
+      // Nobody can tell whether such a member has moved or was lost.
+      const lost = /\d:7001 is the address of .*RAFT MEMBER REMOVE (\d+)/.exec(message);
+      if (lost && this.#plan.hasNames && options.expect === 1) this.#toRemove.add(Number(lost[1]));
     };
     this.#noteUninformed();
     if (pod.isOldCopy) this.#unawareUntil = this.#world.clock.now() + NOTICE_MS;
@@ -275,7 +285,7 @@ class IncidentRun {
   }
 
   #isApart(pod: Pod): boolean {
-    if (pod.isOldCopy) return this.#world.clock.now() < this.#unawareUntil;
+    if (pod.isOldCopy) return !this.#knownOld.has(pod) && this.#world.clock.now() < this.#unawareUntil;
     if (pod.member === null) this.#deployment.check();
     return this.#deployment.mayFork(pod) && pod.member?.clusterId !== this.#deployment.original;
   }
@@ -301,7 +311,7 @@ class IncidentRun {
     if (program?.write === undefined) return;
     if (!this.#isApart(pod)) return await this.#deployment.write(pod);
     if (pod.isOldCopy) return;
-    if (this.#plan.writesAnywhere) {
+    if (this.#plan.writesAnywhere && !this.#isRepairing) {
       this.#second.isWritten = true;
       return await this.#deployment.write(pod);
     }
@@ -315,6 +325,11 @@ class IncidentRun {
   #stopped(pod: Pod, why: string): void {
     if (!ASKS_FOR_EMPTY_DIRECTORY.test(why) || !this.#mayNeedOperator(pod)) {
       return this.#world.fail("Nodes do not stop by themselves", `${pod.name}: ${why}`);
+    }
+    // A supervisor restarts the process before an operator comes. A sole voter could serve again then.
+    if (pod.isOldCopy && pod.node?.status().members.length === 1 && !this.#knownOld.has(pod)) {
+      this.#knownOld.add(pod);
+      return this.#world.spawn(this.#kill(pod));
     }
     this.#advised.add(pod);
     this.#deployment.crash(pod);
@@ -339,14 +354,17 @@ class IncidentRun {
     const [world, deployment] = [this.#world, this.#deployment];
     for (const began = world.clock.now(); !this.#isWhole(); await world.sleep(POLL_MS)) {
       const elapsedMs = world.clock.now() - began;
+      const uptimes = deployment.pods.map(({ endpoint }) => endpoint ? world.clock.now() - endpoint.from : 0);
       const second = deployment.pods.filter(({ member }) => member && member.clusterId !== deployment.original);
       const isRefused = (pod: Pod) => elapsedMs > 2 * NOTICE_MS && this.#mayNeedOperator(pod) && this.#isRefused(pod);
       const advised = deployment.pods.filter((pod) => this.#advised.has(pod) || isRefused(pod));
       if (advised.length > 0) await this.#empty(advised);
-      else if (second.length > 0 && this.#second.isWritten && elapsedMs > ALARM_MS) {
+      else if (this.#toRemove.size > 0) await this.#removeLost();
+      else if (second.length > 0 && this.#second.isWritten && Math.min(elapsedMs, ...uptimes) > ALARM_MS) {
         // A write with an unknown outcome also keeps a cluster from giving way.
         for (const { member } of second) world.clusters.get(member!.clusterId)!.hasWrites = true;
         deployment.checkSecondCluster();
+        [this.#isRepairing, this.#second.isWritten] = [true, false];
         await this.#empty(second);
       } else if (elapsedMs > RECOVERY_MS) world.fail("The cluster recovers", this.#describe());
     }
@@ -355,6 +373,7 @@ class IncidentRun {
       world.fail("Discarded requests are reported", "a cluster gave way, and no error counts what it had acknowledged");
     }
     this.#second = { isWritten: false, hasAcknowledged: false, hasReported: false };
+    this.#isRepairing = false;
     this.#uninformed.clear();
     this.#damaged.clear();
     await deployment.write(deployment.pods[0]);
@@ -367,7 +386,7 @@ class IncidentRun {
     for (const pod of pods) {
       deployment.tell(pod, "is emptied by the operator");
       deployment.crash(pod, { wipe: true });
-      for (const set of [this.#advised, this.#damaged, this.#uninformed]) set.delete(pod);
+      for (const set of [this.#advised, this.#damaged, this.#knownOld, this.#uninformed]) set.delete(pod);
     }
     this.#application.highestFence = 0; // the surviving cluster cannot learn the fences of discarded data
     await this.#world.sleep(NOTICE_MS);
@@ -375,6 +394,13 @@ class IncidentRun {
       if (this.#isManual) await this.#addUnderNewId(pod);
       else deployment.start(pod);
     }
+  }
+
+  async #removeLost(): Promise<void> {
+    const { pods } = this.#deployment;
+    const remove = [...this.#toRemove].filter((id) => !pods.some(({ member }) => member?.id === id));
+    this.#toRemove.clear();
+    await pods.find(({ node }) => node !== null)?.node?.changeMembers({ remove });
   }
 
   async #addUnderNewId(pod: Pod): Promise<void> {

@@ -1,0 +1,142 @@
+import { assertEquals, assertGreater, assertLess, assertLessOrEqual } from "@std/assert";
+import type { Pod } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import { DATA_DIR, inspectDisk } from "../../../../effects/testing/sim/host/inspect.ts";
+import { loadMetadata } from "../../../../effects/runtime/node/state/metadata.ts";
+import { orThrow } from "../../../../effects/testing/sim/nemesis/disaster_recovery.ts";
+import { longTest } from "../../../long.ts";
+import { times } from "../../../times.ts";
+import { runDeploys } from "./deploys.ts";
+import { Fleet } from "./fleet.ts";
+
+/** Runs a scenario on a store with a job. */
+function fleetTest(name: string, size: number, scenario: (fleet: Fleet) => Promise<void>, losesMajority = false): void {
+  longTest(name, async () => {
+    const fleet = new Fleet(1, { program: "store", cleanupMs: 0, maxDnsLagMs: 0 });
+    fleet.replicas = fleet.expect = size;
+    const failure = await fleet.run(() => scenario(fleet));
+    assertEquals(failure, null, `${failure?.check}: ${failure?.sentence}`);
+    assertEquals(fleet.hasLostMajority, losesMajority);
+  });
+}
+
+async function untilWritable(fleet: Fleet, pod: Pod): Promise<void> {
+  await fleet.until("The cluster serves", async () => await pod.program?.write?.(0) === "answered");
+}
+
+longTest("ephemeral members survive random deploys", async () => {
+  for (let seed = 1; seed <= times(20, 8); seed++) {
+    const { failure } = await runDeploys(seed);
+    assertEquals(failure, null, `seed ${seed}: ${failure?.check}: ${failure?.sentence}`);
+  }
+});
+
+fleetTest("a rolling deploy pauses the job for less than half an election timeout", 3, async (fleet) => {
+  const watch = async (): Promise<void> => {
+    for (let pauseMs = 0;; await fleet.world.sleep(50)) {
+      pauseMs = fleet.isJobRunning ? 0 : pauseMs + 50;
+      assertLess(pauseMs, 500);
+    }
+  };
+  fleet.world.spawn(watch());
+  for (let i = 0; i < 3; i++) await fleet.deploy({ surge: 1, unavailable: 0 });
+  await fleet.settle();
+});
+
+// hashicorp/consul#5922: dead servers were removed one by one, until a minority of five served on its own.
+fleetTest("voters that die one by one do not lower the quorum below that of expect", 5, async (fleet) => {
+  const [survivor, , ...victims] = fleet.pods;
+  for (const pod of victims) {
+    fleet.crash(pod);
+    await fleet.world.sleep(15_000);
+    assertEquals(fleet.voters.length, 5);
+  }
+  assertEquals(await survivor.program?.write?.(0), "rejected");
+  victims.forEach((pod) => fleet.resume(pod));
+  await fleet.settle();
+});
+
+// hashicorp/consul#8118: a rebooted server came back without its vote, and the next reboot stopped the cluster.
+fleetTest("a rolling reboot by power failure keeps every vote", 3, async (fleet) => {
+  const { pods, voters } = fleet;
+  for (const [i, pod] of pods.entries()) {
+    fleet.crash(pod);
+    await untilWritable(fleet, pods[(i + 1) % 3]);
+    await fleet.world.sleep(15_000);
+    fleet.resume(pod);
+    await untilWritable(fleet, pod);
+  }
+  await fleet.settle();
+  assertEquals(fleet.voters, voters);
+});
+
+// hashicorp/consul#3611: replaced servers ended without leaving, and stayed among the members.
+fleetTest("a deploy that kills the old processes keeps the quorum", 3, async (fleet) => {
+  await fleet.deploy({ surge: 1, unavailable: 0, kills: true });
+  await fleet.settle();
+  assertEquals(fleet.voters.length, 3);
+});
+
+// hashicorp/consul-k8s#3000: servers that leave during a rollout change the quorum, and so the tolerated faults.
+fleetTest("a rolling restart of five tolerates a crash at each step, and ends with five voters", 5, async (fleet) => {
+  const { pods } = fleet;
+  for (const [i, pod] of pods.entries()) {
+    const victim = pods[(i + 1) % 5];
+    await fleet.close(pod);
+    assertEquals(fleet.voters.length, 4);
+    fleet.crash(victim);
+    await untilWritable(fleet, pods[(i + 2) % 5]);
+    for (const stopped of [pod, victim]) fleet.resume(stopped); // they often swap their addresses
+    await fleet.settle();
+  }
+  assertEquals(fleet.voters.length, 5);
+});
+
+fleetTest(
+  "after the loss of a majority, scaling to zero and back restarts the job with a higher fence",
+  3,
+  async (fleet) => {
+    for (const pod of fleet.pods.slice(1)) fleet.destroy(pod);
+    fleet.replicas = 4;
+    await fleet.settle();
+  },
+  true,
+);
+
+fleetTest("data that is set aside does not grow with the number of restarts", 3, async (fleet) => {
+  const [pod] = fleet.pods;
+  const counts: number[] = [];
+  for (let i = 0; i < 8; i++) {
+    await fleet.close(pod);
+    fleet.resume(pod);
+    await fleet.settle();
+    const labels = pod.machine.disk.list(DATA_DIR).flatMap((name) => /\.seg(.+)/.exec(name)?.[1] ?? []);
+    counts.push(new Set(labels).size);
+  }
+  assertEquals(counts, counts.map(() => 1));
+});
+
+longTest("members, known peers and snapshots do not grow with the number of replacements", async () => {
+  // A job has no state, so everything in its snapshot is raftfold's.
+  const fleet = new Fleet(1, { program: "job", cleanupMs: 0, maxDnsLagMs: 0 });
+  const replace = async (count: number) => {
+    for (let i = 0; i < count; i += 3) await fleet.deploy({ surge: 1, unavailable: 0 });
+    await fleet.settle();
+    const [{ machine: { disk }, node }] = fleet.pods;
+    const metadata = loadMetadata(orThrow(await inspectDisk(disk, fleet.world.clock)));
+    const snapshot = disk.list(DATA_DIR).findLast((name) => name.endsWith(".snap"));
+    const { members, removed = [] } = node!.status();
+    assertEquals([members.length, removed], [3, []]);
+    assertLessOrEqual(metadata.peers.size, 5);
+    return { snapshot: disk.open(`${DATA_DIR}/${snapshot}`).size(), metadata: JSON.stringify(metadata).length };
+  };
+  const total = Number(Deno.env.get("REPLACEMENTS") ?? times(120, 48));
+  const failure = await fleet.run(async () => {
+    const [early, late] = [await replace(24), await replace(total - 24)];
+
+    assertGreater(Math.max(...fleet.voters), total);
+    // A snapshot may catch two more members in the middle of a deploy.
+    assertLess(late.snapshot, early.snapshot + 300);
+    assertLess(late.metadata, early.metadata + 50);
+  });
+  assertEquals(failure, null, `${failure?.check}: ${failure?.sentence}`);
+});

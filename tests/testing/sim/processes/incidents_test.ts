@@ -1,0 +1,45 @@
+import { assertEquals } from "@std/assert";
+import { longTest } from "../../../long.ts";
+import { times } from "../../../times.ts";
+import { type IncidentPlan, runIncidents } from "./incidents.ts";
+
+const PLAIN: Partial<IncidentPlan> = {
+  ...{ program: "store", hasIds: true, hasNames: false, hasTieBreaker: false, isOriginalLate: false },
+  ...{ writesAnywhere: false, kills: "none", cleanupMs: 0, paddingBytes: 0, incidents: [], victim: 0 },
+};
+
+const PREMATURE: Partial<IncidentPlan> = { start: "growth", isOriginalLate: true };
+
+/** Incidents that once went wrong. Their plans are pinned, because any change of timing gives a seed another run. */
+const PINNED: Record<string, Partial<IncidentPlan>> = {
+  "an emptied sole founder rejoins instead of founding a cluster": {
+    start: "one address",
+    incidents: ["emptied disk"],
+  },
+  "an old copy of a sole founder stops serving": { start: "growth", incidents: ["old copy"] },
+  "an old copy of a founder that was replaced stops serving": {
+    start: "growth",
+    incidents: ["emptied disk", "old copy"],
+  },
+  "a process that is killed while it gives way starts again": { ...PREMATURE, kills: "rename", paddingBytes: 40_000 },
+  "a run that outlasts a rejoin delays the next one": {
+    ...PREMATURE,
+    program: "job",
+    cleanupMs: 20_000,
+    incidents: ["transfers"],
+  },
+  "a store that gives way reports what it had acknowledged": PREMATURE,
+  "RaftKV reports what it had acknowledged when it gives way": { ...PREMATURE, program: "RaftKV" },
+  "two clusters with writes both raise the alarm": { ...PREMATURE, writesAnywhere: true },
+};
+
+async function assertPasses(seeds: number, plan?: Partial<IncidentPlan>): Promise<void> {
+  for (let seed = 1; seed <= seeds; seed++) {
+    const failure = await runIncidents(seed, plan);
+    assertEquals(failure, null, `seed ${seed}: ${failure?.check}: ${failure?.sentence}`);
+  }
+}
+
+for (const [name, plan] of Object.entries(PINNED)) longTest(name, () => assertPasses(3, { ...PLAIN, ...plan }));
+
+longTest("whole processes survive random starts and incidents", () => assertPasses(times(60, 25)));
