@@ -10,10 +10,11 @@ work=$(mktemp -d) && cd "$work" || exit 2
 trap 'kill -9 $(jobs -p) 2>/dev/null; wait 2>/dev/null; rm -rf "$work"' EXIT
 export KUBECONFIG=$work/config KUBECACHEDIR=$work/cache
 failures=0
+app=raftfold
 
 eventually() { for _ in $(seq 60); do eval "$1" && return; sleep 1; done; false; }
 check() { if eventually "$2"; then echo "ok: $1"; else echo "FAILED: $1" && failures=1; fi; }
-pods() { kubectl get pods -l app=raftfold -o "jsonpath={.items[*]$1}"; }
+pods() { kubectl get pods -l "app=$app" -o "jsonpath={.items[*]$1}"; }
 placement() { pods .spec.nodeName | tr ' ' '\n' | sort | uniq -c | awk '{ print $1 }' | sort -n | xargs; }
 uid() { kubectl get pod "$1" -o 'jsonpath={.metadata.uid}{.metadata.deletionTimestamp}'; }
 
@@ -35,21 +36,21 @@ kube-apiserver --etcd-servers http://127.0.0.1:23790 --bind-address 127.0.0.1 --
 eventually 'kubectl get --raw /readyz &>/dev/null' || { tail api.log && exit 2; }
 kube-scheduler --kubeconfig config --secure-port 0 --leader-elect=false &>scheduler.log &
 kube-controller-manager --kubeconfig config --secure-port 0 --leader-elect=false \
-  --controllers statefulset,disruption,serviceaccount,persistentvolume-binder,cronjob,job &>controller.log &
+  --controllers statefulset,deployment,replicaset,disruption,serviceaccount,persistentvolume-binder,cronjob,job &>controller.log &
 
 add_node() {
   kubectl create -f - >/dev/null <<<"{apiVersion: v1, kind: Node, spec: {taints: [${2:-}]},
     metadata: {name: $1, labels: {kubernetes.io/hostname: $1}},
     status: {allocatable: {cpu: '8', memory: 16Gi, pods: '20'}, capacity: {cpu: '8', memory: 16Gi, pods: '20'}}}"
 }
-# Acts as the kubelet: finishes deletions, and reports scheduled pods as ready unless they are named in `unready`.
+# Acts as the kubelet: finishes deletions, and reports scheduled pods as ready unless `unready` names them or their image.
 sync_pods() {
-  kubectl get pods -l app=raftfold --no-headers \
-    -o custom-columns=:.metadata.name,:.spec.nodeName,:.metadata.deletionTimestamp |
-    while read -r pod node deleted; do
+  kubectl get pods -l app --no-headers \
+    -o custom-columns=:.metadata.name,:.spec.containers[0].image,:.spec.nodeName,:.metadata.deletionTimestamp |
+    while read -r pod image node deleted; do
       [ "$node" = "<none>" ] && continue
       [ "$deleted" = "<none>" ] || { kubectl delete pod "$pod" --force --wait=false; continue; }
-      ready=$(grep -qx "$pod" unready && echo False || echo True)
+      ready=$(grep -qx -e "$pod" -e "$image" unready && echo False || echo True)
       kubectl patch pod "$pod" --subresource status \
         -p "{\"status\":{\"phase\":\"Running\",\"conditions\":[{\"type\":\"Ready\",\"status\":\"$ready\"}]}}"
     done
@@ -91,4 +92,25 @@ check "a rollout repairs a cluster that is down" '[ "$(pods .spec.containers[0].
 : >unready
 kubectl create job --from cronjob/raftfold-backup backup >/dev/null
 check "the backup job is scheduled" '[ -n "$(kubectl get pods -l job-name=backup -o "jsonpath={..nodeName}")" ]'
+
+app=app
+evict() {
+  kubectl create --raw "/api/v1/namespaces/default/pods/$1/eviction" -f - 2>&1 \
+    <<<"{\"apiVersion\":\"policy/v1\",\"kind\":\"Eviction\",\"metadata\":{\"name\":\"$1\"}}"
+}
+images() { pods .spec.containers[0].image | xargs -n1 | sort | xargs; }
+kubectl apply --validate=strict --warnings-as-errors -f "$deploy/app/kubernetes.yaml" >/dev/null
+check "the Deployment is valid and meets the restricted Pod Security Standard" "[ $? = 0 ]"
+check "its pods run on three workers" '[ "$(placement)" = "1 1 1" ] && kubectl rollout status deployment/app --timeout 1s &>/dev/null'
+echo app:2 >unready
+kubectl set image deployment/app app=app:2 >/dev/null
+sleep 10
+check "no old pod stops before its replacement is ready" '[ "$(images)" = "app:1 app:1 app:1 app:2" ]'
+: >unready
+check "the new pods end up on three workers" '[ "$(images)" = "app:2 app:2 app:2" ] && [ "$(placement)" = "1 1 1" ]'
+read -r first second _ <<<"$(pods .metadata.name)"
+echo "$first" >unready
+eventually '[ "$(kubectl get pdb app -o "jsonpath={.status.currentHealthy}")" = 2 ]'
+evict "$second" | grep -q "disruption budget"
+check "no pod is evicted while another is not ready" "[ $? = 0 ]"
 exit $failures

@@ -30,6 +30,14 @@ export class Hosts {
     Deno.writeTextFileSync(this.hostsFile, `${this.#addresses.get(host)} ${name}\n`, { append: true });
   }
 
+  /** Removes all names of a host. Its lines are blanked in place, so that a concurrent lookup misses no other. */
+  unpublish(host: string) {
+    const own = new RegExp(`^${this.#addresses.get(host)} .*`, "gm");
+    const text = Deno.readTextFileSync(this.hostsFile).replace(own, (line) => " ".repeat(line.length));
+    using file = Deno.openSync(this.hostsFile, { write: true });
+    file.writeSync(new TextEncoder().encode(text));
+  }
+
   command(host: string, words: string[], options: Deno.CommandOptions = {}) {
     const script = 'mount --bind "$0" /etc/hosts && exec "$@"';
     const args = ["netns", "exec", `${this.#prefix}-${host}`, "sh", "-c", script, this.hostsFile, ...words];

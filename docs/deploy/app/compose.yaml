@@ -1,0 +1,23 @@
+# Deploy changes with rollout.sh. A plain `docker compose up` replaces all containers at once, and loses the state.
+name: app
+
+services:
+  app:
+    image: app:1
+    deploy: { replicas: 3 }
+    restart: unless-stopped
+    # The default of 10 s may end a process before it has left the cluster.
+    stop_grace_period: 30s
+    # The name of the service resolves to all its containers.
+    environment: { PEERS: app, DATA_DIR: /tmp/data, SECRETS_DIR: /run/secrets }
+    secrets: [token, ca.pem, cert.pem, key.pem]
+    healthcheck:
+      test: [CMD, deno, eval, --no-config, "Deno.exit((await fetch('http://127.0.0.1:8080/ready')).ok ? 0 : 1)"]
+      interval: 5s
+      start_period: 1m
+
+secrets:
+  token: { file: ../../../secrets/token }
+  ca.pem: { file: ../../../secrets/ca.pem }
+  cert.pem: { file: ../../../secrets/cert.pem }
+  key.pem: { file: ../../../secrets/key.pem }
