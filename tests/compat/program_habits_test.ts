@@ -93,6 +93,16 @@ testsThatNeed("net")("a server requires a token that is a getter", async () => {
   assertEquals(response.status, 401);
 });
 
+Deno.test("JavaScript may pass `dispatch` to `map`, also while a founder listens", async () => {
+  const world = pipeWorld();
+  const { clock } = world;
+  const place = { address: "node-1:1", cluster: ["node-1:1"], clock, transport: world.transport(1) };
+  const store = await clock.waitFor(replicate({ ...simulatedWorld(1).options(1), ...place }, add, 0));
+  const dispatch: (action: number) => Promise<number> = store.dispatch;
+  assertEquals(await clock.waitFor(Promise.all([1, 2, 3].map(dispatch))), [1, 3, 6]);
+  await clock.waitFor(store.close());
+});
+
 Deno.test("the timeout of a read may be a getter", async () => {
   const { clock, options, run } = simulatedWorld(3);
   const store = await run(replicate(options(1), add, 0));

@@ -87,6 +87,6 @@ export function extendTimeout<Options extends { readonly timeoutMs?: number }>(
   const { timeoutMs = defaultMs } = options;
   if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) return options;
   return new Proxy({ ...options, timeoutMs }, {
-    get: (_, name) => name === "timeoutMs" ? timeoutMs + ms : Reflect.get(options, name),
+    get: (_, name) => name === "timeoutMs" ? timeoutMs + ms : Object(options)[name],
   });
 }
