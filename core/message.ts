@@ -297,6 +297,8 @@ export interface OwnStatus extends Tagged<"OwnStatus"> {
    * soon as all other members are connected. Default: false.
    */
   readonly connected?: boolean;
+  /** Why the current leader has replaced the previous one, if the host knows. It is only for recordings. */
+  readonly moveReason?: string;
 }
 
 /** Reports what the host knows about a peer. It holds until the next report. */
@@ -371,9 +373,10 @@ export interface WitnessedRead extends Tagged<"WitnessedRead"> {
 }
 
 /**
- * Why a host kept a peer's message from the reducer. None of these is an election rule.
+ * Why a host kept a peer's message from the reducer.
  *
- * - `PeerRefused`: the sender belongs to another cluster, has lost its data or runs a version that is too old.
+ * - `PeerRefused`: the sender belongs to another cluster, has lost its data or runs a version that is too old. With
+ *   `moveReason`, it is a leader that the host wants replaced.
  * - `PeerUnconfirmed`: the sender is new, and the host has not yet stored its identity durably.
  * - `Backlog`: too many committed entries wait to be applied. The leader resends the entries later.
  * - `DiskFull`: the node is almost out of disk space, and the leader can commit the entries without it.
@@ -387,6 +390,8 @@ export interface MessageIgnored extends Tagged<"MessageIgnored"> {
   readonly message: PeerMessage;
   /** Why the host did not step it. */
   readonly reason: IgnoreReason;
+  /** If the sender is refused as a leader that should be replaced, the reason for that. */
+  readonly moveReason?: string;
 }
 
 /** A fact that the host observed and that the election rules depend on. */

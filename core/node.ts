@@ -47,7 +47,7 @@ export interface Common {
 /** The host's reports, and the node's obligations in elections. None of it is persisted. */
 export interface ElectionState {
   /** The host's last report about itself. */
-  readonly status: Omit<OwnStatus, "type">;
+  readonly status: Omit<OwnStatus, "moveReason" | "type">;
   /** The host's last report about each peer. */
   readonly peers: readonly Omit<PeerStatus, "type">[];
   /** The end of the log before a repair, until the durable log is as up to date again. */

@@ -45,13 +45,20 @@ interface Suspect {
   readonly ignoreAt: number;
 }
 
+export interface Ignored {
+  readonly leader: NodeId;
+  readonly term: number;
+  readonly until: number;
+  readonly reason: string;
+}
+
 export interface Challenge {
   readonly suspect: Option<Suspect>;
   /** The number of slow leaders in a row that were replaced, and when it returns to zero. */
   readonly replaced: number;
   readonly forgetAt: number;
   /** The last leader that this node has stopped listening to. */
-  readonly ignored: { readonly leader: NodeId; readonly term: number; readonly until: number };
+  readonly ignored: Option<Ignored>;
   /** This node's applied index `LAG_MS` ago, and its values since then. */
   readonly appliedEarlier: number;
   readonly appliedSince: readonly { readonly index: number; readonly at: number }[];
@@ -61,7 +68,7 @@ export const NO_CHALLENGE: Challenge = {
   suspect: O.none,
   replaced: 0,
   forgetAt: 0,
-  ignored: { leader: 0, term: 0, until: 0 },
+  ignored: O.none,
   appliedEarlier: 0,
   appliedSince: [],
 };
@@ -87,11 +94,16 @@ export function tickChallenge(before: Challenge, view: View, self: Contender): D
 }
 
 /** Stops listening to the current leader, once in a term. */
-export function ignoreLeader(challenge: Challenge, view: View, allies: readonly NodeId[]): Decided<Challenge> {
+export function ignoreLeader(
+  challenge: Challenge,
+  view: View,
+  reason: string,
+  allies: readonly NodeId[],
+): Decided<Challenge> {
   const { following, now, term, timing } = view;
-  if (O.isNone(following) || challenge.ignored.term === term) return [challenge, []];
-  const ignored = { leader: following.value, term, until: now + WAIT_TIMEOUTS * timing.electionMs };
-  return [{ ...challenge, ignored }, [{ type: "Ignore", leader: following.value, allies }]];
+  if (O.isNone(following) || O.toUndefined(challenge.ignored)?.term === term) return [challenge, []];
+  const ignored = O.some({ leader: following.value, term, until: now + WAIT_TIMEOUTS * timing.electionMs, reason });
+  return [{ ...challenge, ignored }, [{ type: "Ignore", leader: following.value, reason, allies }]];
 }
 
 /** Whether the mere passing of time could lead to a verdict, or clear a suspect. */
@@ -152,7 +164,7 @@ function replace(
   const ignoreAt = mayIgnore ? Math.min(suspect.ignoreAt, now + electionMs) : suspect.ignoreAt;
   const asked = { ...challenge, suspect: O.some({ ...suspect, askAt, ignoreAt }) };
   // The majority must act together. A follower that ignores the leader alone only cuts itself off.
-  const [after, ignoring] = mayIgnore && now >= ignoreAt ? ignoreLeader(asked, view, allies) : [asked, []];
+  const [after, ignoring] = mayIgnore && now >= ignoreAt ? ignoreLeader(asked, view, reason, allies) : [asked, []];
   const requests: readonly Action[] = asks ? [{ type: "AskToLead", leader, reason }] : [];
   return [after, [{ type: "Complain", leader, reason }, ...requests, ...ignoring]];
 }

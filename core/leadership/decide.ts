@@ -3,12 +3,15 @@
 // The reducer holds the elections and carries out transfers. This function supplies what the reducer cannot know:
 // whether a node is able to do what is asked of a leader. No answer of it can affect safety.
 import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { Header } from "../message.ts";
+import type { WhyTransfer } from "../node.ts";
 import { type Challenge, ignoreLeader, isPending, NO_CHALLENGE, tickChallenge } from "./challenge.ts";
 import { type Fitness, fitnessOf } from "./fitness.ts";
 import { PROBE_INTERVAL_MS } from "./links.ts";
 import { isCalm } from "./reach.ts";
+import type { MoveReason } from "./reasons.ts";
 import { initialStanding, mustNotLead, priorityOf, reviewStanding, type Standing } from "./standing.ts";
 import type { Decided, LeadershipEvent, View } from "./view.ts";
 import { NO_HISTORY, probeIntervalOf, tickWork, unfitForWork, type WorkHistory } from "./work.ts";
@@ -50,15 +53,29 @@ export function decideLeadership(state: LeadershipState, event: LeadershipEvent,
   return [after, [...resignations, ...actions]];
 }
 
-/** Until when the gate must drop a message, because its sender is a leader that this node has stopped listening to. */
-export function ignoredUntil({ challenge: { ignored } }: LeadershipState, { from, term }: Header): number | null {
-  return from === ignored.leader && term === ignored.term ? ignored.until : null;
+/** Why the gate must drop a message, if its sender is a leader that this node has stopped listening to. */
+export function whyIgnored({ challenge: { ignored } }: LeadershipState, message: Header, now: number): Option<string> {
+  if (O.isNone(ignored)) return O.none;
+  const { leader, reason, term, until } = ignored.value;
+  return message.from === leader && message.term === term && now < until ? O.some(reason) : O.none;
+}
+
+/** The reason behind a transfer that the reducer has started. The reducer sees only a condition and a priority. */
+export function reasonBehind({ stalled, standing }: LeadershipState, why: WhyTransfer, view: View): MoveReason {
+  if (why === "LeaseRevoked") return why;
+  if (why === "LeaderImpaired") {
+    if (stalled !== null) return stalled === "disk" ? "DiskStalled" : "StateMachineStalled";
+    return view.condition.isDiskFull ? "DiskFull" : "Damaged";
+  }
+  if (standing.isJobStuck) return "JobStuck";
+  if (standing.suspensionEndsAt < Infinity) return "JobFailed";
+  return view.isOnProbation ? "RecentStall" : why;
 }
 
 function react(state: LeadershipState, event: LeadershipEvent, view: View): Decided<LeadershipState> {
   if (event.type === "Tick") return tick(state, view);
   if (event.type !== "IgnoreRequested" || event.term !== view.term) return [state, []];
-  const [challenge, actions] = ignoreLeader(state.challenge, view, []);
+  const [challenge, actions] = ignoreLeader(state.challenge, view, event.reason, []);
   return [{ ...state, challenge }, actions];
 }
 

@@ -8,7 +8,7 @@ export const PROBE_INTERVAL_MS = 1_000;
 const MIN_LATE_MS = 100;
 
 /** A round trip above this fraction of a promise slows every request noticeably, and a lease may lapse. */
-const LATE_DIVISOR = 5;
+export const LATE_DIVISOR = 5;
 
 /** The round trips that count span at least this time, which is three probes. */
 const SPAN_MS = 1_900;

@@ -3,9 +3,18 @@
 /** The ways in which a follower can find its leader worse than itself. */
 export type Defect = "SlowToMajority" | "MissesMember" | "AppliesLate" | "WorkInterrupted";
 
+/** The moves that need no attention. */
+export type PlannedReason = "Requested" | "Shutdown" | "Removal" | "Deploy" | "HigherPriority" | "TieBreaker";
+
 export type MoveReason =
   | Defect
-  | "TieBreaker"
+  | PlannedReason
+  | "DiskStalled"
+  | "StateMachineStalled"
+  | "RecentStall"
+  | "DiskFull"
+  | "Damaged"
+  | "LeaseRevoked"
   | "JobFailed"
   | "JobStuck"
   | "SnapshotOutrun";

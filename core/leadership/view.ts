@@ -54,6 +54,7 @@ export interface Condition {
   readonly hasAppliedDurable: boolean;
   /** Whether the node is corrupt, has lost entries, is restoring a snapshot or has a full disk. */
   readonly isImpaired: boolean;
+  readonly isDiskFull: boolean;
 }
 
 /** This node's leader work: a job, or calls of `whileLeader`. */
@@ -112,7 +113,7 @@ export type LeadershipEvent =
   /** The log was compacted past a member's snapshot while this node made it. */
   | { readonly type: "SnapshotOutrun" }
   /** Another follower has found that a majority should ignore the leader of `term`. */
-  | { readonly type: "IgnoreRequested"; readonly term: number };
+  | { readonly type: "IgnoreRequested"; readonly term: number; readonly reason: string };
 
 /** What the shell must do. */
 export type Action =
@@ -122,7 +123,7 @@ export type Action =
   | { readonly type: "Complain"; readonly leader: NodeId; readonly reason: Defect }
   | { readonly type: "AskToLead"; readonly leader: NodeId; readonly reason: Defect }
   /** Forget the leader, whose messages are dropped from now on, and ask `allies` to do the same. */
-  | { readonly type: "Ignore"; readonly leader: NodeId; readonly allies: readonly NodeId[] }
+  | { readonly type: "Ignore"; readonly leader: NodeId; readonly reason: string; readonly allies: readonly NodeId[] }
   /** Continue `test` with ever larger probes, up to `bytes` or until one takes longer than `limitMs`. */
   | {
     readonly type: "TestSpeed";

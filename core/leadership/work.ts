@@ -2,7 +2,7 @@
 // end in the same way, so the rule counts the interruptions and not their causes.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
-import { PROBE_INTERVAL_MS, recentPauses, type Timing } from "./links.ts";
+import { LATE_DIVISOR, PROBE_INTERVAL_MS, recentPauses, type Timing } from "./links.ts";
 import { currentReportOf, isCalm, isQuorum, linkBetween, linkTo, reportOf } from "./reach.ts";
 import type { View, WorkReport } from "./view.ts";
 
@@ -96,5 +96,6 @@ function canRenewLease(view: View, node: NodeId, measure: "quickestMs" | "median
 
 function isSteady(view: View): boolean {
   if (recentPauses(view.pauses, view.now).length > 0) return false;
-  return isCalm(view) || isQuorum(view, (id) => id === view.id || linkTo(view, id).slowestMs <= view.timing.lateMs);
+  const limitMs = view.timing.promiseMs / LATE_DIVISOR; // `lateMs` has a minimum, which is too long for a short lease
+  return isCalm(view) || isQuorum(view, (id) => id === view.id || linkTo(view, id).slowestMs <= limitMs);
 }

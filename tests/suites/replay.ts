@@ -25,6 +25,7 @@ import "../replay/explain/replication_test.ts";
 import "../replay/explain/ticket_test.ts";
 import "../replay/explain/time_range_test.ts";
 import "../replay/findings/backlogs_test.ts";
+import "../replay/findings/moves_test.ts";
 import "../replay/findings/recovery_test.ts";
 import "../replay/findings/true_reports_test.ts";
 import "../replay/foreign/damage_test.ts";

@@ -40,6 +40,7 @@ import {
   TOKEN_VARIABLE,
 } from "./client_token.ts";
 import type { DoctorOptions } from "./options.ts";
+import { isPlannedMove } from "../../runtime/findings/move_reasons.ts";
 
 /** The command's I/O, replaceable in tests. */
 export interface DoctorParts extends Omit<ReportTransport, "ask"> {
@@ -55,7 +56,7 @@ export interface DoctorParts extends Omit<ReportTransport, "ask"> {
 /** Keeps the output readable during an incident. `--json` has all findings. */
 const MAX_FINDINGS = 5;
 
-/** Prints the findings. Exits with 0 if there are none, 1 if there are, and 2 if no node answered. */
+/** Prints the findings. Exits with 0 if they are at most notes, 1 for a problem, and 2 if no node answered. */
 export function doctor(
   options: DoctorOptions,
   output: Output,
@@ -75,7 +76,7 @@ export function doctor(
       const findings = diagnoseCollected(answers);
       const overview = summarizeIfPossible(answers);
       output.out((json ? asJson : asText)(findings, answers, overview));
-      const isFine = describeProblems(findings, answers, overview).length === 0;
+      const isFine = describeProblems(findings.filter((one) => !isPlannedMove(one)), answers, overview).length === 0;
       return meetsJobRequirement(options, overview, output) && isFine ? 0 : 1;
     }),
   );
@@ -127,7 +128,11 @@ function checkReports(answers: CollectedReports): Either<Problem, CollectedRepor
 function asJson(findings: readonly Finding[], answers: CollectedReports, overview?: ClusterStatus): string {
   const { foreign = [], reports, unanswered } = answers;
   return JSON.stringify({
-    findings: findings.map((finding) => ({ text: describeFinding(finding), ...finding })),
+    findings: findings.map((finding) => ({
+      text: describeFinding(finding),
+      ...finding,
+      ...isPlannedMove(finding) && { isNote: true },
+    })),
     problems: overview?.problems,
     job: overview?.job,
     nextSteps: [...adviseCollected(findings, answers), ...adviseOnJob(overview?.job)],
@@ -144,8 +149,9 @@ function asJson(findings: readonly Finding[], answers: CollectedReports, overvie
 
 function asText(findings: readonly Finding[], answers: CollectedReports, overview?: ClusterStatus): string {
   const { reports, unanswered } = answers;
-  const shown = sortByImportance(findings);
-  const more = findings.length - shown.length;
+  const shown = sortByImportance(findings.filter((one) => !isPlannedMove(one)));
+  const notes = sortByImportance(findings.filter(isPlannedMove));
+  const more = findings.length - shown.length - notes.length;
   const problems = describeProblems(shown, answers, overview);
   const [job, alarm] = [overview?.job, overview && jobAlarm(overview)];
   const hasSetback = (job?.lastFailure ?? job?.lastAbort ?? job?.stuck) !== undefined;
@@ -155,6 +161,7 @@ function asText(findings: readonly Finding[], answers: CollectedReports, overvie
       ? [...problems.length === 0 ? [allClear] : problems, ...describeJob(job)]
       : [alarm, ...describeJob(job), ...problems],
     ...[...adviseCollected(findings, answers), ...adviseOnJob(job)].map((step) => `Next: ${step}`),
+    ...notes.map((note) => `Note: ${describeFinding(note)}`),
     "",
     ...more === 0 ? [] : [`${more} more, older or less severe: see --json.`],
     reports.length === 0 ? "No member of a cluster answered." : describeScope(reports),

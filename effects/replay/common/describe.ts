@@ -4,11 +4,19 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { IgnoreReason, Message, OwnStatus, RequestPreVote, RequestVote } from "../../../core/message.ts";
+import type {
+  IgnoreReason,
+  Message,
+  MessageIgnored,
+  OwnStatus,
+  RequestPreVote,
+  RequestVote,
+} from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
 import { whyNoVote, type WhyRefused } from "../../../core/vote.ts";
 import { listInWords } from "../../runtime/words.ts";
+import { quoteReason } from "../../runtime/findings/move_reasons.ts";
 
 /** @ignore A position as index and term: `5/2`. */
 export function position({ index, term }: EntryId): string {
@@ -32,7 +40,7 @@ export function many(count: number, one: string, more: string = `${one}s`): stri
 }
 
 /** Each reason for ignoring a message, as a clause that follows "because". */
-export const WHY_IGNORED: Readonly<Record<IgnoreReason, string>> = {
+const WHY_IGNORED: Readonly<Record<IgnoreReason, string>> = {
   PeerRefused: "the sender was refused as a member of this cluster",
   PeerUnconfirmed: "the sender's identity was not yet stored durably",
   Backlog: "too many committed entries were waiting to be applied",
@@ -112,7 +120,8 @@ export function detailsOf(message: Message): string {
     case "PromiseInherited":
       return `for ${message.exact ? "exactly " : ""}${milliseconds(message.ms)}`;
     case "OwnStatus":
-      return describeOwnStatus(message);
+      return describeOwnStatus(message) +
+        (message.moveReason ? `; the previous leader was replaced: ${quoteReason(message.moveReason)}` : "");
     case "PeerStatus":
       return `of ${message.peer}: ${describeConnection(message)}${message.healthy ? "healthy" : "not healthy"}, ` +
         `priority ${message.priority}, promises ${milliseconds(message.promiseMs)}`;
@@ -121,7 +130,7 @@ export function detailsOf(message: Message): string {
     case "EntriesRecovered":
       return `[${positions(message.entries)}] after ${position(message.previous)}`;
     case "MessageIgnored":
-      return `(${describeMessage(message.message)}), because ${WHY_IGNORED[message.reason]}`;
+      return `(${describeMessage(message.message)}), because ${whyIgnored(message)}`;
     case "TermAnnounced":
       return `${message.term}, for ${milliseconds(message.ms)}`;
     case "TimeoutNow":
@@ -136,6 +145,11 @@ export function detailsOf(message: Message): string {
     case "SnapshotUnavailable":
       return "";
   }
+}
+
+/** Completes "The node ignored the message, because …". */
+export function whyIgnored({ moveReason, reason }: Pick<MessageIgnored, "moveReason" | "reason">): string {
+  return moveReason === undefined ? WHY_IGNORED[reason] : `it wanted that leader replaced: ${quoteReason(moveReason)}`;
 }
 
 /** Describes a host's condition: `stalled, priority 2`. */

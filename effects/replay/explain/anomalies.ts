@@ -6,7 +6,7 @@ import {
   describeRejection,
   many,
   position,
-  WHY_IGNORED,
+  whyIgnored,
 } from "../common/describe.ts";
 import { pushTo } from "../common/push_to.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
@@ -98,9 +98,9 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
     }
   }
   const ignored = new Map<string, number[]>();
-  for (const [{ node, number }, { message, reason }] of ignoredIn(timeline)) {
-    const what = `from node ${message.from} arrived, but node ${node} ignored them`;
-    pushTo(ignored, `${what}, because ${WHY_IGNORED[reason]}`, number);
+  for (const [{ node, number }, record] of ignoredIn(timeline)) {
+    const what = `from node ${record.message.from} arrived, but node ${node} ignored them`;
+    pushTo(ignored, `${what}, because ${whyIgnored(record)}`, number);
   }
   narrateLargestGroups(ignored, (rest) => `were ignored in ${many(rest, "other way")}`, narrator);
   narrateLargestGroups(lost, (rest) => `on ${many(rest, "other link")} never arrived either`, narrator);

@@ -1,6 +1,6 @@
 // Describes the route of a request, and why a message or a node was missing.
 import type { NodeId } from "../../../core/entry.ts";
-import { many, WHY_IGNORED } from "../common/describe.ts";
+import { many, whyIgnored } from "../common/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import type { Narrator } from "../common/sentence.ts";
 import { capital } from "../../runtime/words.ts";
@@ -12,7 +12,7 @@ import type { SentDelivery } from "../timeline/index/steps.ts";
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
 export function whyNotReceived(timeline: Timeline, { fate, ignored, sent, to }: SentDelivery): string {
   if (ignored !== undefined) {
-    return `node ${to} ignored it in step ${ignored.step}, because ${WHY_IGNORED[ignored.reason]}`;
+    return `node ${to} ignored it in step ${ignored.step}, because ${whyIgnored(ignored)}`;
   }
   if (fate === "down") return `node ${to} ${describeAbsence(timeline, to, sent)}`;
   if (fate !== "unknown") return "it never arrived";

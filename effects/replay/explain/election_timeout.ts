@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { campaign } from "../../../core/campaign.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { describeObjection, many, WHY_IGNORED } from "../common/describe.ts";
+import { describeObjection, many, whyIgnored } from "../common/describe.ts";
 import type { Delivery, Timeline } from "../timeline/timeline.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
 import { latestRun } from "../timeline/index/runs.ts";
@@ -104,7 +104,7 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
   if (ignored.length > 0) {
     const steps = ignored.map(({ step }) => step);
     const what = `${many(steps.length, "message")} from leader ${leader} (${formatSteps(steps)})`;
-    narrator.say(2, `It ignored ${what}, because ${WHY_IGNORED[ignored[0].reason]}.`, steps);
+    narrator.say(2, `It ignored ${what}, because ${whyIgnored(ignored[0])}.`, steps);
   }
   if (late.length > 0) {
     narrator.say(

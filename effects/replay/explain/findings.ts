@@ -9,6 +9,7 @@ import { nodesInWords } from "../../runtime/words.ts";
 import { hasTicks, lastStepUpTo } from "../timeline/index/steps.ts";
 import type { TimeRange } from "./format_time.ts";
 import { overlap } from "./parse_time.ts";
+import { isPlannedMove } from "../../runtime/findings/move_reasons.ts";
 
 const MAX_FINDINGS = 5;
 
@@ -36,11 +37,15 @@ export function explainFindings(
   if (!(at[at.length - 1] > at[0])) return narrator.sentences;
   const all = findings ?? findingsOf(timeline);
   const others = elsewhere.findings ?? [];
-  if (all.length + others.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
+  // The caller may have selected the notes of a time range, which say nothing about the rest.
+  const hasOnlyNotes = all.length === 0 || (all.every(isPlannedMove) && findingsOf(timeline).every(isPlannedMove));
+  if (hasOnlyNotes && others.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
     narrator.say(0, `No problem was found in ${describeScope(timeline)}.`);
   }
   for (const [i, finding] of all.slice(0, MAX_FINDINGS).entries()) {
-    narrator.say(0, describeFinding(finding), [lastStepUpTo(timeline, finding.from)]);
+    narrator.say(0, (isPlannedMove(finding) ? "Note: " : "") + describeFinding(finding), [
+      lastStepUpTo(timeline, finding.from),
+    ]);
     for (const line of elsewhere.of(i)) narrator.say(1, line);
   }
   if (all.length > MAX_FINDINGS) {

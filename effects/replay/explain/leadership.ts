@@ -7,7 +7,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { RoleChangeReason } from "../../../core/outbox.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
-import { describeReason, many, WHY_IGNORED } from "../common/describe.ts";
+import { describeReason, many, whyIgnored } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeAbsence, describeRunEnd, whyNotReceived } from "./describe_delivery.ts";
 import { isTimerExpired, narrateElectionTimeout, whyNoCampaign } from "./election_timeout.ts";
@@ -17,6 +17,7 @@ import { type Leadership, leadersOf, takeoverRequestAt } from "../timeline/index
 import { hasStopped } from "../timeline/index/runs.ts";
 import { neverArrived } from "../timeline/index/steps.ts";
 import { formatStartTime, formatStepDistance, formatStepTime } from "./format_time.ts";
+import { describeMove } from "../../runtime/findings/move_reasons.ts";
 
 /**
  * Explains every term that had a campaign or a leader. Only the last `limit` are explained in full; the default is all.
@@ -168,6 +169,8 @@ function narrateTerm(
   // A pre-candidate does not enter the term that it asks for, so possibly no node did.
   const entered = leaderships.length > 0 || timeline.columns.term.includes(term) || !leaders.isComplete;
   narrator.say(0, entered ? `Term ${term}` : `Term ${term}, which no node entered`);
+  const move = leaders.changes.find((change) => change.term === term);
+  if (move?.moveReason !== undefined) narrator.say(1, describeMove(move.node, move.moveReason));
   const left = campaigns.length - listed.length;
   if (left > 0) narrator.say(1, `${many(left, "campaign")} failed (use --term ${term} for details).`);
   const events = [
@@ -313,8 +316,8 @@ function narrateVotes(
   for (const { granted, heard, request: { fate, ignored, received: asked, to: voter }, response, why } of answers) {
     const [isResponseLost, responseIgnored] = [neverArrived(response), response?.ignored];
     if (ignored !== undefined) {
-      const { reason, step } = ignored;
-      narrator.say(2, `Node ${voter} ignores the request in step ${step}, because ${WHY_IGNORED[reason]}.`, [step]);
+      const { step } = ignored;
+      narrator.say(2, `Node ${voter} ignores the request in step ${step}, because ${whyIgnored(ignored)}.`, [step]);
     }
     if (fate === "unknown" && granted === false) {
       narrator.say(2, `Node ${voter} refuses (received in step ${heard}).`, [heard]);
@@ -326,9 +329,7 @@ function narrateVotes(
     } else if (granted === null) narrator.say(2, `Node ${voter} does not answer in step ${asked}: ${why}.`, [asked]);
     else if (heard === null) {
       const result = responseIgnored !== undefined
-        ? `the candidate ignores the answer in step ${responseIgnored.step}, because ${
-          WHY_IGNORED[responseIgnored.reason]
-        }`
+        ? `the candidate ignores the answer in step ${responseIgnored.step}, because ${whyIgnored(responseIgnored)}`
         : isResponseLost
         ? "the answer never arrived"
         : "the candidate's recording does not cover the answer";

@@ -1,7 +1,7 @@
 // Explains how an entry was replicated: which nodes hold it, and why the others do not.
 import type { NodeId } from "../../../core/entry.ts";
 import { listInWords } from "../../runtime/words.ts";
-import { many, position, WHY_IGNORED } from "../common/describe.ts";
+import { many, position, whyIgnored } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNoneReceived } from "./describe_delivery.ts";
 import type { EntryCopy, EntryHistory } from "../timeline/index/entry_history.ts";
@@ -99,9 +99,7 @@ function narrateCopy(
     const ignored = earlier.find(({ ignored }) => ignored !== undefined)?.ignored;
     const why = ignored === undefined
       ? "that never arrived"
-      : `that did not reach its reducer (it ignored one in step ${ignored.step}, because ${
-        WHY_IGNORED[ignored.reason]
-      })`;
+      : `that did not reach its reducer (it ignored one in step ${ignored.step}, because ${whyIgnored(ignored)})`;
     const tries = earlier.length === 0 ? "" : `, after ${many(earlier.length, "message")} ${why}`;
     parts.push(
       send === undefined

@@ -1,7 +1,6 @@
 // Extracts facts about the network from recordings, by comparing sent and received messages.
 import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
-import { IGNORED_TIMEOUTS } from "../../runtime/diagnosis/observation.ts";
 import {
   coveredMs,
   enclosingSpan,
@@ -111,11 +110,19 @@ function isCarrying({ steps, timeline, timeoutMs }: RecordedCluster, link: Link,
   return first !== undefined && lengthOf(enclosingSpan(first)) >= MIN_SHARE * lengthOf(silence);
 }
 
-/** The periods in which the receiver dropped the messages of its slow leader on purpose (`node/leadership/slow_leader.ts`). */
+/** For how many election timeouts release 0.5.0 ignored a slow leader. It describes old recordings, so it never changes. */
+const UNRECORDED_TIMEOUTS = 4;
+
+/** The periods in which a receiver of release 0.5.0 dropped the messages of its slow leader without recording them. */
 function ignoringSpans({ leaderAt, timeline, timeoutMs }: RecordedCluster, link: Link): readonly Span[] {
+  const isRecorded = (span: Span): boolean =>
+    [...stepsWhere(timeline, { ...stepsDuring(timeline, span), node: link.to, types: ["MessageIgnored"] })].some((
+      step,
+    ) => "moveReason" in timeline.step(step).message);
   return Array.from(stepsWhere(timeline, { node: link.to, types: ["ForgetLeader"] }), (step) => timeAt(timeline, step))
     .filter((at) => leaderAt(at) === link.from)
-    .map((from) => ({ from, to: from + IGNORED_TIMEOUTS * timeoutMs }));
+    .map((from) => ({ from, to: from + UNRECORDED_TIMEOUTS * timeoutMs }))
+    .filter((span) => !isRecorded(span));
 }
 
 /** The periods in which a node was running, not paused, and past the reconnection delay after a restart. */

@@ -176,11 +176,11 @@ export function* slowApplies({ span, steps, timeline, uptimes }: RecordedCluster
 }
 
 export function* transfers({ elections, timeline }: RecordedCluster): Iterable<TimedCause> {
-  for (const { before, node, transferStep } of elections) {
+  for (const { before, moveReason, node, transferStep } of elections) {
     if (transferStep === null || before === null) continue;
     const { cause } = timeline.step(transferStep);
     const at = timeline.columns.at[(cause ?? transferStep) - 1];
-    const doubt = cause === null && { mayBeNomination: true };
+    const doubt = cause === null && moveReason === undefined && { mayBeNomination: true };
     yield fact({ type: "HandedOver", from: before, to: node, ...doubt }, { from: at, to: at });
   }
 }

@@ -20,6 +20,7 @@ import {
   flagsOf,
   isPeerType,
   type Kind,
+  mayHaveReason,
   MESSAGE_TYPES,
   type Values,
 } from "../../runtime/wire/message_table.ts";
@@ -84,6 +85,7 @@ export function messageCodecs(dialect: JsonDialect): MessageCodecs {
       ...(isPeerType(type) ? HEADER : {}),
       ...Object.fromEntries(fields),
       ...Object.fromEntries(flagsOf(type).map((name) => [name, omissible(t.boolean)])),
+      ...mayHaveReason(type) && { moveReason: omissible(t.string) },
     });
   };
   return {

@@ -246,7 +246,9 @@ class PackedStep implements TimelineStep {
     if (step === 0 || this.#parts.columns.message[step - 1] !== MESSAGE_TYPES.code("MessageIgnored")) return null;
     const { at, block } = this.#locate(step - 1);
     const message = block.message(at);
-    return message.type === "MessageIgnored" ? { step, reason: message.reason } : null;
+    if (message.type !== "MessageIgnored") return null;
+    const { moveReason, reason } = message;
+    return { step, reason, ...moveReason && { moveReason } };
   }
 
   #fateOf(sent: PeerMessage | Persisted, received: number, late: ReadonlySet<number>): Fate {

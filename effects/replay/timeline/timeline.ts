@@ -103,6 +103,8 @@ export interface Delivery {
     readonly step: number;
     /** Why the message was ignored. */
     readonly reason: IgnoreReason;
+    /** Set if the sender was a leader that the receiver wanted replaced. */
+    readonly moveReason?: string;
   } | undefined;
 }
 

@@ -8,6 +8,7 @@ import type { Election, Evidence, TimedCause } from "./evidence.ts";
 import { mergeLinks, sorted, splitLinks } from "./links.ts";
 import { coveredMs, enclosingSpan, groupNearby, lengthOf, maxOf, overlaps, type Span, spanFrom } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
+import { isPlannedMove } from "../findings/move_reasons.ts";
 
 type CauseTypes = readonly Cause["type"][];
 
@@ -57,8 +58,14 @@ export function diagnose(collected: Evidence): readonly Finding[] {
   const candidates = mergeFacts(faults, evidence).filter((incident) => isSignificant(incident, evidence));
   const roots = mergeFacts(faults.filter((fault) => !isSideEffect(fault, candidates, evidence)), evidence);
 
-  const symptomsOf = groupBy(symptoms, (symptom) => causeOfSymptom(symptom, roots, evidence));
-  const electionsOf = groupBy(evidence.elections, (election) => causeOfElection(election, roots, evidence));
+  const causes = new Map(
+    evidence.elections.map((one) => [one, causeOfElection(one, roots, evidence) ?? decisionOn(one)]),
+  );
+  const electionsOf = groupBy(evidence.elections, (election) => causes.get(election));
+  const symptomsOf = groupBy(symptoms, (symptom) => {
+    const move = evidence.elections.find((election) => isCostOfMove(symptom, election, evidence));
+    return causeOfSymptom(symptom, roots, evidence) ?? (move && causes.get(move));
+  });
   const findings: Finding[] = [];
   const unexplained = symptomsOf.get(undefined) ?? [];
   // A cluster that has no leader now gets a finding of its own, even if the cause is known.
@@ -66,12 +73,13 @@ export function diagnose(collected: Evidence): readonly Finding[] {
     if (symptom.cause.type !== "NoLeader" || symptom.to < Infinity || unexplained.includes(symptom)) continue;
     findings.push(toFinding({ ...symptom, cause: { type: "NoLeader", isExplained: true } }, []));
   }
-  for (const root of roots) {
+  for (const root of new Set([...roots, ...causes.values()])) {
+    if (root === undefined) continue;
     const [own, elections] = [symptomsOf.get(root) ?? [], electionsOf.get(root) ?? []];
     if (isSignificant(root, evidence) || elections.length > 0) {
       findings.push(
         toFinding(withExplanation(root, roots), [
-          ...summarizeElections(elections),
+          ...root.cause.type === "LeaderChanged" ? [] : summarizeElections(elections),
           ...summarizeSymptoms(own, faults, evidence),
         ]),
       );
@@ -86,7 +94,23 @@ export function diagnose(collected: Evidence): readonly Finding[] {
   const impact = ({ effects, from, to }: Finding): number =>
     effects.reduce((sum, effect) => sum + ("ms" in effect ? effect.ms : evidence.timeoutMs), 0) +
     ((to ?? evidence.end) - from) / 10;
-  return findings.sort((a, b) => Number(b.to === null) - Number(a.to === null) || impact(b) - impact(a));
+  return findings.sort((a, b) =>
+    Number(b.to === null) - Number(a.to === null) || Number(isPlannedMove(a)) - Number(isPlannedMove(b)) ||
+    impact(b) - impact(a)
+  );
+}
+
+/** A node's recorded decision is the cause of an election that no fault accounts for. */
+function decisionOn({ at, before, moveReason, node, term }: Election): Incident | undefined {
+  if (moveReason === undefined || before === null) return undefined;
+  const part: TimedCause = { cause: { type: "LeaderChanged", node, term, moveReason }, from: at, to: at };
+  return { ...part, activeMs: 0, parts: [part], episodes: [part] };
+}
+
+/** Requests wait between the decision to replace a leader and the election of its successor. */
+function isCostOfMove({ from, to }: TimedCause, { at, moveReason }: Election, { timeoutMs }: Evidence): boolean {
+  const isShortlyBefore = from <= at && at - from <= THRESHOLDS.recoveryTimeouts * timeoutMs;
+  return moveReason !== undefined && isShortlyBefore && Math.abs(to - at) <= timeoutMs / 2;
 }
 
 /**
@@ -259,9 +283,10 @@ function breaksQuorum(impaired: readonly NodeId[], voters: readonly NodeId[]): b
 
 function summarizeElections(elections: readonly Election[]): readonly Consequence[] {
   const [last] = elections.slice(-1);
+  const reasonOf = ({ moveReason }: Election): Pick<Election, "moveReason"> => moveReason ? { moveReason } : {};
   return elections.length > MAX_LISTED_ELECTIONS
-    ? [{ type: "ElectedOften", count: elections.length, node: last.node, at: last.at }]
-    : elections.map(({ at, node, term }) => ({ type: "Elected", node, term, at }));
+    ? [{ type: "ElectedOften", count: elections.length, node: last.node, at: last.at, ...reasonOf(last) }]
+    : elections.map((one) => ({ type: "Elected", node: one.node, term: one.term, at: one.at, ...reasonOf(one) }));
 }
 
 function summarizeSymptoms(

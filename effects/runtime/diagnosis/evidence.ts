@@ -18,6 +18,8 @@ export interface Election {
   readonly at: number;
   /** The previous leader, if known. */
   readonly before: NodeId | null;
+  /** Why the previous leader was replaced, if a node decided that. */
+  readonly moveReason?: string;
 }
 
 export interface Evidence {

@@ -136,6 +136,7 @@ const OBSERVATIONS: { readonly [T in Observation["type"]]: t.Type<Omit<Extract<O
       before: NumberOrNull,
       handedOver: t.union([t.boolean, t.null]),
     }),
+    t.partial({ moveReason: t.string }),
   ]),
   Stopped: t.intersection([Times, t.type({ why: t.string }), t.partial({ code: t.string })]),
   Started: t.intersection([

@@ -28,6 +28,8 @@ export type Noticed =
     readonly term: number;
     readonly before: NodeId | null;
     readonly handedOver: boolean | null;
+    /** Why the previous leader was replaced, if a node decided that. */
+    readonly moveReason?: string;
   }
   /** The node stopped because of an error. */
   | { readonly type: "Stopped"; readonly why: string; readonly code?: string }
@@ -59,9 +61,6 @@ export interface Unwitnessed {
 
 /** An alert that is logged as soon as it begins, and has a metric and a next step. */
 export type Alarm = Extract<Noticed, { type: "Alert" }> & { readonly code: AlertCode };
-
-/** For how many election timeouts followers may ignore a leader that is too slow. That is enough for two elections. */
-export const IGNORED_TIMEOUTS = 4;
 
 /** Requests that have failed. */
 export interface FailedRequests {

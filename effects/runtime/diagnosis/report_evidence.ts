@@ -78,7 +78,8 @@ function diagnoseMembers(
   }).sort((a, b) => a.from - b.from);
   const elections = Array.from(groupBy(select(entries, "Elected"), ({ term }) => term).values(), (same) => {
     const [{ from: at, leader: node, term }] = same;
-    return { node, term, at, before: same.find(({ before }) => before !== null)?.before ?? null };
+    const moveReason = same.find((one) => one.moveReason !== undefined)?.moveReason;
+    return { node, term, at, before: same.find(({ before }) => before !== null)?.before ?? null, moveReason };
   });
   const leaderAt = (at: number): NodeId | null =>
     elections.findLast((election) => election.at < at)?.node ?? elections[0]?.before ??
@@ -164,7 +165,8 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
       const isNomination = select(entries, "Unreachable").some((one) =>
         one.by === entry.before && one.peer === by && one.from < entry.from && overlaps(one, entry, NOMINATION_MS)
       );
-      const doubt = !reports.some(({ id }) => id === entry.before) && { mayBeNomination: true };
+      const doubt = entry.moveReason === undefined && !reports.some(({ id }) => id === entry.before) &&
+        { mayBeNomination: true };
       return report(isNomination ? null : { type: "HandedOver", from: entry.before, to: by, ...doubt });
     }
     case "Behind":

@@ -2,6 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { capital, nodesInWords } from "../words.ts";
 import type { Cause, Consequence, Finding, Ways } from "./finding.ts";
+import { describeMove } from "./move_reasons.ts";
 
 /** Larger times are Unix times; smaller ones count from the first step. */
 const MIN_UNIX_TIME_MS = 1e11;
@@ -20,10 +21,16 @@ export function describeFinding(finding: Finding): string {
     describeFault(finding),
     ...causeOfSymptom(cause),
     ...sentence(effects.filter(isElection)),
+    ...new Set(
+      [cause, ...effects].flatMap((part) =>
+        "moveReason" in part && part.moveReason ? describeMove(part.node, part.moveReason) : []
+      ),
+    ),
   ].join(" ");
 }
 
 function causeOfSymptom(cause: Cause): readonly string[] {
+  if ("moveReason" in cause) return [];
   if (!SYMPTOM_TYPES.includes(cause.type) || "isExplained" in cause || "isRemoved" in cause) return [];
   if (cause.type !== "FailedRequests" || cause.why !== "DiskFull") return ["Cause unknown."];
   return ["A voter's disk had too little free space."];

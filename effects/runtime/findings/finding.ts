@@ -95,8 +95,8 @@ export type Cause =
   | { readonly type: "WritesWaited"; readonly node: NodeId; readonly slowestMs?: number }
   /** The cluster had no leader. With `isExplained`, another finding names the cause. */
   | { readonly type: "NoLeader"; readonly isExplained?: boolean }
-  /** An election that no known fault accounts for. */
-  | { readonly type: "LeaderChanged"; readonly node: NodeId; readonly term: number }
+  /** An election that no known fault accounts for. `moveReason` is the recorded reason, if a node decided on it. */
+  | { readonly type: "LeaderChanged"; readonly node: NodeId; readonly term: number; readonly moveReason?: string }
   /** TLS or the handshake failed on these links. */
   | { readonly type: "LockedOut"; readonly reason: string } & Ways
   /** A state machine did not keep up with the committed entries. */
@@ -120,10 +120,22 @@ export type Cause =
 export type Consequence =
   /** Too many voters were unavailable at once. */
   | { readonly type: "NoQuorum"; readonly unavailable: readonly NodeId[] }
-  /** Another node was elected. */
-  | { readonly type: "Elected"; readonly node: NodeId; readonly term: number; readonly at: number }
+  /** Another node was elected. `moveReason` is the recorded reason, if a node decided on the move. */
+  | {
+    readonly type: "Elected";
+    readonly node: NodeId;
+    readonly term: number;
+    readonly at: number;
+    readonly moveReason?: string;
+  }
   /** There were `count` elections, the last won by `node`. */
-  | { readonly type: "ElectedOften"; readonly count: number; readonly node: NodeId; readonly at: number }
+  | {
+    readonly type: "ElectedOften";
+    readonly count: number;
+    readonly node: NodeId;
+    readonly at: number;
+    readonly moveReason?: string;
+  }
   /** The slowest write took `ms`. */
   | { readonly type: "WritesWaited"; readonly ms: number }
   /** Requests were rejected or had an unknown outcome. */

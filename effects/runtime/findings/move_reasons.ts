@@ -1,14 +1,49 @@
 // The reasons for a move of leadership, in words.
-import type { MoveReason } from "../../../core/leadership/reasons.ts";
+import type { NodeId } from "../../../core/entry.ts";
+import type { MoveReason, PlannedReason } from "../../../core/leadership/reasons.ts";
+import type { Finding } from "./finding.ts";
+
+const WHY_PLANNED: Readonly<Record<PlannedReason, string>> = {
+  Requested: "a transfer was requested",
+  Shutdown: "it is shutting down",
+  Removal: "it is being removed from the cluster",
+  Deploy: "it is an ephemeral member that is leaving, or that waits for a rollout",
+  HigherPriority: "its successor has a higher priority",
+  TieBreaker: "it is a tie-breaker",
+};
 
 /** "It" is the leader that is replaced. */
 export const WHY_MOVED: Readonly<Record<MoveReason, string>> = {
+  ...WHY_PLANNED,
   SlowToMajority: "its round trips to a majority are slow",
   MissesMember: "it reaches a member late or not at all",
   AppliesLate: "it applies entries much later than its followers",
   WorkInterrupted: "its lease keeps lapsing, which aborts its work",
-  TieBreaker: "it is a tie-breaker",
+  DiskStalled: "its disk is stalled",
+  StateMachineStalled: "its state machine is stalled",
+  RecentStall: "its priority is suspended after a stall",
+  DiskFull: "its disk is nearly full",
+  Damaged: "its data is damaged",
+  LeaseRevoked: "its work needs a new term after a failed transfer",
   JobFailed: "its job has failed",
   JobStuck: "its job has not returned after an abort",
   SnapshotOutrun: "it makes snapshots too slowly for a member to catch up",
 };
+
+/** Quotes a recorded reason. One that only a later release knows is shown by its name. */
+export function quoteReason(reason: string): string {
+  return JSON.stringify(Object.entries(WHY_MOVED).find(([name]) => name === reason)?.[1] ?? reason);
+}
+
+/** Says why `node` has become the leader. */
+export function describeMove(node: NodeId, reason: string): string {
+  return `Node ${node} replaced the previous leader for the recorded reason ${quoteReason(reason)}.`;
+}
+
+/** Whether a finding is only a note: a planned move that no client has suffered from. */
+export function isPlannedMove({ cause, effects }: Finding): boolean {
+  if (cause.type !== "HandedOver" && cause.type !== "LeaderChanged") return false;
+  const parts = cause.type === "LeaderChanged" ? [cause, ...effects] : effects;
+  return parts.length > 0 &&
+    parts.every((part) => "moveReason" in part && Object.hasOwn(WHY_PLANNED, part.moveReason ?? ""));
+}

@@ -20,9 +20,10 @@ import { supports } from "./state/cluster_record.ts";
 import { deadlineOf, extendTimeout, leaderOf } from "./state/engine.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
+import type { PlannedReason } from "../../../core/leadership/reasons.ts";
 import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";
 import type { RunningNode } from "./node.ts";
-import type { PeerRequest, PeerResponses } from "./peers/peer_rpc.ts";
+import { type PeerRequest, type PeerResponses, reasonFor } from "./peers/peer_rpc.ts";
 import type {
   MemberChanges,
   NodeEvent,
@@ -188,13 +189,23 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   transferLeadership(to?: NodeId, options: RequestOptions = {}): Promise<Either<ProposeError, NodeId>> {
+    return this.#transfer(to, "Requested", options);
+  }
+
+  #transfer(
+    to: NodeId | undefined,
+    reason: PlannedReason,
+    options: RequestOptions,
+  ): Promise<Either<ProposeError, NodeId>> {
     const target = O.fromNullable(to);
     return this.#answered(pipe(
       this.#findLeader(options),
       TE.flatMap((leader) =>
-        leader === this.id
-          ? () => this.#node.transfers.transfer(target, options)
-          : this.#askLeader(leader, { type: "Transfer", to: target }, options)
+        leader === this.id ? () => this.#node.transfers.transfer(target, reason, options) : this.#askLeader(leader, {
+          type: "Transfer",
+          to: target,
+          ...reasonFor(this.#node.cluster.versionOf(leader), reason),
+        }, options)
       ),
     ));
   }
@@ -237,7 +248,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const leaving = transferLeadership ? this.#node.forming.closing() : undefined;
     if (leaving !== undefined) await leaving;
     if (transferLeadership && !signal.aborted && engine.node.role === "leader") {
-      const transferred = transfers.transfer(O.none, { timeoutMs: settings.electionMs });
+      const transferred = transfers.transfer(O.none, "Shutdown", { timeoutMs: settings.electionMs });
       if (O.isSome(engine.node.own.transfer)) {
         await transferred;
         // Requests forwarded during the transfer need an answer, or their outcome would be unknown.
@@ -337,7 +348,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
           voters.includes(id) && !isRemoved(id) && (connected || id === this.id)
         )
         : undefined;
-      return pipe(() => this.transferLeadership(successor?.id, options), TE.orElse(() => TE.right(leader)));
+      return pipe(() => this.#transfer(successor?.id, "Removal", options), TE.orElse(() => TE.right(leader)));
     };
     const target = (): ConfigurationIds => configurationAfter(engine.node.configuration, changes);
     // A removed leader cannot confirm a change by a retry, but this node may have applied the change itself.

@@ -1,7 +1,7 @@
 // Everything that arrives from peers: handshakes, Raft messages, requests and snapshots.
 //
-// Every Raft message passes one gate, {@linkcode Inbound.whyIgnored}. The gate holds no election rule, because those are
-// in the reducer. What it keeps back is recorded as `MessageIgnored`, so that `explain` does not blame the network.
+// Every Raft message passes one gate, {@linkcode Inbound.gate}. What it keeps back is recorded as `MessageIgnored`, so
+// that `explain` does not blame the network.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -23,6 +23,7 @@ import { type Integrity, isRepairSnapshot } from "./replica/integrity.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
 import type { LeaderWork } from "./leadership/leader_work.ts";
 import type { Leadership } from "./leadership/leadership.ts";
+import type { Moves } from "./leadership/moves.ts";
 import type { Membership } from "./forming/membership.ts";
 import { startsOf } from "./state/metadata.ts";
 import { isForwarded, type PeerNetwork } from "./peers/peer_network.ts";
@@ -47,6 +48,7 @@ interface InboundParts extends NodeContext {
   readonly job: JobRecord;
   readonly leaderWork: Pick<LeaderWork, "hasHadWork">;
   readonly membership: Pick<Membership<never>, "change" | "move">;
+  readonly moves: Moves;
   readonly network: PeerNetwork;
   readonly probes: PeerProbes;
   readonly readRounds: ReadRounds;
@@ -88,9 +90,8 @@ export class Inbound implements WatchingHandler {
   }
 
   /** Passes messages to the reducer. A message that no correct peer sends closes the connection. */
-  receive(from: NodeId, arrived: readonly PeerMessage[], violation: CloseConnection): void {
-    const { cluster, connections, engine, network: { rounds }, probes, leadership } = this.#parts;
-    const messages = arrived.filter((message) => !leadership.ignores(message));
+  receive(from: NodeId, messages: readonly PeerMessage[], violation: CloseConnection): void {
+    const { cluster, connections, engine, network: { rounds }, probes } = this.#parts;
     connections.heard(from);
     const refusal = cluster.received(from);
     const wrong = messages.findIndex(isProtocolViolation);
@@ -105,8 +106,15 @@ export class Inbound implements WatchingHandler {
     violation(`Unexpected ${messages[wrong].type} message with term ${messages[wrong].term}.`);
   }
 
-  /** The gate: returns why the reducer must not see a peer's message, or null. Call just before stepping it. */
-  whyIgnored(message: PeerMessage): IgnoreReason | null {
+  /** Returns a peer's message, or a record in its place if the reducer must not act on it. Call just before stepping it. */
+  gate(message: PeerMessage): PeerMessage | MessageIgnored {
+    const moveReason = this.#parts.leadership.whyIgnored(message);
+    if (O.isSome(moveReason)) return { ...ignored(message, "PeerRefused"), moveReason: moveReason.value };
+    const reason = this.#whyIgnored(message);
+    return reason === null ? message : ignored(message, reason);
+  }
+
+  #whyIgnored(message: PeerMessage): IgnoreReason | null {
     const { applier, cluster, settings } = this.#parts;
     if (cluster.isRefused(message.from)) return "PeerRefused";
     if (message.type === "InstallSnapshot") return this.#storedSnapshots.has(message) ? null : "Unexpected";
@@ -162,10 +170,20 @@ export class Inbound implements WatchingHandler {
       case "SpeedTest":
         return encodeResponse(request.type, E.right(request.bytes));
       case "IgnoreLeader":
-        void this.#parts.leadership.notify({ type: "IgnoreRequested", term: request.term });
+        void this.#parts.leadership.notify({
+          type: "IgnoreRequested",
+          term: request.term,
+          reason: request.reason ?? "SlowToMajority",
+        });
+        return encodeResponse(request.type, E.right(null));
+      case "Move":
+        this.#parts.moves.expect(request);
         return encodeResponse(request.type, E.right(null));
       case "Transfer":
-        return encodeResponse(request.type, pipe(await transfers.transfer(request.to, {}), E.mapLeft(whyRejected)));
+        return encodeResponse(
+          request.type,
+          pipe(await transfers.transfer(request.to, request.reason ?? "Requested", {}), E.mapLeft(whyRejected)),
+        );
       case "Members":
       case "Moved": {
         const changed = request.type === "Members"
@@ -261,7 +279,7 @@ function isProtocolViolation(message: PeerMessage): boolean {
 }
 
 /** The record of the gate's decision. It omits the entries' data, which a recording may not be allowed to keep. */
-export function ignored(message: PeerMessage, reason: IgnoreReason): MessageIgnored {
+function ignored(message: PeerMessage, reason: IgnoreReason): MessageIgnored {
   const withoutData = <A extends Proposal>(entries: readonly A[]): readonly A[] =>
     entries.map((entry) => ({ ...entry, data: NO_BYTES }));
   const stripped = message.type === "Append"

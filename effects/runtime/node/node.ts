@@ -41,12 +41,13 @@ import { DiskWatch } from "./replica/disk_space.ts";
 import type { AppendResult, CloseConnection, Engine, NodeContext } from "./state/engine.ts";
 import { Events } from "./state/events.ts";
 import { describeStop, stopReason } from "./contract/failures.ts";
-import { ignored, Inbound } from "./inbound.ts";
+import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
 import { JobRecord } from "./leadership/job_record.ts";
 import { LeaderWork } from "./leadership/leader_work.ts";
 import { Delays } from "./leadership/delays.ts";
 import { Leadership } from "./leadership/leadership.ts";
+import { Moves } from "./leadership/moves.ts";
 import { LeaseClock } from "./requests/lease.ts";
 import { AddressChanges, Membership } from "./forming/membership.ts";
 import { saveMetadata } from "./state/metadata.ts";
@@ -222,10 +223,11 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const leaderWork = this.leaderWork = new LeaderWork({ ...context, lease, readRounds, requests });
     const job = this.job = new JobRecord({ ...context, leaderWork, probes });
     const transfers = this.transfers = new Transfers({ ...context, leaderWork, requests });
+    const moves = new Moves({ ...context, cluster, rpc });
     const delays = this.#delays = new Delays({ ...context, applier, persistence });
     const leadership = this.leadership = new Leadership({
       ...context,
-      ...{ applier, cluster, connections, delays, disk, leaderWork, network, pauses, probes, rpc, transfers },
+      ...{ applier, cluster, connections, delays, disk, leaderWork, moves, network, pauses, probes, rpc, transfers },
     });
 
     // Membership, diagnosis and incoming traffic.
@@ -237,12 +239,12 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     );
     const selfWatch = this.selfWatch = new SelfWatch({
       ...context,
-      ...{ applier, cluster, delays, network, pauses, probes, queue, rpc },
+      ...{ applier, cluster, delays, moves, network, pauses, probes, queue, rpc },
     });
     this.inbound = new Inbound({
       ...context,
       ...{ applier, clients, cluster, integrity, leadership, membership, network, probes, readRounds, selfWatch },
-      ...{ connections, disk, job, leaderWork, reads, snapshots, stamping, transfers, writes },
+      ...{ connections, disk, job, leaderWork, moves, reads, snapshots, stamping, transfers, writes },
     });
   }
 
@@ -317,8 +319,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         this.leadership.report();
         const inbox = this.#inbox;
         this.#inbox = [];
-        for (const received of inbox) {
-          this.#step(this.#throughGate(received), received.closeConnection);
+        for (const { closeConnection, message } of inbox) {
+          this.#step(closeConnection === null ? message : this.inbound.gate(message), closeConnection);
           if (this.#stopReason !== null) return;
         }
         this.#flushEffects();
@@ -341,13 +343,6 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.wake();
     }
     return outbox;
-  }
-
-  /** Returns the message, or a `MessageIgnored` in its place if the reducer must not act on it. */
-  #throughGate({ closeConnection, message }: Received): Message {
-    if (closeConnection === null) return message;
-    const reason = this.inbound.whyIgnored(message);
-    return reason === null ? message : ignored(message, reason);
   }
 
   /** The only place where a running node calls the reducer. */

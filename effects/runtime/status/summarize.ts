@@ -15,6 +15,7 @@ import { nodesInWords } from "../words.ts";
 import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } from "./cluster_status.ts";
 import { adviseOnJob, jobAlarm } from "./describe_job.ts";
 import { spareAmong, toleratedFailures } from "./tolerance.ts";
+import { describeMove } from "../findings/move_reasons.ts";
 
 const MemberView = t.intersection([
   t.type({ id: t.number, address: StringOrNull, part: t.string, match: NumberOrNull, connected: t.boolean }),
@@ -149,7 +150,12 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
     nextSteps: [...common.nextSteps, ...adviseOnJob(job)],
     health: outage.length > 0 ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
     problems,
-    notes: [...alarm ? [alarm] : [], ...describeRollout(observer.members), ...missingReports(members, answers)],
+    notes: [
+      ...alarm ? [alarm] : [],
+      ...describeRollout(observer.members),
+      ...missingReports(members, answers),
+      ...describeLastMove(observer.term, answers),
+    ],
     failureTolerance: spare < 0 ? null : tolerance,
     leader,
     members: relativeToMedianClock(members),
@@ -219,6 +225,15 @@ function relativeToMedianClock(members: readonly MemberOverview[]): readonly Mem
   return members.map((member) =>
     member.clockOffsetMs === null ? member : { ...member, clockOffsetMs: member.clockOffsetMs - median }
   );
+}
+
+/** Quotes why the leader of `term` has replaced its predecessor, if a node decided that. */
+function describeLastMove(term: number, { reports }: CollectedReports): readonly string[] {
+  return reports.flatMap(({ observations }) => observations).flatMap((one) =>
+    one.type === "Elected" && one.term === term && one.moveReason !== undefined
+      ? describeMove(one.leader, one.moveReason)
+      : []
+  ).slice(0, 1);
 }
 
 /** Upgraded processes of `replicate` cannot write during a rollout, so a forgotten member must be easy to find. */

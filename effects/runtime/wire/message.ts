@@ -4,6 +4,7 @@
 // peer message   tag (1) · from · to · term · fields
 // host message   tag (1) · fields
 // with flags     tag + 128 (1) · the rest as above · one byte for each flag
+// with a reason  255 (1) · `moveReason` · the host message as above
 // ```
 //
 // Fields are encoded in the order of `message_table.ts`. The most frequent messages have specialized code for speed. In
@@ -15,7 +16,15 @@ import { BOOLEAN, BYTES, type Codec, FLAG, FLOAT64, option, OPTIONAL_VARINT, VAR
 import { readConfChange, readConfiguration, writeConfChange, writeConfiguration } from "./configuration.ts";
 import { readEntries, readEntryId, readProposals, writeEntries, writeEntryId, writeProposals } from "./entry.ts";
 import { buildMessage, forEachField } from "./message_fields.ts";
-import { flagsOf, IGNORE_REASONS, isPeerType, type Kind, MESSAGE_TYPES, type Values } from "./message_table.ts";
+import {
+  flagsOf,
+  IGNORE_REASONS,
+  isPeerType,
+  type Kind,
+  mayHaveReason,
+  MESSAGE_TYPES,
+  type Values,
+} from "./message_table.ts";
 import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "./option.ts";
 import { decode, type Reader } from "./reader.ts";
 import { readSnapshot, writeSnapshot } from "./snapshot.ts";
@@ -33,6 +42,9 @@ const APPLIED = MESSAGE_TYPES.code("Applied");
 
 /** Added to the tag of a message that has at least one of its flags. */
 const FLAGGED = 128;
+
+/** Precedes a message that has a `moveReason`. No message may have the tag 127. */
+const REASONED = 255;
 
 /** Whether each tag belongs to a peer message. */
 const IS_PEER_TAG: readonly boolean[] = Array.from({ length: 256 }, (_, tag) => {
@@ -83,6 +95,10 @@ export function writeMessage(writer: Writer, message: Message): void {
       writer.varint(message.index);
       return;
   }
+  if ("moveReason" in message && typeof message.moveReason === "string" && mayHaveReason(message.type)) {
+    writer.u8(REASONED);
+    writer.string(message.moveReason);
+  }
   const flags: readonly (boolean | undefined)[] = flagsOf(message.type).map((name) => Reflect.get(message, name));
   const isFlagged = flags.some((flag) => flag !== undefined);
   const tag = MESSAGE_TYPES.code(message.type) + (isFlagged ? FLAGGED : 0);
@@ -94,7 +110,16 @@ export function writeMessage(writer: Writer, message: Message): void {
 
 /** Reads a peer or host message. Byte fields are views of the input. */
 export function readMessage(reader: Reader): Message {
-  return IS_PEER_TAG[reader.peek()] ? readPeerMessage(reader) : readHostMessage(reader);
+  const tag = reader.peek();
+  if (tag === REASONED) return readWithReason(reader);
+  return IS_PEER_TAG[tag] ? readPeerMessage(reader) : readHostMessage(reader);
+}
+
+function readWithReason(reader: Reader): HostMessage {
+  reader.u8();
+  const [moveReason, message] = [reader.string(), readHostMessage(reader)];
+  if (!mayHaveReason(message.type)) throw reader.failure(`a ${message.type} with a reason`);
+  return Object.assign(message, { moveReason });
 }
 
 /** Reads a peer message and rejects host messages. Byte fields are views of the input. */

@@ -39,12 +39,12 @@ export type Kind = keyof Values;
 /** The kinds whose values are of type `A`, neither wider nor narrower. */
 type KindOf<A> = { readonly [K in Kind]: [A, Values[K]] extends [Values[K], A] ? K : never }[Kind];
 
-/** The optional fields of `M`. */
-type FlagsOf<M> = { readonly [K in keyof M]-?: undefined extends M[K] ? K : never }[keyof M];
+/** The optional booleans of `M`. */
+type FlagsOf<M> = { readonly [K in keyof M]-?: boolean | undefined extends M[K] ? K : never }[keyof M];
 
 /** The kind of each required field of `M`, excluding `type` and `Known`. */
 type FieldsOf<M, Known extends PropertyKey = never> = {
-  readonly [K in Exclude<keyof M, Known | FlagsOf<M> | "type">]: KindOf<M[K]>;
+  readonly [K in Exclude<keyof M, Known | FlagsOf<M> | "moveReason" | "type">]: KindOf<M[K]>;
 };
 
 /** Peer message tags start at 1 and host message tags at 64. Tags must be below 128, and never be reused. */
@@ -177,6 +177,11 @@ const NO_FLAGS: readonly string[] = [];
 export function flagsOf(type: MessageType): readonly string[] {
   const flags: Partial<Record<MessageType, readonly string[]>> = FLAGS;
   return flags[type] ?? NO_FLAGS;
+}
+
+/** Whether messages of this type have the optional string `moveReason`. */
+export function mayHaveReason(type: MessageType): boolean {
+  return type === "OwnStatus" || type === "MessageIgnored";
 }
 
 /** Whether nodes send each other messages of this type. */

@@ -202,3 +202,19 @@ Deno.test(withNodes("doctor discovers the members from one address", async (worl
   assertEquals(code, findings.length === 0 ? 0 : 1, "a busy machine may have stalled");
   assertEquals([reported.map(({ id }: { id: number }) => id), unanswered], [IDS, []]);
 }));
+
+Deno.test("doctor treats a planned move as a note, unless clients suffered from it", async () => {
+  const at = NOON - 60_000;
+  const after = (moveReason: string, ...more: NodeReport["observations"]) => {
+    const elected = { type: "Elected", leader: 1, term: 2, before: 2, handedOver: true, from: at, to: at } as const;
+    return run({ "node-1": report(1, { observations: [...more, { ...elected, moveReason }] }), "node-2": report(2) });
+  };
+  const planned = await after("HigherPriority");
+  assertMatch(planned.said, /^No problem was found\.\nNote: Leader 2 transferred .*has a higher priority/);
+  const [failed, unknown] = [await after("JobFailed"), await after("OfALaterRelease")];
+  assertMatch(failed.said, /^Leader 2 transferred .*its job has failed/);
+  assertStringIncludes(unknown.said, '"OfALaterRelease"');
+  const slow = await after("Requested", { type: "Stalled", longestMs: 2_000, from: at - 2_000, to: at });
+  assertNotMatch(slow.said, /Cause unknown/);
+  assertEquals([planned.code, failed.code, unknown.code, slow.code], [0, 1, 1, 1]);
+});

@@ -256,6 +256,16 @@ export const SCENARIOS: Readonly<Record<Feature, Scenario>> = {
   },
 
   // The leader's link to the old member becomes slow, so member 2 tests its own link to that member.
+  async moveReasons(cluster) {
+    const [node] = await startCounters(cluster);
+    await cluster.lead(1);
+    for (const to of [OLD, 1]) {
+      void node.transferLeadership(to);
+      await cluster.clock.advance(500);
+    }
+    return requestsIn(cluster).some((request) => "reason" in request);
+  },
+
   async linkReports(cluster) {
     const [node] = await startCounters(cluster);
     await cluster.lead(1);

@@ -85,7 +85,7 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
       await world.pass(4_000);
       return { [leader]: "refused" };
     },
-    ".*Leader L has been down since @\\. Node \\d was elected at @; node \\d was elected at @\\.",
+    ".*Leader L has been down since @\\. Node \\d was elected at @; node \\d was elected at @\\. .*was requested.*",
   ],
   "a dead leader that a restarted node has never reached": [
     async (world, { follower, leader }) => {

@@ -17,7 +17,9 @@ describe("cluster status", { ignore: !isGranted("net", "read", "write", "env") }
     await using kv = await servedKv();
     for (const id of kv.ids) {
       const overview = await kv.overview(id);
-      assertEquals([...brief(overview), overview.leader, overview.notes], ["healthy", 1, "up up up", 1, []]);
+      assertEquals([...brief(overview), overview.leader, overview.notes], ["healthy", 1, "up up up", 1, [
+        'Node 1 replaced the previous leader for the recorded reason "a transfer was requested".',
+      ]]);
       for (const member of overview.members) {
         assertEquals([member.version, member.lag], [manifest.version, 0]);
         assert(Object.values(member).every((value) => value !== null), JSON.stringify(member));

@@ -11,8 +11,11 @@ import { describeErrors } from "../../recording/json_errors.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger } from "../../recording/json_values.ts";
 import { isObject, optional, previewJson, required, struct } from "../../recording/json_struct.ts";
 
-/** The version of the format that this program writes. 1.1 added the optional election rules, and 1.3 the flags for fast failover. */
-export const LOG_VERSION: Version = { major: 1, minor: 3 };
+/**
+ * The version of the format that this program writes. 1.1 added the optional election rules, 1.3 the flags for fast
+ * failover, and 1.4 `moveReason`.
+ */
+export const LOG_VERSION: Version = { major: 1, minor: 4 };
 
 /** Logs up to this version come from releases that had etcd's stalls, and are replayed with them. */
 export const LAST_VERSION_WITH_STALLS: Version = { major: 1, minor: 2 };

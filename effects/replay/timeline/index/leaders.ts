@@ -128,6 +128,7 @@ function firstStepOf({ run, step }: Sighting): number {
 function leaderChanges(timeline: Timeline, sightings: readonly Sighting[]): readonly LeaderChange[] {
   const requested = roleChangesOf(timeline).filter(({ reason }) => reason?.type === "TransferRequested");
   const changes: LeaderChange[] = [];
+  const reasons = moveReasonsByTerm(timeline);
   for (const sighting of sightings.toSorted((a, b) => firstStepOf(a) - firstStepOf(b))) {
     const [{ leader, run, term }, previous] = [sighting, changes.at(-1)];
     if (run.first === 0 || term <= (previous?.term ?? 0)) continue;
@@ -139,9 +140,22 @@ function leaderChanges(timeline: Timeline, sightings: readonly Sighting[]): read
       at: timeAt(timeline, firstStepOf(sighting)),
       before: previous?.node ?? null,
       transferStep: request === null || request.purpose === "nomination" ? null : request.step,
+      ...reasons.has(term) && { moveReason: reasons.get(term) },
     });
   }
   return changes;
+}
+
+/** The recorded reasons for which the leaders of these terms replaced their predecessors. */
+function moveReasonsByTerm(timeline: Timeline): ReadonlyMap<number, string> {
+  const reasons = new Map<number, string>();
+  for (const step of stepsWhere(timeline, { types: ["OwnStatus"] })) {
+    const term = timeline.columns.term[step - 1];
+    if (reasons.has(term)) continue;
+    const { message } = timeline.step(step);
+    if (message.type === "OwnStatus" && message.moveReason !== undefined) reasons.set(term, message.moveReason);
+  }
+  return reasons;
 }
 
 /** The last node that became leader before a time. */

@@ -1,6 +1,6 @@
 // The details of the selected step: input, state changes, effects and message outcomes.
 import type { ComponentChildren, JSX } from "preact";
-import { WHY_IGNORED } from "../../common/describe.ts";
+import { whyIgnored } from "../../common/describe.ts";
 import type { Fate } from "../../timeline/timeline.ts";
 import type { SentMessageView } from "../step_details.ts";
 import { formatTime } from "./format_time.ts";
@@ -82,7 +82,7 @@ function deliveryLine({ what, to, fate, ignored, received }: SentMessageView): J
     const link = <StepLink number={ignored.step}>step {ignored.step}</StepLink>;
     return (
       <>
-        {what} to {nodeName(to)}: <b class="late">ignored</b> in {link}, because {WHY_IGNORED[ignored.reason]}
+        {what} to {nodeName(to)}: <b class="late">ignored</b> in {link}, because {whyIgnored(ignored)}
       </>
     );
   }

@@ -192,7 +192,7 @@ export class NodeForming implements HandshakeObserver {
       case "Remove":
         return this.#once("change", () => this.#remove(action));
       case "Transfer":
-        return void transfers.transfer(O.some(action.to), { timeoutMs: settings.electionMs });
+        return void transfers.transfer(O.some(action.to), "Deploy", { timeoutMs: settings.electionMs });
       case "Announce":
         return network.announced(action.id, action.address);
       case "ReportObjection":

@@ -2,27 +2,29 @@
 // carries out its actions, and reports the node's condition to the reducer.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import { isFit } from "../../../../core/campaign.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import {
   decideLeadership,
-  ignoredUntil,
   initialLeadership,
   type LeadershipState,
+  reasonBehind,
+  whyIgnored,
 } from "../../../../core/leadership/decide.ts";
 import { stallLimitMs } from "../../../../core/leadership/fitness.ts";
 import { isCalm } from "../../../../core/leadership/reach.ts";
 import type { Action, LeadershipEvent, Office, SpeedTest, View, WorkReport } from "../../../../core/leadership/view.ts";
 import { workReportOf } from "../../../../core/leadership/work.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import type { Leader } from "../../../../core/node.ts";
+import type { Leader, Transfer } from "../../../../core/node.ts";
 import { claimedPriority } from "../../../../core/priority.ts";
 import { WHY_MOVED } from "../../findings/move_reasons.ts";
 import type { StalledComponent } from "../contract/raft_node.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
-import type { PeerClient } from "../peers/peer_rpc.ts";
+import { type PeerClient, reasonFor } from "../peers/peer_rpc.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
@@ -31,6 +33,7 @@ import type { PauseDetector } from "../state/ticker.ts";
 import type { Connections } from "./connections.ts";
 import type { Delays } from "./delays.ts";
 import { hasAppliedEarlierTerms, type LeaderWork } from "./leader_work.ts";
+import type { Moves } from "./moves.ts";
 import type { Transfers } from "./transfers.ts";
 
 interface LeadershipParts extends NodeContext {
@@ -40,6 +43,7 @@ interface LeadershipParts extends NodeContext {
   readonly delays: Delays;
   readonly disk: Pick<DiskWatch, "isExcused">;
   readonly leaderWork: LeaderWork;
+  readonly moves: Moves;
   readonly network: PeerNetwork;
   readonly pauses: PauseDetector;
   readonly probes: PeerProbes;
@@ -59,6 +63,8 @@ export class Leadership {
   #seen = { at: -Infinity, hasLeader: false, term: 0 };
   /** The last term in which this node has taken office. */
   #officeTerm = 0;
+  /** The transfer that was last announced. */
+  #announced: Transfer | undefined;
 
   constructor(parts: LeadershipParts) {
     this.#parts = parts;
@@ -86,10 +92,10 @@ export class Leadership {
     return leaderWork.measure(now).isPresent ? workReportOf(this.#state.work, now, probes.timing) : undefined;
   }
 
-  /** Whether the message is from a leader that this node has stopped listening to. */
-  ignores(message: PeerMessage): boolean {
-    const until = ignoredUntil(this.#state, message);
-    return until !== null && this.#parts.clock.now() < until;
+  /** Why this node has stopped listening to the message's sender, if it has. */
+  whyIgnored(message: PeerMessage): Option<string> {
+    const { ignored } = this.#state.challenge;
+    return O.isNone(ignored) ? ignored : whyIgnored(this.#state, message, this.#parts.clock.now());
   }
 
   /** Decides and acts at once. Resolves when the actions, such as a transfer, have ended. */
@@ -112,10 +118,26 @@ export class Leadership {
 
   /** Call at the end of each turn. */
   observe(): void {
-    const { node } = this.#parts.engine;
-    if (node.role !== "leader" || node.term === this.#officeTerm || !hasAppliedEarlierTerms(node)) return;
-    this.#officeTerm = node.term;
-    void this.notify({ type: "TookOffice" });
+    const { engine, moves } = this.#parts;
+    moves.record();
+    if (engine.node.role !== "leader") return;
+    if (engine.node.term !== this.#officeTerm && hasAppliedEarlierTerms(engine.node)) {
+      this.#officeTerm = engine.node.term;
+      void this.notify({ type: "TookOffice" });
+    }
+    const { transfer } = engine.node.own;
+    if (O.isSome(transfer) && transfer.value !== this.#announced) this.#announce(engine.node, transfer.value);
+  }
+
+  #announce({ own: { succession: { attempt } }, term }: Leader, transfer: Transfer): void {
+    const { logger, moves, transfers } = this.#parts;
+    const { ticket, transferee: to } = this.#announced = transfer;
+    const announce = (reason = "Requested"): void => moves.announce({ term, to: O.some(to), reason });
+    if (O.isSome(ticket)) return announce(transfers.reasonOf(ticket.value));
+    if (O.isNone(attempt)) return;
+    const { reason } = attempt.value;
+    logger.log(reason === "LeaderImpaired" ? "warn" : "info", "Transferring leadership", { to, reason });
+    announce(reasonBehind(this.#state, reason, this.#view()));
   }
 
   /** Reports what the repair of the log has removed. Call before the first peer message is stepped. */
@@ -174,6 +196,7 @@ export class Leadership {
         unappliedMs: delays.unappliedMs,
         hasAppliedDurable: applied >= node.stable,
         isImpaired: this.#isImpaired,
+        isDiskFull: this.#parts.disk.isExcused,
       },
       work: this.#parts.leaderWork.measure(now),
       isTieBreaker: this.#isTieBreaker,
@@ -198,12 +221,12 @@ export class Leadership {
   }
 
   #act(action: Action): Promise<unknown> | void {
-    const { engine, journal, logger, rpc, transfers } = this.#parts;
+    const { cluster, engine, journal, logger, moves, rpc, transfers } = this.#parts;
     const { id, term } = engine.node;
     switch (action.type) {
       case "Resign":
         if (action.reason === "SnapshotOutrun") logger.log("warn", SNAPSHOT_OUTRUN);
-        return transfers.transfer(O.none, {});
+        return transfers.transfer(O.none, action.reason, {});
       case "Complain": {
         const what = `it is too slow to lead: ${WHY_MOVED[action.reason]}`;
         return journal.recordOngoing({ type: "Alert", peer: action.leader, code: "SlowLeader", what });
@@ -214,12 +237,18 @@ export class Leadership {
           leader,
           why: WHY_MOVED[reason],
         });
-        return rpc.ask(leader, { type: "Transfer", to: O.some(id) });
+        moves.expect({ term, to: O.some(id), reason });
+        return rpc.ask(leader, { type: "Transfer", to: O.some(id), ...reasonFor(cluster.versionOf(leader), reason) });
       }
       case "Ignore":
         logger.log("warn", "Ignoring a slow leader, so that another one is elected", { leader: action.leader });
+        moves.announce({ term, to: O.none, reason: action.reason });
         engine.deliver({ type: "ForgetLeader" }); // Requests then wait for the successor.
-        return Promise.all(action.allies.map((peer) => rpc.ask(peer, { type: "IgnoreLeader", term })));
+        return Promise.all(
+          action.allies.map((peer) =>
+            rpc.ask(peer, { type: "IgnoreLeader", term, ...reasonFor(cluster.versionOf(peer), action.reason) })
+          ),
+        );
       case "TestSpeed":
         return this.#testSpeed(action);
     }

@@ -16,11 +16,13 @@ import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { WriteQueue } from "../requests/write_queue.ts";
 import type { PauseDetector } from "../state/ticker.ts";
 import type { Delays } from "./delays.ts";
+import type { Moves } from "./moves.ts";
 
 interface SelfWatchParts extends LinkWatchParts {
   readonly applier: ApplyProgress;
   readonly network: PeerNetwork;
   readonly delays: Delays;
+  readonly moves: Moves;
   readonly pauses: PauseDetector;
   readonly queue: Pick<WriteQueue<never, never>, "pendingCount">;
 }
@@ -83,8 +85,9 @@ export class SelfWatch {
   }
 
   roleChanged({ lead, reason, term, to }: RoleChanged): void {
-    const { engine: { node }, journal } = this.#parts;
+    const { engine: { node }, journal, moves } = this.#parts;
     const before = this.#leader;
+    const moveReason = O.isSome(lead) ? moves.elected(lead.value, term) : undefined;
     if (reason.type === "TransferRequested") this.#successorOf = { id: reason.by, term };
     if (to === "leader") {
       const isSuccessor = this.#successorOf?.term === term;
@@ -94,12 +97,13 @@ export class SelfWatch {
         term,
         before: isSuccessor ? this.#successorOf?.id ?? null : before,
         handedOver: isSuccessor,
+        ...moveReason && { moveReason },
       });
       this.#leader = node.id;
     } else if (O.isSome(lead)) {
       const leader = this.#leader = lead.value;
       if (before !== null && before !== leader) {
-        journal.add({ type: "Elected", leader, term, before, handedOver: null });
+        journal.add({ type: "Elected", leader, term, before, handedOver: null, ...moveReason && { moveReason } });
       }
     }
     if (O.isSome(leaderOf(node))) journal.recordOver({ type: "NoLeader", before });

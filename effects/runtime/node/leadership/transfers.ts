@@ -5,7 +5,6 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Ticket } from "../../../../core/message.ts";
-import type { Succession } from "../../../../core/node.ts";
 import type { Rejected } from "../../../../core/outbox.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import { type Requests, Waiter } from "../requests/requests.ts";
@@ -20,6 +19,7 @@ interface TransferParts extends NodeContext {
 interface Transfer {
   /** None if the reducer chooses the successor. */
   readonly to: Option<NodeId>;
+  readonly reason: string;
   readonly waiter: Waiter<NodeId>;
 }
 
@@ -27,15 +27,13 @@ interface Transfer {
 export class Transfers {
   readonly #parts: TransferParts;
   readonly #transfers = new Map<Ticket, Transfer>();
-  /** The automatic transfer that was last seen. */
-  #attempt: Succession["attempt"] = O.none;
 
   constructor(parts: TransferParts) {
     this.#parts = parts;
   }
 
   /** Transfers leadership to `to`, or to the voter that the reducer chooses at once. */
-  transfer(to: Option<NodeId>, options: RequestOptions): Promise<Either<ProposeError, NodeId>> {
+  transfer(to: Option<NodeId>, reason: string, options: RequestOptions): Promise<Either<ProposeError, NodeId>> {
     const { clock, engine, leaderWork, requests, settings, signal } = this.#parts;
     if (signal.aborted) return Promise.resolve(E.left(requests.rejected("Aborted")));
     const waiter = new Waiter<NodeId>(deadlineOf(clock, options, settings.requestTimeoutMs), E.right).abortWith(
@@ -43,13 +41,17 @@ export class Transfers {
       () => ({ type: "Timeout" }),
     );
     const ticket = engine.ticket();
-    this.#transfers.set(ticket, { to, waiter });
+    this.#transfers.set(ticket, { to, reason, waiter });
     if (O.isSome(to)) engine.deliver({ type: "TransferLeader", ticket, transferee: to.value });
     else {
       engine.step({ type: "Resign", ticket });
       leaderWork.update(); // `TimeoutNow` may leave the node before the next turn
     }
     return waiter.answered;
+  }
+
+  reasonOf(ticket: Ticket): string | undefined {
+    return this.#transfers.get(ticket)?.reason;
   }
 
   /** Handles a `Rejected` effect, if its ticket belongs to a transfer. */
@@ -65,22 +67,12 @@ export class Transfers {
   /** Settles the transfers once another node is known to lead. */
   observe(): void {
     const { node } = this.#parts.engine;
-    const attempt = node.role === "leader" ? node.own.succession.attempt : O.none;
-    if (attempt !== this.#attempt) this.#logAttempt(attempt);
     if (this.#transfers.size === 0 || O.isNone(node.lead) || node.lead.value === node.id) return;
     for (const [ticket, { to, waiter }] of this.#transfers) {
       this.#transfers.delete(ticket);
       if (O.isNone(to) || node.lead.value === to.value) waiter.resolve(node.lead.value);
       else waiter.reject(this.#parts.requests.rejected("TransferReplaced"));
     }
-  }
-
-  #logAttempt(attempt: Succession["attempt"]): void {
-    const before = this.#attempt;
-    this.#attempt = attempt;
-    if (O.isNone(attempt) || (O.isSome(before) && before.value.ticksAgo <= attempt.value.ticksAgo)) return;
-    const { reason, to } = attempt.value;
-    this.#parts.logger.log(reason === "LeaderImpaired" ? "warn" : "info", "Transferring leadership", { to, reason });
   }
 
   /** Times out overdue transfers. */

@@ -25,6 +25,7 @@ import { REJECT_REASON_CODES } from "../../wire/names.ts";
 import { readOption, writeOption } from "../../wire/option.ts";
 import { decode, type Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
+import { supports } from "../state/cluster_record.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type {
@@ -60,13 +61,27 @@ export interface SpeedTestRequest extends Tagged<"SpeedTest"> {
   readonly bytes: number;
 }
 
+interface Reasoned {
+  /** A `MoveReason`, possibly of a later release. Requires cluster version 7. */
+  readonly reason?: string;
+}
+
+/** The leader of `term` is about to be replaced, by `to` or by the winner of an election. */
+export interface Move extends Required<Reasoned> {
+  readonly term: number;
+  readonly to: Option<NodeId>;
+}
+
+/** Announces a move to any node. */
+export type MoveRequest = Tagged<"Move"> & Move;
+
 /** Asks a follower to stop listening to the slow leader of `term`, as the sender does. */
-export interface IgnoreLeaderRequest extends Tagged<"IgnoreLeader"> {
+export interface IgnoreLeaderRequest extends Tagged<"IgnoreLeader">, Reasoned {
   readonly term: number;
 }
 
 /** Asks for a leadership transfer, to `to` or to the best available voter. */
-export interface TransferRequest extends Tagged<"Transfer"> {
+export interface TransferRequest extends Tagged<"Transfer">, Reasoned {
   readonly to: Option<NodeId>;
 }
 
@@ -108,6 +123,7 @@ export type PeerRequest =
   | SpeedTestRequest
   | IgnoreLeaderRequest
   | TransferRequest
+  | MoveRequest
   | MembersRequest
   | MovedRequest
   | DateRequest
@@ -127,6 +143,7 @@ export interface PeerResponses {
   /** The size of the padding that the response carries. */
   readonly SpeedTest: number;
   readonly IgnoreLeader: null;
+  readonly Move: null;
   /** The new leader. */
   readonly Transfer: NodeId;
   /** The leader's applied index after the change. */
@@ -186,6 +203,7 @@ const OPCODES = {
   AdvanceTime: 13,
   SpeedTest: 14,
   IgnoreLeader: 15,
+  Move: 16,
 } as const;
 
 /** On the wire, every successful response is two integers and an optional report. */
@@ -218,6 +236,7 @@ const RESPONSE_CODECS: { readonly [T in keyof PeerResponses]: ResponseCodec<Peer
   AdvanceTime: NOTHING,
   SpeedTest: INTEGER,
   IgnoreLeader: NOTHING,
+  Move: NOTHING,
   Transfer: INTEGER,
   Members: INTEGER,
   Moved: INTEGER,
@@ -281,10 +300,18 @@ export function encodeRequest({ run, counter }: RequestId, request: PeerRequest)
     case "IgnoreLeader":
       writer.u8(OPCODES.IgnoreLeader);
       writer.varint(request.term);
+      if (request.reason !== undefined) writer.string(request.reason);
+      break;
+    case "Move":
+      writer.u8(OPCODES.Move);
+      writer.varint(request.term);
+      writer.varint(O.toUndefined(request.to) ?? 0);
+      writer.string(request.reason);
       break;
     case "Transfer":
       writer.u8(OPCODES.Transfer);
       writer.varint(O.isSome(request.to) ? request.to.value : 0);
+      if (request.reason !== undefined) writer.string(request.reason);
       break;
     case "Members":
       writer.u8(request.changes.force ? OPCODES.ForcedMembers : OPCODES.Members);
@@ -367,10 +394,10 @@ function readRequest(reader: Reader): PeerRequest {
     }
     case OPCODES.Read:
       return { type: "Read" };
-    case OPCODES.Transfer: {
-      const to = reader.varint();
-      return { type: "Transfer", to: to === 0 ? O.none : O.some(to) };
-    }
+    case OPCODES.Transfer:
+      return { type: "Transfer", to: readTarget(reader), ...reader.rest > 0 && readReason(reader) };
+    case OPCODES.Move:
+      return { type: "Move", term: reader.varint(), to: readTarget(reader), ...readReason(reader) };
     case OPCODES.Members:
       return { type: "Members", changes: readChanges(reader) };
     case OPCODES.Moved:
@@ -396,10 +423,26 @@ function readRequest(reader: Reader): PeerRequest {
     case OPCODES.SpeedTest:
       return { type: "SpeedTest", bytes: reader.bytes().length };
     case OPCODES.IgnoreLeader:
-      return { type: "IgnoreLeader", term: reader.varint() };
+      return { type: "IgnoreLeader", term: reader.varint(), ...reader.rest > 0 && readReason(reader) };
     default:
       throw reader.failure(`an unknown request ${kind}`);
   }
+}
+
+function readTarget(reader: Reader): Option<NodeId> {
+  const to = reader.varint();
+  return to === 0 ? O.none : O.some(to);
+}
+
+function readReason(reader: Reader): Required<Reasoned> {
+  const reason = reader.string();
+  if (!/^\w{1,64}$/.test(reason)) throw reader.failure("a reason that is not a name");
+  return { reason };
+}
+
+/** The field for a request to a peer of cluster version `version`. An older release could not decode it. */
+export function reasonFor(version: number | undefined, reason: string): Reasoned {
+  return supports(version, "moveReasons") ? { reason } : {};
 }
 
 function writeChanges(writer: Writer, { add, learners, promote = [], remove = [] }: MemberChanges): void {

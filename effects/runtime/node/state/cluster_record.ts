@@ -76,6 +76,8 @@ export const FEATURE_VERSIONS = {
   kvDiskAllowance: 6,
   /** The ephemeral members in the cluster record, and the commits of `replicate` that forget former ones. */
   ephemeralMembers: 7,
+  /** The peer requests that carry the reason for a move of leadership. */
+  moveReasons: 7,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */
