@@ -162,6 +162,9 @@ function withExplanation(root: Incident, roots: readonly Incident[]): TimedCause
 /** Filters out the brief delays that every busy machine has. */
 function isSignificant({ activeMs, cause, from, parts, to }: Incident, { end, timeoutMs }: Evidence): boolean {
   const minMs = Math.min(THRESHOLDS.totalDelayMs, timeoutMs);
+  const isReconnect = (part: Span): boolean => lengthOf(part) < MIN_WORKING_MS;
+  const isOutage = cause.type === "Unheard" || (cause.type === "Cut" && cause.times !== undefined);
+  if (isOutage && parts.every(isReconnect)) return outagesOf(parts).length >= MIN_SERIES;
   if (cause.type === "NoLeader" || cause.type === "Cut") return to - from >= minMs;
   if (cause.type !== "StoodStill" && cause.type !== "SlowDisk" && cause.type !== "WritesWaited") return true;
   const longestMs = maxOf(parts, longestDelayMs);
@@ -211,7 +214,8 @@ function accountFor(faults: readonly TimedCause[], effect: Span, { end, timeoutM
   const recoveryMs = THRESHOLDS.recoveryTimeouts * timeoutMs;
   const reach = faults.map(({ cause, from, to }) => ({
     from: from - (cause.type === "SlowMessages" ? SLOW_LINK_DETECTION_MS : timeoutMs),
-    to: to + recoveryMs,
+    // A request that a reset has lost waits for its timeout, although the link is back at once.
+    to: to + Math.max(recoveryMs, cause.type === "Cut" && cause.times !== undefined ? THRESHOLDS.lagMs : 0),
   }));
   if (effect.to === Infinity && !reach.some(({ to }) => to >= end)) return false;
   const span = { from: effect.from, to: Math.max(effect.from + 1, Math.min(effect.to, end)) };
@@ -427,7 +431,7 @@ function mergeCauses(parts: readonly TimedCause[], end: number): Cause {
       return times === 1 ? cause : { ...cause, times };
     }
     case "Unheard": {
-      const times = groupNearby(parts, 0).length;
+      const times = groupNearby(parts, MIN_WORKING_MS).length;
       const removal = all(cause).some(({ isRemoved }) => isRemoved) && { isRemoved: true };
       return { ...cause, ...removal, by: sorted(all(cause).flatMap(({ by }) => by)), ...times > 1 && { times } };
     }

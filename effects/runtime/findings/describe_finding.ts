@@ -7,6 +7,9 @@ import { describeMove } from "./move_reasons.ts";
 /** Larger times are Unix times; smaller ones count from the first step. */
 const MIN_UNIX_TIME_MS = 1e11;
 
+/** A node notices that a link is back on its next tick. */
+const OUTAGE_PRECISION_MS = 100;
+
 /**
  * Formats a finding, for example: `Writes waited up to 2.3 s. Leader 2 stalled from 00:46:16.1 to 00:46:20.2 (4.0 s).
  * Node 1 was elected at 00:46:18.4.`
@@ -81,7 +84,7 @@ function describeCause(cause: Cause): string {
     case "SlowDisk":
       return `The disk of ${cause.leader ? "leader" : "node"} ${cause.node} was slow`;
     case "Cut":
-      // Nodes sample their links, so they can miss the shortest outages.
+      // Outages in quick succession look like one, and journals are bounded.
       if (cause.times !== undefined) {
         return `Connectivity ${describeLinks(cause)} was lost at least ${cause.times} times`;
       }
@@ -189,7 +192,7 @@ function detailsOf(cause: Cause): string {
     case "Cut":
       return cause.longestMs === undefined
         ? ""
-        : `: the longest outage lasted about ${durationInWords(cause.longestMs)}`;
+        : `: no outage lasted much longer than ${durationInWords(Math.max(cause.longestMs, OUTAGE_PRECISION_MS))}`;
     case "LockedOut":
       return `: ${cause.reason.replace(/\.$/, "")}`;
     case "Overload":

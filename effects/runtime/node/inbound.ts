@@ -261,6 +261,7 @@ export class Inbound implements WatchingHandler {
 
   /** Pipelined appends to the peer may have been lost. */
   unreachable(peer: NodeId): void {
+    this.#parts.selfWatch.unreachable(peer);
     this.#parts.engine.deliver({ type: "Unreachable", peer });
   }
 }

@@ -28,6 +28,7 @@ export class FaultyCluster {
   readonly #wishes: Wishes;
   /** The node whose connections are closed. */
   #disconnected: number | undefined;
+  readonly #handlers = new Map<number, { unreachable(peer: number): void }>();
   #isOver = false;
 
   constructor(size: number, seed = 1, wishes: Wishes = {}) {
@@ -58,6 +59,7 @@ export class FaultyCluster {
     const { settings } = this.machine(id).boot({
       open: async (local, handler) => {
         const transport = right(await this.cluster.network.transport(`node-${id}`).open(local, handler));
+        this.#handlers.set(id, handler);
         const counters = transport.counters.bind(transport);
         const isClosed = (peer: number): boolean => this.#disconnected === id || this.#disconnected === peer;
         transport.counters = () =>
@@ -71,6 +73,7 @@ export class FaultyCluster {
   /** Closes a node's connections for `ms`. Unlike a partition, both ends notice that at once. */
   async disconnect(id: number, ms: number): Promise<void> {
     this.cluster.isolate(this.#disconnected = id);
+    for (const [other, handler] of this.#handlers) if (other !== id) handler.unreachable(id);
     await this.pass(ms);
     this.#disconnected = undefined;
     this.cluster.network.healAll();

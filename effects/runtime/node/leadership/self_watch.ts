@@ -118,6 +118,14 @@ export class SelfWatch {
     this.#parts.journal.add({ type: "PeerStarted", peer, start: starts });
   }
 
+  /** A connection that is reset can be back before the next tick. */
+  unreachable(peer: NodeId): void {
+    const { cluster, engine: { node }, journal, network, signal } = this.#parts;
+    const isExpected = this.#heard.has(peer) && node.configuration.members.includes(peer) && !cluster.local.isRemoved;
+    if (!isExpected || signal.aborted || network.isConnected(peer)) return;
+    journal.recordOngoing({ type: "Unreachable", peer, connected: false });
+  }
+
   tick(instant: Instant): void {
     const { engine: { node }, journal, pauses } = this.#parts;
     const { now } = instant;

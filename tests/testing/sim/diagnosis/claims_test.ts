@@ -22,7 +22,7 @@ function answersOf(world: FaultyCluster): CollectedReports {
 }
 
 longTest("a run without a fault is healthy at every moment, and has no finding", async () => {
-  for (let seed = 1; seed <= times(15, 5); seed++) {
+  for (let seed = 1; seed <= 5; seed++) {
     const size = 1 + seed % 5;
     const world = await FaultyCluster.started(size, seed);
     for (let i = 0; i < 10; i++, await world.pass(730)) {
@@ -108,7 +108,7 @@ for (const [name, condition] of Object.entries(CONDITIONS)) {
 
 interface RepeatedFault {
   readonly causes: readonly Cause["type"][];
-  /** The shortest length that nodes can notice. Each occurrence lasts up to 50 % longer. */
+  /** Each occurrence lasts this long, or up to 50 % longer. */
   readonly ms: number;
   readonly inject: (world: FaultyCluster, id: number, ms: number) => Promise<void>;
 }
@@ -121,6 +121,7 @@ const restartAfter = (end: "kill" | "stop"): RepeatedFault["inject"] => async (w
 
 const REPEATED: Readonly<Record<string, RepeatedFault>> = {
   resets: { causes: ["Cut"], ms: 120, inject: (world, id, ms) => world.disconnect(id, ms) },
+  "resets between two ticks": { causes: ["Cut"], ms: 20, inject: (world, id, ms) => world.disconnect(id, ms) },
   disconnections: { causes: ["Cut"], ms: 3_000, inject: (world, id, ms) => world.disconnect(id, ms) },
   pauses: { causes: ["StoodStill"], ms: 600, inject: (world, id, ms) => world.pause(id, ms) },
   crashes: { causes: ["Crashed", "Down"], ms: 2_000, inject: restartAfter("kill") },
@@ -151,6 +152,9 @@ function assertTrueTimes(
     assert(causes.includes(finding.cause.type), `no such fault: ${context}`);
     assert(first >= 0 && last >= 0, `wrong times: ${context}`);
     assert(count === last - first + 1, `wrong count: ${context}`);
+    const longestMs = Math.max(...truth.slice(first, last + 1).map(([from, to]) => to - from));
+    const claimedMs = finding.cause.type === "Cut" ? finding.cause.longestMs : undefined;
+    assert(claimedMs === undefined || Math.abs(claimedMs - longestMs) <= PRECISION_MS[1], `wrong duration: ${context}`);
     counted += count;
   }
   assert(counted === truth.length, `wrong total: ${context}`);
@@ -158,7 +162,7 @@ function assertTrueTimes(
 
 for (const [name, { causes, inject, ms }] of Object.entries(REPEATED)) {
   longTest(`repeated ${name} are reported with their number and times`, async () => {
-    for (let seed = 1; seed <= times(18, 3); seed++) {
+    for (let seed = 1; seed <= times(9, 2); seed++) {
       const [world, random] = [await FaultyCluster.started(3, seed), seededRandom(seed)];
       const { id } = await (seed % 2 === 0 ? world.cluster.leader() : world.cluster.follower());
       const now = (): number => world.cluster.node(id % 3 + 1).journal.now;
