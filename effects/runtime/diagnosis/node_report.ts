@@ -33,6 +33,8 @@ export interface NodeReport {
   readonly since: number;
   readonly lead: NodeId | null;
   readonly timing?: Journal["timing"];
+  /** What the node waits for while it joins, rejoins or leaves by itself. */
+  readonly forming?: { readonly waitsFor: string };
   /** The names of the node's client addresses, such as `resp` or `monitor`. */
   readonly protocols?: readonly string[];
   readonly members: readonly ReportedMember[];
@@ -43,7 +45,7 @@ export interface NodeReport {
 /** The part of a running node that a report is built from. */
 interface ReportSource {
   readonly journal: Journal;
-  status(): Pick<NodeReport, "cluster" | "clusterId" | "id" | "removed"> & {
+  status(): Pick<NodeReport, "cluster" | "clusterId" | "forming" | "id" | "removed"> & {
     readonly lead: O.Option<NodeId>;
     readonly members:
       readonly (ReportedMember & { readonly part: string; readonly clients?: Readonly<Record<string, Address>> })[];
@@ -51,11 +53,12 @@ interface ReportSource {
 }
 
 export function reportOf(node: ReportSource): NodeReport {
-  const { cluster, clusterId, id, lead, members, removed } = node.status();
+  const { cluster, clusterId, forming, id, lead, members, removed } = node.status();
   return {
     cluster,
     clusterId,
     removed,
+    forming,
     id,
     at: node.journal.now,
     since: node.journal.since,
@@ -106,6 +109,7 @@ const Report = t.type({
   since: t.number,
   lead: NumberOrNull,
   timing: t.union([t.type({ electionMs: t.number, heartbeatMs: t.number }), t.undefined]),
+  forming: t.union([t.type({ waitsFor: t.string }), t.undefined]),
   protocols: t.union([t.array(t.string), t.undefined]),
   members: t.array(Member),
   observations: t.array(t.unknown),

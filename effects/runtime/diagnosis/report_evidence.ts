@@ -49,8 +49,16 @@ export function diagnoseReports(
       const from = observations.findLast(({ type }) => type === "Removed")?.from ?? at;
       return { cause: { type: "Removed", node }, from, to: null, effects: [] };
     }),
-    ...reports.length === 0 ? [] : diagnoseMembers(reports, silent, removed),
+    ...reports.length === 0 ? [] : diagnoseMembers(reports, silent, [...removed, ...departedFrom(reports)]),
   ].sort((a, b) => a.from - b.from);
+}
+
+/** The peers that were once missed and are no members now. Reports do not list former ephemeral members as removed. */
+function departedFrom(reports: readonly NodeReport[]): readonly NodeId[] {
+  const members = new Set(reports.flatMap(({ members }) => members.map(({ id }) => id)));
+  return reports.flatMap(({ observations }) => observations).flatMap((one) =>
+    one.type === "Unreachable" && !members.has(one.peer) ? one.peer : []
+  );
 }
 
 /** The voters according to the leader, or else to the first member that reports. */

@@ -159,3 +159,10 @@ longTest("a failing job is in the headlines and the metrics, but changes no prob
   assertStringIncludes(await get("/health"), '"healthy":true');
   assertMatch(await get("/metrics"), /job_state\{state="failing"\} 1.*\nraftfold_job_failures_total \d/s);
 });
+
+longTest("doctor names a voter that has never been seen, within seconds of the start", async () => {
+  await using served = await servedJob(3, 2);
+  const output = new CapturedOutput();
+  assertEquals(await doctorCommand.run({ nodes: [served.addresses[0]] }, output), 1);
+  assertMatch(output.lines[0], /^Node 3 is unreachable/);
+});

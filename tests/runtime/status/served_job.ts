@@ -5,7 +5,7 @@ import { freeAddresses } from "../../ports.ts";
 import { whileAdvancing } from "../../time.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 
-export async function servedJob(size = 3) {
+export async function servedJob(size = 3, running = size) {
   const { clock, ids, network, options } = simulatedWorld(size);
   const addresses = freeAddresses(size);
   // With other peer hosts, the nodes would look for a stopped monitor there too.
@@ -18,7 +18,7 @@ export async function servedJob(size = 3) {
     clock,
     () =>
       Promise.all(
-        ids.map((id) =>
+        ids.slice(0, running).map((id) =>
           runOnLeader({
             ...options(id),
             cluster,

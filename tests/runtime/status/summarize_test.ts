@@ -1,5 +1,7 @@
 /** What `status` says about a cluster whose members are all up, but whose program cannot do all its work. */
 import { assertEquals } from "@std/assert";
+import { adviseCollected, diagnoseCollected } from "../../../effects/runtime/diagnosis/fetch_reports.ts";
+import type { NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { summarize } from "../../../effects/runtime/status/summarize.ts";
 
 /** The overview of a cluster that its first member leads. The members have the ids 1, 2 and so on. */
@@ -32,4 +34,14 @@ Deno.test("status names the members that a rollout waits for, which exclude tie-
 Deno.test("status does not call a cluster healthy if only a tie-breaker runs", () => {
   assertEquals(overview(tieBreaker), ["degraded", "Only tie-breakers are up, so no process runs your program."]);
   assertEquals(overview(tieBreaker, { appVersion: 0 }), ["healthy"]);
+});
+
+Deno.test("ephemeral members that have left or are rejoining need no operator", () => {
+  const advice = (more: Partial<NodeReport>): readonly string[] => {
+    const report = { cluster: "c", id: 1, at: 9_000, since: 0, lead: 1, members: [{ id: 1, connected: true }] };
+    const answers = { reports: [{ ...report, observations: [], ...more }], unanswered: [] };
+    return adviseCollected(diagnoseCollected(answers), answers);
+  };
+  assertEquals(advice({ observations: [{ type: "Unreachable", peer: 2, connected: false, from: 0, to: null }] }), []);
+  assertEquals(advice({ removed: [1], forming: { waitsFor: "a leader" } }), ["Node 1 waits for a leader."]);
 });
