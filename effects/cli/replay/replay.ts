@@ -229,7 +229,7 @@ function replayLogs(
   const began = performance.now();
   return pipe(
     attempt(async () => (await Promise.all(files.map(checkFile))).reduce((sum, size) => sum + size, 0)),
-    TE.flatMap((bytes) => withProgress(output, bytes, (bar) => attempt(() => foldFiles(files, step, bar)))),
+    TE.flatMap((bytes) => withProgress(output, 2 * bytes, (bar) => attempt(() => foldFiles(files, step, bar)))),
     TE.map((logs): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
       const total = emptySummary();
@@ -255,21 +255,31 @@ function replayLogs(
   );
 }
 
+/** The number of checked lines between two updates of the progress bar. */
+const LINES_PER_UPDATE = 4_096;
+
+/** Each byte counts twice in `bar`: when it is read, and when its line is checked. */
 async function foldFiles(
   files: readonly string[],
   step: Reducer | undefined,
   bar: Progress,
 ): Promise<readonly FoldedLog[]> {
-  const counts = files.map(() => ({ bytes: 0 }));
+  const counts = files.map(() => ({ bytes: 0, lines: 0 }));
+  const total = (unit: "bytes" | "lines"): number => counts.reduce((sum, count) => sum + count[unit], 0);
+  let [checkedLines, latestLine] = [0, 0];
+  const showProgress = (): void =>
+    bar.show(Math.round(total("bytes") * (1 + Math.min(1, checkedLines / (total("lines") || 1)))), total("lines"));
+  await bar.ready();
   const sources = files.map((name, i): LogSource => ({
     name,
     async *open(options) {
-      const count = { bytes: 0 };
+      const count = { bytes: 0, lines: 0 };
       for await (const lines of readLines(name, count, options)) {
         yield lines;
         // A file is read several times, but only its longest pass counts.
-        counts[i].bytes = Math.max(counts[i].bytes, count.bytes);
-        await bar.update(counts.reduce((sum, { bytes }) => sum + bytes, 0), 0);
+        count.lines += lines.length;
+        if (count.lines > counts[i].lines) counts[i] = count;
+        showProgress();
       }
     },
   }));
@@ -279,6 +289,8 @@ async function foldFiles(
     return {
       step,
       onEvent: (event, steps, isExact) => {
+        if (event.line !== latestLine && ++checkedLines % LINES_PER_UPDATE === 0) showProgress();
+        latestLine = event.line;
         story.begin(event);
         if (steps.length > 0) active.add(event.node);
         for (const step of steps) story.take(step, isExact);

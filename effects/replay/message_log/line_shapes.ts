@@ -44,6 +44,11 @@ export class LineShapes {
     this.#shapes.set(kind, { ...shapeOf(line), ...!isMessage && { names: [] } });
   }
 
+  /** Whether an RPC of this form could be the remains of one in another form. */
+  hasOtherForm(own: RpcForm): boolean {
+    return own !== "envelope" && [...this.#shapes.values()].some(({ form }) => form !== undefined && form !== own);
+  }
+
   /** The lines that were read and that `line` may be, or stand for, each with its form if it holds an RPC. */
   resembled(line: string): readonly Pick<Shape, "form">[] {
     if (this.#shapes.size === 0 || line.trim() === "") return [];

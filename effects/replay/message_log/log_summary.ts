@@ -64,6 +64,7 @@ const MAX_EVENTS_PER_END = 25;
 
 export class LogSummary {
   readonly summary: RunSummary = emptySummary();
+  readonly #stepped = new Set<NodeId>();
   readonly #events = new EventSampler();
   readonly #objections = new EventSampler();
   readonly #ignored = new EventSampler();
@@ -94,8 +95,16 @@ export class LogSummary {
   }
 
   /** Counts a node start. */
-  begin({ happened }: LogEvent): void {
+  begin({ happened, line, node }: LogEvent): void {
     if (!("state" in happened) || happened.isInferred) return;
+    if (this.#stepped.has(node)) {
+      this.#flushCommits();
+      this.#events.add({
+        line,
+        node,
+        text: `restarts as a ${roleInWords(happened.state.role)} in term ${happened.state.term}`,
+      });
+    }
     this.summary.runs++;
     countState(this.summary, happened.state);
   }
@@ -107,6 +116,7 @@ export class LogSummary {
       if (latest?.[0].line === line && latest[0].after.id === after.id) latest.push(step);
       else this.#lines.push([step]);
     }
+    if (isExact) this.#stepped.add(after.id);
     countStep(this.summary, before, message, after, outbox);
     for (const effect of outbox) {
       // In an illustration, an objection only shows that the inferred state is wrong.
@@ -126,6 +136,9 @@ export class LogSummary {
       case "RoleChanged":
         this.#flushCommits();
         return this.#events.add({ ...where, text: describeRoleChange(effect) });
+      case "RestoreSnapshot":
+        this.#flushCommits();
+        return this.#events.add({ ...where, text: `installs a snapshot at index ${effect.snapshot.index}` });
       case "Rejected":
         this.#flushCommits();
         return this.#events.add({ ...where, text: `rejects ${message.type}: ${describeRejection(effect.reason)}` });

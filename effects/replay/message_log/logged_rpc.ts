@@ -49,7 +49,7 @@ export interface LoggedRpc {
   /** Whether the request is a piece of a snapshot, and not the last one. */
   readonly isChunk?: boolean;
   /** How an append without entries shows that. */
-  readonly noEntries?: "printed" | "omitted";
+  readonly noEntries?: "printed" | "omitted" | undefined;
   /** Whether the request is an append without a previous entry. It is read as starting at the first index. */
   readonly omitsPrev?: boolean;
   /** Whether the request is for a vote, and gives -1 or null as the term of an empty log. */
@@ -57,7 +57,7 @@ export interface LoggedRpc {
   /** For each entry: "change" if its words suggest a membership change, or else its numeric type. Absent if none has either. */
   readonly entryKinds?: readonly ("change" | number | null)[];
   /** Whether the line lacks a field, so that it may hide more than it shows. */
-  readonly isIncomplete?: boolean;
+  readonly isIncomplete?: boolean | undefined;
   /** What the line does not show, as a clause. */
   readonly gap?: string;
 }

@@ -64,7 +64,8 @@ interface ParsedFile {
   readonly index: number;
   readonly reader: EventReader;
   readonly output: TestReader;
-  readonly events: readonly LogEvent[];
+  /** Emptied once the sections are filled, which frees the RPCs that were replaced by messages. */
+  events: readonly LogEvent[];
   readonly lines: number;
 }
 
@@ -267,7 +268,8 @@ function* replayFiles(
     output,
     offset: offsets[i],
   })));
-  const events = sections.flatMap(({ events }) => events);
+  for (const file of files) file.events = [];
+  const events = sections.length === 1 ? sections[0].events : sections.flatMap(({ events }) => events);
   const { format } = reader;
   const { native, notes } = reader instanceof LogReader ? describeNative(reader, events) : { native: null, notes: [] };
   const gaps = (withMessages.length > 0 ? withMessages : files).flatMap(({ reader }) =>

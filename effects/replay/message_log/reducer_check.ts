@@ -15,6 +15,7 @@ import { logMatching } from "../checks/invariants/log_matching.ts";
 import { committedStays } from "../checks/invariants/monotonic.ts";
 import { nobodyObjects } from "../checks/invariants/outboxes.ts";
 import { STEP_CHECKS } from "../checks/invariants/step_checks.ts";
+import { logWritesAreReported, ownCommitsAreImmutable } from "../checks/invariants/whole_logs.ts";
 import { checkLeader } from "../checks/safety/elections.ts";
 import { initialEvidence } from "../checks/safety/evidence.ts";
 import { type SafetyViolation, violation } from "../checks/safety/rules.ts";
@@ -25,6 +26,23 @@ import type { LogStep } from "./log_fold.ts";
 
 /** Refused inputs are reported separately, and queue lengths depend on the host. */
 const EXCLUDED_CHECKS = [nobodyObjects().name, queuesEnd().name];
+
+const WHOLE_LOG_CHECKS = [logWritesAreReported().name, ownCommitsAreImmutable().name];
+const MAX_SCANNED_ENTRIES = 1_000;
+
+/** Comparing a whole log after each append takes quadratic time, so a long one is compared only after other changes. */
+function withoutLongScans(check: Check): Check {
+  if (!WHOLE_LOG_CHECKS.includes(check.name)) return check;
+  return {
+    name: check.name,
+    stepped(step, cluster) {
+      const { length, written } = step.after.log;
+      if (length <= MAX_SCANNED_ENTRIES || written.at(0)?.index !== step.before.log.lastIndex + 1) {
+        check.stepped?.(step, cluster);
+      }
+    },
+  };
+}
 
 /** A host may rewrite or create the other message types, such as snapshots. */
 const COMPARED_TYPES: ReadonlySet<string> = new Set([
@@ -125,7 +143,7 @@ export class ReducerCheck {
       ? []
       : [logMatching(), newLeadersAreComplete(committed), committedStays(committed)];
     this.#checks = new Set([
-      ...STEP_CHECKS.filter(({ name }) => !EXCLUDED_CHECKS.includes(name)),
+      ...STEP_CHECKS.filter(({ name }) => !EXCLUDED_CHECKS.includes(name)).map(withoutLongScans),
       ...this.#clusterChecks,
     ]);
   }

@@ -202,6 +202,11 @@ export class TestReader {
     const isLogging = events.some(({ happened }) => "rpc" in happened && happened.rpc.form !== "loose");
     if (isLogging && this.#current !== null) this.#logging.add(this.#current);
     if (events.at(-1)?.line !== this.#line || CRASH.test(text)) this.#readOtherLine(text);
+    // Nearly every line holds one whole message.
+    const only = reader.latestLines?.length === 1 ? reader.latestLines[0] : undefined;
+    if (only?.isUnknown === false && events.length === 1 && events[0].line === only.line) {
+      return this.#withResemblance(events, only.text);
+    }
     return (reader.latestLines ?? []).flatMap(({ isUnknown, line, text }) => {
       const own = events.filter((event) => event.line === line);
       if (isUnknown) return (isTestLine && line === this.#line) || own.length > 0 ? own : this.#asDamaged(text, line);
@@ -221,7 +226,9 @@ export class TestReader {
   /** A line that is not a whole call may be debug output, or the remains of a call. */
   #withResemblance(events: readonly LogEvent[], text: string): readonly LogEvent[] {
     const [first] = events;
-    const isDoubtful = "rpc" in first.happened ? first.happened.rpc.form !== "envelope" : first.resembles !== undefined;
+    const isDoubtful = "rpc" in first.happened
+      ? this.#shapes.hasOtherForm(first.happened.rpc.form)
+      : first.resembles !== undefined;
     const forms = isDoubtful ? this.#shapes.resembled(text).flatMap(({ form }) => form ?? []) : [];
     if (!isUnreadable(first)) this.#shapes.learn(text, first, this.#reader.format);
     return isDoubtful ? events.with(0, { ...first, resembles: [...first.resembles ?? [], ...forms] }) : events;

@@ -1,15 +1,51 @@
-// Measures `replay` on a generated log: `deno run -A tests/replay/safety/measure.ts LINES [text|json|native]`.
+// Measures `replay` on a generated log, on Linux: `deno run -A tests/replay/safety/measure.ts LINES [FORMAT]`.
+// The formats are native and the keys of `PRINTERS`.
 //
 // Three nodes replicate one command at a time, and the leader changes every 200 commands.
 import process from "node:process";
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, proposal } from "../../../core/mod.ts";
 import { main } from "../../../effects/cli.ts";
-import { forEachSent } from "../../../effects/replay/common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
 import { recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../either.ts";
 import { etcdJson, etcdText } from "../foreign/go_formats.ts";
+import { ask, asMessages, send } from "../message_log/rpc_lines.ts";
+import { kv } from "../message_log/tinykv_lines.ts";
 
 const [count = "100000", format = "text", path] = Deno.args;
+
+/** Every request of this run is accepted. */
+function calls(to: number, message: Message): readonly string[] {
+  if (message.type === "RequestVote") {
+    return [ask(message.from, to, message.term, [message.last.index, message.last.term])];
+  }
+  if (message.type !== "Append") return [];
+  const { commit, entries, from, prev, term } = message;
+  return [
+    send(from, to, term, [prev.index, prev.term], entries.map(({ data }) => new TextDecoder().decode(data)), commit),
+  ];
+}
+
+function tinykv(to: number, message: Message): readonly string[] {
+  if (!isFromPeer(message)) return [];
+  const { index, term } = "prev" in message ? message.prev : "last" in message ? message.last : { index: 0, term: 0 };
+  const entries = (message.type === "Append" ? message.entries : []).map(({ data, index, term }) =>
+    `term:${term} index:${index} data:"${new TextDecoder().decode(data)}" `
+  ).join(" ");
+  return [
+    `2026/01/31 12:00:00 ${
+      kv(message.type, `${message.from}>${to}`, message.term, { ...message, prev: [index, term], entries })
+    }`,
+  ];
+}
+
+const PRINTERS: Readonly<Record<string, typeof calls>> = {
+  text: etcdText,
+  json: etcdJson,
+  tinykv,
+  calls,
+  messages: (to, message) => calls(to, message).flatMap((line) => asMessages(line)),
+};
 
 function generate(): string {
   const lines: string[] = [];
@@ -22,7 +58,7 @@ function generate(): string {
       i % 200 === 0 ? { type: "Campaign" } : { type: "Propose", ticket: i, entries },
     ]];
     for (const [id, message] of inbox) {
-      if (format !== "native") lines.push(...(format === "text" ? etcdText : etcdJson)(id, message));
+      if (format !== "native") lines.push(...PRINTERS[format](id, message));
       const [node, outbox] = log.step(nodes[id - 1], message);
       nodes[id - 1] = node;
       forEachSent(outbox, (sent) => inbox.push(["to" in sent ? sent.to : id, sent]));
@@ -41,11 +77,10 @@ if (path === undefined) {
   await new Deno.Command(Deno.execPath(), { args: ["run", "-A", import.meta.url, count, format, file] }).spawn().status;
   await Deno.remove(file);
 } else {
-  let peak = 0;
-  const sampler = setInterval(() => peak = Math.max(peak, process.memoryUsage().rss), 20);
   const out = (line: string): void => void (/Checked|skipped|violation/.test(line) && console.log(line));
   await main(["replay", path], { out, err: console.error, terminal: false });
-  clearInterval(sampler);
+  // A timer could not sample the memory while the check runs.
+  const peak = 1024 * Number(/VmHWM:\s*(\d+)/.exec(Deno.readTextFileSync("/proc/self/status"))?.[1]);
   const { system, user } = process.cpuUsage();
   console.log(
     `${count} ${format} lines: ${((user + system) / 1e6).toFixed(1)} s CPU, ${Math.round(peak / 1e6)} MB peak RSS`,

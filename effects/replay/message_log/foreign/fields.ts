@@ -22,10 +22,29 @@ export const MAX_DEPTH = 12;
 /** Thrown for a line that starts like a message but cannot be read. One instance, because stack traces are slow. */
 export const MALFORMED: Error = new Error("malformed message");
 
-/** Maps `log_term`, `log-term`, `logTerm` and `LogTerm` to the same name. */
-export function normalizeName(name: string): string {
-  return (name.includes("_") || name.includes("-") ? name.replace(/[_-]/g, "") : name).toLowerCase();
+const MAX_CACHED = 1_024;
+const MAX_CACHED_CHARS = 256;
+
+/** Remembers the latest results of `compute`. A log repeats its field names on every line, and each payload for every follower. */
+export function cached<A>(compute: (text: string) => A): (text: string) => A {
+  const results = new Map<string, A>();
+  return (text) => {
+    const known = results.get(text);
+    if (known !== undefined) return known;
+    const result = compute(text);
+    if (results.size === MAX_CACHED) results.clear();
+    if (text.length <= MAX_CACHED_CHARS) results.set(text, result);
+    return result;
+  };
 }
+
+/** Maps `log_term`, `log-term`, `logTerm` and `LogTerm` to the same name. */
+export const normalizeName: (name: string) => string = cached((name) => name.replace(/[_-]/g, "").toLowerCase());
+
+const UTF_8 = new TextEncoder();
+
+/** The bytes are shared. The copy moves a short payload into the heap, where it needs no allocation of its own. */
+export const utf8Of: (text: string) => Uint8Array = cached((text) => UTF_8.encode(text).slice());
 
 export function textField(fields: Fields, name: string): string | undefined {
   const value = fields.get(name)?.[0];

@@ -1,11 +1,19 @@
 // Reads the RPC on one line of any implementation's log, by the fields of the Raft paper's Figure 2.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../../core/configuration.ts";
-import { type Bytes, entryAt, type EntryId, NO_BYTES, type NodeId, proposal } from "../../../../core/entry.ts";
+import {
+  type Bytes,
+  entryAt,
+  type EntryId,
+  NO_BYTES,
+  NO_ENTRIES,
+  type NodeId,
+  proposal,
+} from "../../../../core/entry.ts";
 import type { Append, Header } from "../../../../core/message.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { GAPS } from "../gaps.ts";
-import { type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField } from "./fields.ts";
+import { type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField, utf8Of } from "./fields.ts";
 import type { LoggedRpc, RpcForm, RpcRequest, RpcResponse } from "../logged_rpc.ts";
 import { canonical, isNull, lookUp, NAMES, type Names, natural, pick, signed } from "./rpc_fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";
@@ -34,7 +42,6 @@ const CHANGE_COMMAND =
 const MAX_ENVELOPES = 4;
 /** A payload that the log does not show. It matches any other payload. */
 const UNKNOWN_PAYLOAD: Bytes = new LeftOut(0, O.none);
-const UTF_8 = new TextEncoder();
 
 type Kind = "append" | "heartbeat" | "vote" | "snapshot" | "response";
 
@@ -97,17 +104,21 @@ export function readRpc(text: string, structs: readonly Struct[], idOf: IdOf, te
   const isCall = hasFailed || response !== null;
   if (!isCall && following !== undefined && pick(following, NAMES.term) !== undefined) throw MALFORMED;
   const isEnvelope = slot !== undefined && envelopes.length > 1;
-  return {
+  const rpc: LoggedRpc = {
     form: isCall ? (isEnvelope ? "envelope" : "call") : formOf(structs) === "message" ? "message" : "loose",
     from,
     to,
-    ...content,
+    request: content.request,
     response: hasFailed ? null : response,
     id: lookUp(envelopes, NAMES.id),
     stage: hasFailed ? "failed" : !isCall ? stage : outcome === undefined ? "delivered" : "returned",
     isSequential: isHashicorp(fields),
     lacksResponse: !isCall && envelopes.some((one) => pick(one, NAMES.request) !== undefined),
+    isIncomplete: content.isIncomplete,
+    noEntries: content.noEntries,
   };
+  // A literal with the usual fields is much smaller and faster than a spread, and there is one for every line.
+  return Object.assign(rpc, content);
 }
 
 /** The form that the outer fields of a line announce, even if the rest is not understood. */
@@ -130,6 +141,7 @@ function holds(fields: Fields, names: Names, depth: number): boolean {
 function isOtherCall(envelope: Fields): boolean {
   const [request] = pick(envelope, NAMES.request) ?? [];
   const hasRaftField = (fields: Fields): boolean =>
+    fields.has("term") ||
     [...fields].some(([name, [value]]) =>
       /term|prev|last|leader|candidate|entries/.test(name) || (value instanceof Map && hasRaftField(value))
     );
@@ -144,9 +156,11 @@ function findParts(raw: Fields, outer: readonly Fields[], start: number, label: 
   if (outer.length === MAX_ENVELOPES) return [];
   // In an append whose other fields are unknown, an entry that has only a term would pass for a heartbeat.
   const entries = pick(fields, NAMES.term) && pick(fields, NAMES.entries)?.[0];
-  return [...fields].flatMap(([name, [value]]) =>
-    value instanceof Map && value !== entries ? findParts(value, envelopes, start, name) : []
-  );
+  const parts: Part[] = [];
+  fields.forEach(([value], name) => {
+    if (value instanceof Map && value !== entries) parts.push(...findParts(value, envelopes, start, name));
+  });
+  return parts;
 }
 
 /** Reads `{from, to, term, args: {…}}`, in which only the envelope has the term, as one struct. */
@@ -292,7 +306,8 @@ type Content =
 function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: string, termOffset: number): Content {
   const position = (indexNames: Names, termNames: Names): EntryId => {
     const index = signed(fields, indexNames);
-    return { index, term: natural(fields, termNames, index < 0 ? 0 : termOffset) };
+    // Index -1 has no entry, although Python's log[-1] finds a term for it.
+    return { index, term: index < 0 ? 0 : natural(fields, termNames, termOffset) };
   };
   const last = (): EntryId => position(NAMES.lastIndex, NAMES.lastTerm);
   if (kind === "vote") {
@@ -312,7 +327,8 @@ function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: st
     };
   }
   const commit = signed(fields, NAMES.commit);
-  const heartbeat = { request: { type: "Heartbeat", ...header, commit, read: O.none } } as const;
+  const { from, term, to } = header;
+  const heartbeat = { request: { type: "Heartbeat", from, to, term, commit, read: O.none } } as const;
   if (kind === "heartbeat") return heartbeat;
   const hasPrev = pick(fields, NAMES.prevIndex) !== undefined;
   const omitsPrev = !hasPrev && pick(fields, NAMES.lastIndex) === undefined;
@@ -320,13 +336,14 @@ function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: st
   const start = { index: Math.min(commit, 0), term: 0 };
   const prev = hasPrev ? position(NAMES.prevIndex, NAMES.prevTerm) : omitsPrev ? start : last();
   const listed = pick(fields, NAMES.entries)?.filter((value) => !isNull(value));
-  const { entryKinds, gap, ...log } = entriesOf(listed ?? [], prev, header.term, isHashicorp(fields), termOffset);
-  if (isHashicorp(fields) && prev.index + log.entries.length + commit === 0) return heartbeat;
+  const log = entriesOf(listed ?? [], prev, header.term, isHashicorp(fields), termOffset);
+  const { entries, entryKinds, gap } = log;
+  if (isHashicorp(fields) && prev.index + entries.length + commit === 0) return heartbeat;
   const hasOtherStruct = [...fields].some(([name, [value]]) => value instanceof Map && name !== "rpcheader");
   return {
-    request: { type: "Append", ...header, ...log, commit },
+    request: { type: "Append", from, to, term, prev: log.prev, entries, commit },
     isIncomplete: pick(fields, NAMES.commit) === undefined || (listed === undefined && hasOtherStruct),
-    ...!listed?.length && { noEntries: listed === undefined ? "omitted" : "printed" },
+    noEntries: listed === undefined ? "omitted" : listed.length === 0 ? "printed" : undefined,
     ...gap !== undefined && { gap },
     ...omitsPrev && { omitsPrev },
     ...entryKinds !== undefined && { entryKinds },
@@ -340,6 +357,7 @@ function entriesOf(
   hasEntryTypes: boolean,
   termOffset: number,
 ): Pick<Append, "entries" | "prev"> & Pick<LoggedRpc, "entryKinds" | "gap"> {
+  if (values.length === 0) return { prev: written, entries: NO_ENTRIES };
   const structs = values.filter((value) => value instanceof Map).map(withNamedFields);
   const isElided = values.some((value) => ELIDED.test(typeof value === "string" ? value : canonical(value)));
   // A brace in an unquoted command breaks the list into pieces.
@@ -406,7 +424,7 @@ function payloadOf(entry: Fields): Bytes {
   if (values.length === 1 && values[0] instanceof Uint8Array) return values[0];
   const text = values.map(canonical).join(" ");
   // Each process has its own addresses.
-  return /\b0x[\da-f]{6}/.test(text) ? UNKNOWN_PAYLOAD : UTF_8.encode(text);
+  return /\b0x[\da-f]{6}/.test(text) ? UNKNOWN_PAYLOAD : utf8Of(text);
 }
 
 function saysPreVote(envelopes: readonly Fields[], label: string): boolean {

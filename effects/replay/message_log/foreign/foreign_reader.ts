@@ -80,12 +80,13 @@ export class ForeignReader implements EventReader {
 
   take(raw: string): readonly LogEvent[] {
     this.latestLines = [];
-    return this.#joiner.take(withoutColors(raw), ++this.#line).flatMap((joined) => this.#takeJoined(joined));
+    const lines = this.#joiner.take(withoutColors(raw), ++this.#line);
+    return lines.length === 1 ? this.#takeJoined(lines[0]) : lines.flatMap((joined) => this.#takeJoined(joined));
   }
 
   #takeJoined({ line, text }: JoinedLine): readonly LogEvent[] {
     this.#isLineUnknown = false;
-    const events = (elementsOf(text) ?? [text]).flatMap((one) => this.#takeOne(one, line));
+    const events = elementsOf(text)?.flatMap((one) => this.#takeOne(one, line)) ?? this.#takeOne(text, line);
     this.latestLines.push({ text, line, isUnknown: this.#isLineUnknown });
     return events;
   }
@@ -106,7 +107,7 @@ export class ForeignReader implements EventReader {
         return [];
       }
       const at = readings.length === 0 ? null : timeOf(text);
-      return readings.map((reading) => ({ at, line, ...reading }));
+      return readings.map(({ happened, node }) => ({ node, at, line, happened }));
     } catch (error) {
       if (error !== MALFORMED) throw error;
       if (raw.length === this.#longest.length) this.#longest.wasCut = true;
@@ -147,7 +148,8 @@ export class ForeignReader implements EventReader {
   #readRpc(text: string, objects: readonly Struct[], depth: number): LoggedRpc | null {
     const looksLikeRpc = FIGURE_2_FIELD.test(text);
     const read = (line: string, structs: readonly Struct[]): LoggedRpc | null => {
-      this.#resembles = [formOf(structs) ?? (looksLikeRpc && structs.length > 1 ? "call" as const : [])].flat();
+      const form = formOf(structs) ?? (looksLikeRpc && structs.length > 1 ? "call" : null);
+      this.#resembles = form === null ? [] : [form];
       const isLikely = this.#resembles.length > 0 || this.#messageFormat !== null || FIGURE_2_WORDS.test(line);
       return isLikely ? readRpc(line, structs, this.#names.idOf, this.termOffset) : null;
     };
@@ -179,7 +181,8 @@ export class ForeignReader implements EventReader {
     const isEtcd = isTraceEvent(fields) || dialectOf(fields) === "etcd";
     const idOf = (id: string): NodeId => {
       if (!/^\d{1,20}$/.test(id)) throw MALFORMED;
-      return Number(id) === 0 ? 0 : this.#names.idOf(BigInt(id).toString(isEtcd && id.length > 6 ? 16 : 10));
+      if (id.length <= 6) return Number(id);
+      return Number(id) === 0 ? 0 : this.#names.idOf(BigInt(id).toString(isEtcd ? 16 : 10));
     };
     if (isTraceEvent(fields)) {
       const event = translateTraceEvent(fields, idOf);

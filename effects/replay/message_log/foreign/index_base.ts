@@ -114,6 +114,7 @@ export function renumbered(request: RpcRequest, base: IndexBase): RpcRequest {
   switch (request.type) {
     case "Append": {
       const prev = shift(request.prev, base.prev);
+      if (prev.index === request.prev.index && base.commit === 0 && request.commit >= 0) return request;
       const entries = request.entries.map((entry, i) => ({ ...entry, index: prev.index + 1 + i }));
       return { ...request, prev, entries, commit: Math.max(0, request.commit + base.commit) };
     }

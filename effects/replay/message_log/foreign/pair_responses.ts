@@ -37,6 +37,7 @@ export function pairResponses(
   isOrdered: boolean,
   usualOffset: number,
 ): ReadonlyMap<number, Pairing> {
+  if (rpcs.every(({ request }) => request !== null)) return new Map();
   const [byId, byTerm] = [new Map<string, number[]>(), new Map<string, number[]>()];
   const hasDeliveries = rpcs.some(({ request, stage }) => request !== null && stage === "delivered");
   const isListed = ({ stage }: LoggedRpc): boolean => stage === "delivered" || !hasDeliveries;

@@ -1,7 +1,15 @@
 // Translates the messages of etcd (raftpb), and of TinyKV and raft-rs (eraftpb), into the reducer's messages.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../../core/configuration.ts";
-import { type Bytes, type Entry, entryAt, NO_BYTES, type NodeId, proposal } from "../../../../core/entry.ts";
+import {
+  type Bytes,
+  type Entry,
+  entryAt,
+  NO_BYTES,
+  NO_ENTRIES,
+  type NodeId,
+  proposal,
+} from "../../../../core/entry.ts";
 import type { Message, MessageType } from "../../../../core/message.ts";
 import { type Fields, type FieldValue, integerField, MALFORMED, structField, textField } from "./fields.ts";
 
@@ -166,7 +174,9 @@ function hintField(fields: Fields, name: string): number {
 }
 
 function entriesOf(fields: Fields): readonly Entry[] {
-  return (fields.get("entries") ?? []).map((entry) => {
+  const entries = fields.get("entries") ?? [];
+  if (entries.length === 0) return NO_ENTRIES;
+  return entries.map((entry) => {
     if (!(entry instanceof Map)) throw MALFORMED;
     const type = textField(entry, "entrytype") ?? textField(entry, "type") ?? "";
     const content = proposal(

@@ -33,8 +33,14 @@ export interface ResolvedRpcs {
   readonly ignored: { readonly messages: number; readonly lines: number };
 }
 
-function rpcOf({ happened }: LogEvent): readonly LoggedRpc[] {
-  return "rpc" in happened ? [happened.rpc] : [];
+function rpcOf({ happened }: LogEvent): LoggedRpc | undefined {
+  return "rpc" in happened ? happened.rpc : undefined;
+}
+
+function rpcsIn(runs: readonly Events[]): readonly LoggedRpc[] {
+  const rpcs: LoggedRpc[] = [];
+  for (const events of runs) for (const { happened } of events) if ("rpc" in happened) rpcs.push(happened.rpc);
+  return rpcs;
 }
 
 export function messagesIn({ request, response }: LoggedRpc): number {
@@ -43,7 +49,7 @@ export function messagesIn({ request, response }: LoggedRpc): number {
 
 /** `runs` has the events of each test, one file after the other. */
 export function resolveRpcs(runs: readonly Events[], stated: StatedBase = {}, isGo = false): ResolvedRpcs {
-  const all = runs.flatMap((events) => events.filter(({ happened }) => "rpc" in happened)).flatMap(rpcOf);
+  const all = rpcsIn(runs);
   if (all.length === 0) {
     return {
       runs,
@@ -60,7 +66,7 @@ export function resolveRpcs(runs: readonly Events[], stated: StatedBase = {}, is
     const own = resolveOmissions(events.flatMap(isMessage), showsPrev);
     return own.length >= MIN_CONCATENATED_EVENTS && isGroupedByNode(own) ? own : leftOvers.remove(own);
   });
-  const rpcs = kept.map((events) => events.flatMap(rpcOf));
+  const rpcs = kept.map((events) => rpcsIn([events]));
   const base = inferIndexBase(rpcs.map((some) => some.flatMap(({ request }) => request ?? [])), stated);
   const translations = kept.map((events) => new Translation(events, base));
   const used = rpcs.flat();
@@ -83,7 +89,8 @@ export function resolveRpcs(runs: readonly Events[], stated: StatedBase = {}, is
  * empty logs, and no append of an earlier term involves the candidate.
  */
 function resolveOmissions(events: Events, showsPrev: boolean): Events {
-  const appends = events.flatMap(rpcOf).flatMap(({ request }) => request?.type === "Append" ? [request] : []);
+  if (!rpcsIn([events]).some(({ gap, omitsPrev }) => omitsPrev || gap === GAPS.noLastEntry)) return events;
+  const appends = rpcsIn([events]).flatMap(({ request }) => request?.type === "Append" ? [request] : []);
   const startsEmpty = showsPrev && appends.at(0)?.prev.term === 0;
   const firstTerms = new Map<number, number>();
   for (const { entries, from, prev, term, to } of appends) {
@@ -91,7 +98,7 @@ function resolveOmissions(events: Events, showsPrev: boolean): Events {
     for (const id of holders) firstTerms.set(id, Math.min(term, firstTerms.get(id) ?? term));
   }
   return events.map((event) => {
-    const [rpc] = rpcOf(event);
+    const rpc = rpcOf(event);
     if (rpc?.omitsPrev && !showsPrev) return unreadable(event.line);
     if (rpc?.gap !== GAPS.noLastEntry || rpc.request === null || !startsEmpty) return event;
     const { gap: _, ...whole } = rpc;
@@ -107,7 +114,7 @@ function hasLeaderInTermZero(rpcs: readonly LoggedRpc[]): boolean {
 
 /** Whether a node leads term 0, and the log has another value for "no term". Otherwise 0 could mean either. */
 export function countsTermsFromZero(files: readonly Events[]): boolean {
-  const rpcs = files.flatMap((events) => events.filter(({ happened }) => "rpc" in happened)).flatMap(rpcOf);
+  const rpcs = rpcsIn(files);
   return rpcs.some(({ hasNegativeTerm }) => hasNegativeTerm) && hasLeaderInTermZero(rpcs);
 }
 
@@ -131,9 +138,9 @@ function gapOf(rpcs: readonly LoggedRpc[], statedVoters: readonly (readonly Node
 
 /** The events of each file without its debug output. A file that has no complete form of its own gets that of the others. */
 export function withoutDebugOutput(files: readonly Events[]): readonly Events[] {
-  const common = messageFilter(files.flat().flatMap(rpcOf));
+  const common = messageFilter(rpcsIn(files));
   return files.map((events) => {
-    const rpcs = events.flatMap(rpcOf);
+    const rpcs = rpcsIn([events]);
     return events.flatMap((completeForm(rpcs) ?? "loose") === "loose" ? common : messageFilter(rpcs));
   });
 }
@@ -152,7 +159,7 @@ function messageFilter(rpcs: readonly LoggedRpc[]): (event: LogEvent) => Events 
   const members = new Set(rpcs.flatMap(({ from, request, to }) => request === null ? [] : [from, to]));
   const types = new Set(rpcs.flatMap((rpc) => rpc.form === form ? [rpc.request?.type] : []));
   return (event) => {
-    const [{ line, resembles }, [rpc]] = [event, rpcOf(event)];
+    const [{ line, resembles }, rpc] = [event, rpcOf(event)];
     const isDebug = resembles?.includes(form) === false && !resembles.includes("envelope");
     if (rpc === undefined) return isUnreadable(event) && isDebug ? [] : [event];
     // A node's calls to itself say nothing that its other calls do not, and a client gets only responses.
@@ -190,7 +197,7 @@ class LeftOvers {
     const initial = opening !== null && "last" in opening ? opening.last : null;
     let [maxTerm, hasElection] = [(opening?.term ?? 1) - 1, false];
     const kept = events.filter((event) => {
-      const [{ isSequential, request = null, response, stage } = {} as Partial<LoggedRpc>] = rpcOf(event);
+      const { isSequential, request = null, response, stage } = rpcOf(event) ?? {};
       if (request === null) return true;
       const [key, isVote] = [`${request.term} ${request.from}`, "last" in request];
       // A failed call takes seconds to return, so it can come from any earlier test.
@@ -232,15 +239,15 @@ class Translation {
     const events = logged.filter(({ happened }) => "rpc" in happened);
     this.#lines = events.map(({ line }) => line);
     const isOrdered = !isGroupedByNode(events);
-    this.#rpcs = withPreVotesMarked(events.flatMap(rpcOf), isOrdered).map((rpc) => ({
-      ...rpc,
-      request: rpc.request && renumbered(rpc.request, base),
-    }));
+    this.#rpcs = withPreVotesMarked(rpcsIn([events]), isOrdered).map((rpc) => {
+      const request = rpc.request && renumbered(rpc.request, base);
+      return request === rpc.request ? rpc : { ...rpc, request };
+    });
     this.#pairings = pairResponses(this.#rpcs, isOrdered, base.prev);
     this.#changes = possibleChanges(this.#rpcs);
     this.#rpcs.forEach((rpc, at) => {
       const { from, id, request, response, stage, to } = rpc;
-      if (response !== null) this.#responses.set(this.#pairings.get(at)?.at ?? at, response);
+      if (response !== null && request === null) this.#responses.set(this.#pairings.get(at)?.at ?? at, response);
       if (request !== null) this.#asked.add(`${from} ${to} ${request.term} ${"last" in request}`);
       if (stage === "sent" && id !== undefined && !this.#sends.has(keyOf(rpc))) {
         this.#sends.set(keyOf(rpc), this.#lines[at]);
@@ -265,17 +272,21 @@ class Translation {
     if (stage === "failed") {
       return [event(from, { sent: request }), event(from, { remark: { type: "unreachable", peer: to } }), ...remarks];
     }
-    const answer = this.#responses.get(at);
-    const delivery = event(to, {
-      message: request,
-      ...answer && { reply: replyOf(request, answer, response !== null) },
-    });
-    if (response === null) return [{ ...delivery, causeLine: this.#sends.get(keyOf(rpc)) }, ...remarks];
-    const rest = [
-      event(from, { message: answerTo(request, response, rpc.isChunk) }),
-      ...checkTerms(request, response, line).map((happened) => event(to, happened)),
+    const answer = response ?? this.#responses.get(at);
+    const happened = answer === undefined
+      ? { message: request }
+      : { message: request, reply: replyOf(request, answer, response !== null) };
+    if (response === null) return [{ node: to, at: time, line, happened, causeLine: this.#sendOf(rpc) }, ...remarks];
+    return [
+      event(to, happened),
+      { node: from, at: time, line, happened: { message: answerTo(request, response, rpc.isChunk) }, writer: to },
+      ...checkTerms(request, response, line).map((found) => ({ ...event(to, found), writer: to })),
+      ...remarks,
     ];
-    return [delivery, ...rest.map((one) => ({ ...one, writer: to })), ...remarks];
+  }
+
+  #sendOf(rpc: LoggedRpc): number | undefined {
+    return rpc.id === undefined ? undefined : this.#sends.get(keyOf(rpc));
   }
 
   #translateResponse(
@@ -292,11 +303,11 @@ class Translation {
       : answerTo(request, response, paired.isChunk);
     if (message === null) return [unreadable(this.#lines[at])];
     if (stage === "sent") return [event(from, { sent: message })];
-    const causeLine = this.#sends.get(keyOf(rpc)) ?? this.#lines[pairing?.at ?? -1];
+    const causeLine = this.#sendOf(rpc) ?? this.#lines[pairing?.at ?? -1];
     const possibleVotes = rpc.id !== undefined && request !== null ? [] : response.mayVoteIn ?? [];
     const isUnsure = pairing?.isBound && message.type === "AppendResponse" && O.isNone(message.hint);
     return [
-      { ...event(to, { message }), causeLine },
+      Object.assign(event(to, { message }), { causeLine }),
       ...request === null ? [] : checkTerms(request, response, this.#lines[at]).map((one) => event(to, one)),
       ...possibleVotes.map((term) => ({ ...event(to, { possibleVote: { from, to, term } }), writer: to })),
       ...isUnsure ? [event(0, { gap: GAPS.unpaired, keepsMajorityRules: true })] : [],
@@ -380,7 +391,8 @@ function answerTo(request: RpcRequest, response: RpcResponse, isChunk = false): 
       return { type: "HeartbeatResponse", ...header, read: O.none };
     default: {
       const index = request.type === "Append" && !granted ? request.prev.index : isChunk ? 0 : endOf(request);
-      return { type: "AppendResponse", ...header, index, hint: granted ? O.none : REJECTED };
+      const { from, term, to } = header;
+      return { type: "AppendResponse", from, to, term, index, hint: granted ? O.none : REJECTED };
     }
   }
 }

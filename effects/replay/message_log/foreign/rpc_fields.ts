@@ -14,6 +14,8 @@ function names(...patterns: readonly string[]): Names {
 /** The length of a log is the index of its last entry, counted from 1. */
 const INDEX = "index|idx|length|len";
 
+const UTF_8 = new TextDecoder();
+
 export const NAMES = {
   term: names("|current|curr|cur|leader|candidate|c|voter|follower|sender term |id|number|num"),
   prev: names("prev|previous log|entry|logentry| |id|identifier"),
@@ -63,10 +65,13 @@ export const NAMES = {
 } as const;
 
 export function pick(fields: Fields, names: Names): readonly FieldValue[] | undefined {
-  let [best, lowest]: [string | undefined, number] = [undefined, Infinity];
+  let best: string | undefined;
+  let lowest = 0;
   for (const name of fields.keys()) {
-    const rank = names.get(name) ?? Infinity;
-    if (rank < lowest) [best, lowest] = [name, rank];
+    const rank = names.get(name);
+    if (rank === undefined || (best !== undefined && rank >= lowest)) continue;
+    best = name;
+    lowest = rank;
   }
   return best === undefined ? undefined : fields.get(best);
 }
@@ -78,7 +83,8 @@ function unwrapped(value: FieldValue): FieldValue {
 /** The first scalar under one of `names`, searching from the outermost struct. */
 export function lookUp(structs: readonly Fields[], names: Names): string | undefined {
   for (const fields of structs) {
-    const [value] = pick(fields, names)?.slice(0, 1).map(unwrapped) ?? [];
+    const first = pick(fields, names)?.[0];
+    const value = first === undefined ? undefined : unwrapped(first);
     if (value !== undefined && !(value instanceof Map)) return canonical(value);
   }
   return undefined;
@@ -86,7 +92,7 @@ export function lookUp(structs: readonly Fields[], names: Names): string | undef
 
 /** Text that is the same for equal values, whatever the order of their fields and the form of the empty ones. */
 export function canonical(value: FieldValue): string {
-  if (!(value instanceof Map)) return typeof value === "string" ? value : new TextDecoder().decode(value);
+  if (!(value instanceof Map)) return typeof value === "string" ? value : UTF_8.decode(value);
   const fields = [...value].map(([name, values]) => `${name}:${values.map(canonical).join(" ")}`);
   return `{${fields.filter((field) => !field.endsWith(":")).sort().join(" ")}}`;
 }

@@ -1,7 +1,7 @@
 // Finds the JSON objects in a log line and converts them to {@linkcode Fields}.
 import { objectEnd } from "../native/json_objects.ts";
 import { isObject } from "../../recording/json_struct.ts";
-import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct } from "./fields.ts";
+import { cached, type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct } from "./fields.ts";
 
 /** A log prefix may contain objects of its own. */
 const MAX_OBJECTS = 4;
@@ -52,7 +52,7 @@ function toFields(json: Readonly<Record<string, unknown>>, depth: number): Field
   for (const key in json) {
     const [name, value] = [normalizeName(key), json[key]];
     if (value === null) fields.set(name, []);
-    else if (name === "data" && typeof value === "string") fields.set(name, [fromBase64(value)]);
+    else if (name === "data" && typeof value === "string") fields.set(name, [payloadOf(value)]);
     else fields.set(name, Array.isArray(value) ? value.map((one) => toValue(one, depth)) : [toValue(value, depth)]);
   }
   return fields;
@@ -62,6 +62,8 @@ function toValue(json: unknown, depth: number): FieldValue {
   if (!Array.isArray(json)) return isObject(json) ? toFields(json, depth + 1) : String(json);
   return new Map([["", depth > MAX_DEPTH ? [] : json.map((one) => toValue(one, depth + 1))]]);
 }
+
+const payloadOf = cached(fromBase64);
 
 /** Go encodes bytes as base64. Anything else was written by hand and is taken literally. */
 function fromBase64(text: string): Uint8Array {

@@ -1,7 +1,7 @@
 // Parses structs as programs print them: protobuf text, Go's `%+v`, Rust's `{:?}` and similar forms, which can be nested
 // in each other.
 import { pushTo } from "../../common/push_to.ts";
-import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct } from "./fields.ts";
+import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct, utf8Of } from "./fields.ts";
 
 /** The type is the first field of a message. Only `MsgHup`, the zero value, omits it. */
 const MESSAGE_START =
@@ -201,8 +201,8 @@ class Parser {
 
 /** The bytes of a quoted string's contents. */
 export function unescape(text: string): Uint8Array {
+  if (!text.includes("\\")) return utf8Of(text);
   const bytes = UTF_8.encode(text);
-  if (!text.includes("\\")) return bytes;
   // An escape is never shorter than the bytes that it stands for, so the result fits into the same array.
   let [length, from] = [0, 0];
   const write = (part: string): void => {

@@ -17,9 +17,12 @@ export function timeOf(line: string): number | null {
   const brace = head.indexOf("{");
   const field = brace < 0 ? null : JSON_TIME.exec(line.length < 2_000 ? line : head);
   if (field?.[2] !== undefined) return epochMs(Number(field[2]));
+  const text = field?.[1] ?? (brace < 0 ? head : head.slice(0, brace));
+  if (!text.includes(":")) return null;
   let best: RegExpExecArray | null = null;
   // A collector's time may precede the program's own, which is the more precise one.
-  for (const match of (field?.[1] ?? (brace < 0 ? head : head.slice(0, brace))).matchAll(TIMESTAMP)) {
+  TIMESTAMP.lastIndex = 0;
+  for (let match; (match = TIMESTAMP.exec(text)) !== null;) {
     if (best === null || match[10].length > best[10].length) best = match;
   }
   if (best === null) return null;

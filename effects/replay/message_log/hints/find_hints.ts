@@ -19,7 +19,9 @@ export function findHints(group: LogGroup): readonly Hint[] {
   const logged = new Set(group.events.map(({ node }) => node));
   const played = new Set([...group.played, ...group.nodes.filter((node) => !logged.has(node))]);
   // The lines of merged files are not in event order, so the finders get positions, from 1, as line numbers.
-  const events = group.events.map((event, i) => ({ ...event, line: i + 1 }));
+  const events = group.events.map((event, i) =>
+    event.line === i + 1 ? event : { node: event.node, at: event.at, line: i + 1, happened: event.happened }
+  );
   const finders = showsAbsence(group)
     ? [findHandlerHints, findLeaderChangeHints, findElectionHints, findReplicationHints]
     : [];

@@ -286,50 +286,53 @@ function checkEntryIndexes({ events }: LogGroup, report: Report): void {
 /** Checks the positions that leaders and candidates report for their own logs. */
 function checkPositions({ group, leaders, supported }: Run, report: Report): void {
   /** By `leader's term, index`: the term of the entry there, and the line that shows it. */
-  const terms = new Map<string, { readonly term: number; readonly line: number }>();
+  const terms = new Map<number, Map<number, { readonly term: number; readonly line: number }>>();
   const received = new Set<string>();
   /** The nodes whose logs are known from their first entry on. */
   const known = new Set<NodeId>();
-  const requests = group.events.flatMap((event) => {
-    const message = messageOf(event);
-    return message === null ? [] : [{ message, line: event.line }];
-  });
-  const first = requests.map(({ message }) => message).filter((one) => one.type === "RequestVote").reduce<
-    RequestVote | undefined
-  >((a, b) => a === undefined || b.term < a.term ? b : a, undefined);
+  const campaigns = group.events.map(messageOf).filter((message) => message?.type === "RequestVote");
+  const first = campaigns.toSorted((a, b) => a.term - b.term).at(0);
+  const lastIndexes = new Set(campaigns.map(({ last }) => last.index));
   // All nodes may start with the entries of the first candidate.
   const isInitial = ({ index, term }: EntryId): boolean => term === first?.last.term && index <= first.last.index;
-  for (const { line, message } of requests) {
+  for (const event of group.events) {
+    const [{ line }, message] = [event, messageOf(event)];
+    if (message === null) continue;
     const { from, term, to } = message;
     if (message.type === "InstallSnapshot") received.add(`${to} ${message.snapshot.index}/${message.snapshot.term}`);
     if (message.type === "Append" && (message.prev.term === 0 || isInitial(message.prev))) known.add(to).add(from);
     const own = message.type === "RequestVote" && leaders.get(term) === from ? [message.last] : [];
     for (const entry of message.type === "Append" ? message.entries : own) {
-      if (entry.term > 0) entryOf(terms, `${term} ${entry.index}`, () => ({ term: entry.term, line }));
-      if (message.type === "Append") received.add(`${to} ${entry.index}/${entry.term}`);
+      if (entry.term > 0) {
+        entryOf(entryOf(terms, term, () => new Map()), entry.index, () => ({ term: entry.term, line }));
+      }
+      if (message.type === "Append" && lastIndexes.has(entry.index)) received.add(`${to} ${entry.index}/${entry.term}`);
     }
   }
 
   const firstTerm = first?.term ?? Infinity;
-  for (const { line, message } of requests) {
-    const [{ from, term }, sender] = [message, nodesIn(group, message.from)];
+  for (const event of group.events) {
+    const [{ line }, message] = [event, messageOf(event)];
+    if (message === null) continue;
+    const { from, term } = message;
     if (message.type === "RequestVote" && (group.gap === null || (message.last.term >= term && term > firstTerm))) {
       const { last } = message;
       const key = `${from} ${last.index}/${last.term}`;
       const isKnown = isInitial(last) || received.has(key) || (!known.has(from) && last.term < term) ||
         last.term < firstTerm ||
         (last.term < term && (!leaders.has(last.term) || supported.get(from)?.has(last.term)) && last.index > 0);
-      const text = `${sender} campaigns in term ${term} with a log that ends at ${
+      const text = `${nodesIn(group, from)} campaigns in term ${term} with a log that ends at ${
         describePosition(last)
       }, but it never got that entry`;
       if (!isKnown) report("wrong-last-entry", 1, line, text, [[line, "its request"]]);
     }
     if (message.type !== "Append" || message.prev.term === 0) continue;
     const { prev } = message;
-    const shown = terms.get(`${term} ${prev.index}`);
+    const shown = terms.get(term)?.get(prev.index);
     if (shown === undefined || shown.term === prev.term) continue;
-    const text =
-      `${sender} leads term ${term} and says that its entry at index ${prev.index} has term ${prev.term}, but that entry has term ${shown.term}`;
+    const text = `${
+      nodesIn(group, from)
+    } leads term ${term} and says that its entry at index ${prev.index} has term ${prev.term}, but that entry has term ${shown.term}`;
     report("wrong-prev-term", 1, line, text, [[shown.line, "it shows the entry"], [line, "it gives another term"]]);
   }
 }
