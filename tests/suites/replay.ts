@@ -67,6 +67,7 @@ import "../replay/shrink/shrink_test.ts";
 import "../replay/stories/faults_test.ts";
 import "../replay/timeline/clocks_test.ts";
 import "../replay/timeline/describe_test.ts";
+import "../replay/timeline/log_end_test.ts";
 import "../replay/timeline/match_by_delay_test.ts";
 import "../replay/timeline/mermaid_test.ts";
 import "../replay/timeline/open_timeline_test.ts";

@@ -53,6 +53,7 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
   let [isValidNative, looksNative, hasHeader, isNative, hasFinding] = [true, false, false, false, false];
   let [number, unreadableLine, hasNodes, hasLooseHeader] = [0, 0, false, false];
   let [isBlank, hasDamagedMessage, mayBeForeign] = [true, false, false];
+  let hasMarker = false;
   yield {
     isStrict: false,
     take: (text) => {
@@ -78,6 +79,7 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
       if (isValidNative) return native.messages === 0 || mayBeForeign;
       if (mayBeForeign && hasHeader) return false;
       if (isDamaged) unreadableLine ||= number;
+      hasMarker ||= !hasHeader && line.startsWith("raftfold: test");
       hasNodes ||= /^[\s[{]*"nodes": ?\[/.test(line);
       // After a header, a line with the paper's fields is a typing error. Only protobuf messages cannot be one.
       const isProtobuf = foreign.messages > 0 && (foreign.format === "tinykv" || foreign.format === "etcd");
@@ -87,6 +89,7 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
       isNative = hasHeader ? !isProtobuf : (hasNodes || isDamaged || usesDefault) && NATIVE_MESSAGE.test(line);
       hasLooseHeader ||= LOOSE_HEADER.test(line);
       isNative ||= hasLooseHeader && foreign.messages === 0 && LOOSE_MESSAGE.test(line);
+      isNative &&= !hasMarker;
       hasFinding ||= isTraceLine(line) || /^--- FAIL: |"Action":"fail"|^panic: /.test(line);
       return !hasHeader && !isNative && foreign.messages === 0 && !isTraceLine(line);
     },
@@ -94,6 +97,6 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
   if ((isValidNative && !isBlank) || isNative) return new LogReader(file);
   // A test that fails before its first message still has something to report.
   if (hasFinding || foreign.messages > 0 || foreign.format === "etcd-trace") return new ForeignReader(names);
-  if (looksNative) return new LogReader(file);
+  if (looksNative && !hasMarker) return new LogReader(file);
   throw noMessagesError(file, unreadableLine, hasDamagedMessage);
 }

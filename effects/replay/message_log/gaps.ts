@@ -46,7 +46,11 @@ export const REMEDIES: readonly (readonly [reason: string, remedy: string])[] = 
   [GAPS.unpaired, "Log each request together with its response, or add matchIndex to the response."],
   [GAPS.noSnapshots, "Log the InstallSnapshot handler too."],
   [GAPS.mixed, "Run one test at a time: go test -v -parallel 1, or cargo test -- --nocapture --test-threads=1."],
-  ["is unreadable", "Log each message whole and as JSON, with the field names in docs/reference/message-logs.md."],
+  [
+    "is unreadable",
+    "Log each message whole and as JSON, with the field names in docs/reference/message-logs.md. " +
+    "Omit any message that is not a vote request, an append, a snapshot or a response to one.",
+  ],
   ["may be missing or out", "Stop the nodes gracefully, so that their recordings are complete."],
   ["a node may be missing", IN_ONE_ORDER],
   ["have ended", IN_ONE_ORDER],

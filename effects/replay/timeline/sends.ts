@@ -98,7 +98,11 @@ export class SendIndex {
       const early = sender === track ? 0 : slack;
       // A receiver that restarted has missed messages. If its recording also ends later than the sender's, the last
       // receipts would take the place of the missed ones, and every message between them would seem delayed.
-      if (sender !== track && this.#tracks[track].runs.length > 1 && this.#tracks[sender].runs.at(-1)?.end === "cut") {
+      // Without slack, all steps come from one log, which ends for all nodes at once.
+      if (
+        slack > 0 && sender !== track && this.#tracks[track].runs.length > 1 &&
+        this.#tracks[sender].runs.at(-1)?.end === "cut"
+      ) {
         const end = times[sender][this.#tracks[sender].length - 1];
         while (received > 1 && times[track][local(received - 1)] > end + slack) received--;
       }

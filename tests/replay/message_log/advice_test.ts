@@ -134,3 +134,23 @@ Deno.test("a violated rule is not listed as skipped", () => {
   );
   assertEquals([violations[0].rule, skippedRules[0].rules.includes("acked-entry-lost")], ["acked-entry-lost", false]);
 });
+
+Deno.test("a transfer, a bare rejection and a term for index -1 leave the check full and clean", () => {
+  const others = ["*core.TimeoutNowReq", "InvalidTerm"].map((type) =>
+    JSON.stringify({ from: 2, to: 1, type, term: 1 })
+  );
+  const fromZero = [ask(1, 2, 1, [-1, 0]), send(1, 2, 1, [-1, 0], ["a"], -1), send(1, 3, 1, [-1, 1], ["a"], -1)];
+  for (const lines of [MESSAGES.toSpliced(8, 0, ...others), fromZero]) {
+    const { skippedRules, violations } = right(checkLog(lines));
+    assertEquals([skippedRules, violations], [[], []]);
+  }
+});
+
+Deno.test("a marked log whose fields have unknown names gets advice about the names", () => {
+  const lines = [
+    "raftfold: test a",
+    '{"from":1,"to":2,"type":"RequestVote","term":1,"size":0}',
+    "raftfold: applied 1 1 a",
+  ];
+  assertStringIncludes(right(checkLog(lines)).skippedRules[0].remedy ?? "", "field names");
+});

@@ -24,7 +24,7 @@ export const FIGURE_2_WORDS =
 const RPC_NAME = /append[_-]?entries|request[_-]?(?:pre[_-]?)?vote|install[_-]?snapshot/i;
 const RESPONSE_NAME = /(?:append|vote|snapshot|heartbeat|log)\w{0,9}?[_-]?(?:res(?:p|ponse|ult)?|reply|ack|ok)\b/i;
 /** Some implementations answer any message of an old term with a message that has nothing but their own term. */
-const REJECTION_NAME = /reject/i;
+const REJECTION_NAME = /reject|(?:invalid|stale|old)[_-]?term/i;
 const VOTE_REQUEST_NAME = /request[_-]?vote|vote[_-]?req/i;
 const FAILED_CALL = /\} (?:\w{1,20}[=:] ?)?(?:<nil>|null|None)|\berr(?:or)?[=:] ?(?!<nil>)\S/;
 const ARROW = /([\w.:-]{0,255}\w)\]? ?(->|=>|→|<-) ?\[?(\w[\w.:-]{0,255})/;

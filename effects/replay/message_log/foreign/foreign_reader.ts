@@ -31,6 +31,9 @@ const CUT_NUMBER = /(?<!\d)\d+(?=\.\.\.|…|>\s*$)/g;
 const RAFT_RS_SEND = /\bSending from (\d{1,20}) to \d/;
 /** A second match means that a line break was lost. */
 const MESSAGE_TYPE = /type\\?"?: ?\\?"?(?:Msg\w{1,40}|\d{1,2})\\?"?[ ,]{1,2}\\?"?(?:to|from)\\?"?: ?\\?"?\d/gi;
+/** A message whose type has no bearing on safety. It may have a term, and so would look like a damaged RPC. */
+const OTHER_TYPE =
+  /\b(?:type|rpc|method|kind)["']? ?[:=] ?["']?[\w*.]{0,40}?(?:timeout[_-]?now|transfer[_-]?leader|read[_-]?index)/i;
 const FIGURE_2_FIELD = /\b(?:prev_?log_?(?:index|entry)|last_?log_?index|vote_?granted)["']? ?[:=]/i;
 
 export class ForeignReader implements EventReader {
@@ -74,6 +77,7 @@ export class ForeignReader implements EventReader {
   }
 
   get gap(): string | null {
+    if (this.messages === 0) return "every message is unreadable or missing";
     if (!this.#hasDeliveries) return GAPS.onlySends;
     return this.#messageFormat === "etcd-transcript" ? this.#transcript.gap : null;
   }
@@ -135,6 +139,10 @@ export class ForeignReader implements EventReader {
       throw MALFORMED;
     }
     if (protobuf !== null) return this.#readProtobuf(protobuf, text);
+    if (OTHER_TYPE.test(text) && !/entries|vote|prev/i.test(text)) {
+      this.skippedLines++;
+      return [];
+    }
     // Any struct with a term may be an RPC under other names, unless the log is known to be a library's.
     const isOpen = (this.#messageFormat ?? this.#defaultFormat ?? "figure-2") === "figure-2";
     const rpc = FIGURE_2_WORDS.test(text) || (isOpen && /term/i.test(text)) ? this.#readRpc(text, objects, 0) : null;

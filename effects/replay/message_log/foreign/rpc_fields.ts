@@ -26,7 +26,7 @@ export const NAMES = {
   last: names("last log|entry|logentry |id|identifier"),
   lastIndex: names(
     `|candidate|c|leader last|latest log|entry|logentry| ${INDEX}`,
-    "|c log length|len|size|index",
+    "|c|candidate log length|len|size|index",
     "lastlogid",
   ),
   lastTerm: names("|candidate|c|leader last|latest log|entry|logentry| term", "|c logterm"),
