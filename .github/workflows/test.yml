@@ -54,6 +54,7 @@ jobs:
         with:
           deno-version: 2.9.6
       - run: deno task mutate
+      - run: deno task explore:forming
 
   full:
     runs-on: ubuntu-latest

@@ -3,6 +3,7 @@ import "../core/conf_change_test.ts";
 import "../core/early_election_test.ts";
 import "../core/election_rules_test.ts";
 import "../core/forming/ephemeral_test.ts";
+import "../core/forming/model/invariants_test.ts";
 import "../core/forming/running_test.ts";
 import "../core/forming/search_test.ts";
 import "../core/forming/start_test.ts";

@@ -92,6 +92,7 @@ import "../runtime/replicate/guide_test.ts";
 import "../runtime/replicate/member_test.ts";
 import "../runtime/replicate/replicate_test.ts";
 import "../runtime/replicate/run_on_leader_test.ts";
+import "../runtime/replicate/starting_over_test.ts";
 import "../runtime/replicate/store_job_test.ts";
 import "../runtime/replicate/tie_breaker_test.ts";
 import "../runtime/replicate/tls_test.ts";

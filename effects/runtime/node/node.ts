@@ -565,7 +565,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.network.timing.stop();
     const why = reason.type === "Closed" ? undefined : reason.type === "Fault" ? describeStop(reason) : reason.message;
     if (why !== undefined) {
-      logger.log("error", "The node stopped", { reason: reason.type, why });
+      // A process that starts over reports that itself.
+      logger.log(this.forming.restarts ? "warn" : "error", "The node stopped", { reason: reason.type, why });
       journal.add({ type: "Stopped", why, ..."code" in reason && { code: reason.code } });
     }
     const message = `The node has stopped: ${describeStop(reason)}`;

@@ -5,6 +5,7 @@ import { PROCESSES } from "./list/processes.ts";
 import { DURABILITY } from "./list/durability.ts";
 import { ELECTIONS } from "./list/elections.ts";
 import { FAILOVER } from "./list/failover.ts";
+import { FORMING } from "./list/forming.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
 import { REPLICATION } from "./list/replication.ts";
 import { RUNTIME } from "./list/runtime.ts";
@@ -23,5 +24,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...SERVICE,
   ...DISCOVERY,
   ...PROCESSES,
+  ...FORMING,
   ...VERSIONS,
 ];

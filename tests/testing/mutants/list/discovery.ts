@@ -65,9 +65,9 @@ export const DISCOVERY: readonly Mutant[] = [
     file: RIVALS,
     find: "if (hasId && hasGrown(",
     replace: "if (false && hasGrown(",
-    description: "Processes that start before the original one never join it.",
+    description: "A process that starts before the original one, and has elected no leader, never joins it.",
     detector: { by: "tests", file: "tests/runtime/replicate/growth_test.ts", filter: "in one deploy" },
-    expected: ["a job grows in one deploy if the original process starts last"],
+    expected: ["a job grows in one deploy in every start order"],
   },
   {
     name: "two-clusters-go-unnoticed",

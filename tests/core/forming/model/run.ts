@@ -1,0 +1,30 @@
+// Runs the exhaustive check of `stepForming`. Exits with 1 if an invariant is violated.
+import { explore } from "./explore.ts";
+import { SCENARIOS } from "./scenarios.ts";
+import type { Schedule } from "./world.ts";
+
+const USAGE = `Usage: deno task explore:forming [--fewer=N] [--json] [SCENARIO...]
+
+Explores each scenario with its own number of faults, or with N fewer. Example: deno task explore:forming --fewer=2 growth
+Scenarios: ${SCENARIOS.map(({ name }) => name).join(", ")}`;
+
+const fewer = Number(Deno.args.map((arg) => /^--fewer=(\d)$/.exec(arg)?.[1]).find(Boolean) ?? 0);
+const names = Deno.args.filter((arg) => !/^--(fewer=\d|json)$/.test(arg));
+const chosen = SCENARIOS.filter(({ name }) => names.length === 0 || names.includes(name));
+if (chosen.length < names.length) {
+  console.log(USAGE);
+  Deno.exit(names.includes("--help") ? 0 : 2);
+}
+for (const scenario of chosen) {
+  for (const [schedule, count] of Object.entries(scenario.maxFaults) as [Schedule, number][]) {
+    const [{ name }, maxFaults] = [scenario, count - fewer];
+    if (maxFaults < 0) continue;
+    const progress = (faults: number, states: number): void =>
+      console.error(`${name}, ${schedule} schedule, ${faults} faults: ${states} states`);
+    const result = explore(scenario, schedule, maxFaults, progress);
+    const { violation } = result;
+    if (Deno.args.includes("--json")) console.log(JSON.stringify({ name, schedule, maxFaults, ...result }));
+    else if (violation) console.log(`${name} violates "${violation.invariant}": ${violation.story}`);
+    if (violation) Deno.exitCode = 1;
+  }
+}

@@ -1,0 +1,233 @@
+// The state of the model around `stepForming`: processes, their disks, and what the invariants must remember.
+//
+// Raft is reduced to one rule: a connected majority elects a leader, which commits and replicates at once.
+import * as O from "fp-ts/lib/Option.js";
+import type { View } from "../../../../core/forming/observation.ts";
+import type { Config, Forming, Place, Stored } from "../../../../core/forming/state.ts";
+import type { Probe } from "../../../../core/forming/probe.ts";
+
+export const SHARED_NAME = "app:1";
+
+export const addressOf = (process: number): string => `10.0.0.${process + 1}:1`;
+
+export interface Member {
+  readonly id: number;
+  readonly address: string;
+  readonly isVoter: boolean;
+  readonly incarnation?: string;
+  readonly ephemeralExpect: number;
+}
+
+/** A replica of a cluster's log. */
+export interface Log {
+  /** Clusters are numbered in the order of their founding, which is also their date. */
+  readonly cluster: number;
+  /** The number of changes of members. */
+  readonly index: number;
+  readonly members: readonly Member[];
+  readonly highestId: number;
+  readonly isChanged: boolean;
+  readonly requestCount: number;
+  readonly fence: number;
+}
+
+export interface Disk {
+  readonly incarnation: string;
+  readonly stored: Stored;
+  readonly place?: Place;
+  readonly log?: Log;
+  /** The founders' incarnations, before a log names them. */
+  readonly met?: ReadonlyMap<number, string>;
+  /** The date to which the term was raised. */
+  readonly term?: number;
+  readonly copy?: "unnoticed" | "noticed";
+  /** For the invariants: the fence of the cluster that this process has left. */
+  readonly formerFence?: number;
+}
+
+export interface Process {
+  readonly disk: Disk;
+  /** Drawn when a removed ephemeral member first needs it. */
+  readonly successor?: string;
+  /** Absent while the process is down. */
+  readonly state?: Forming;
+  /** The next round of a search, and why the process waits. */
+  readonly round?: { readonly probes: readonly Probe[]; readonly asksForRestart: boolean };
+  readonly mayCampaign?: true;
+  /** The process that leads this one. */
+  readonly leader?: number;
+  readonly knowsRemoval?: true;
+  /** For the invariants: a member of an existing cluster has answered or dialed in time. */
+  readonly isWarned?: true;
+  readonly isIsolated?: true;
+  /** Set if the process has stopped by itself, or was discarded. It does not start again. */
+  readonly end?: "stopped" | "discarded";
+}
+
+export interface World {
+  readonly processes: Process[];
+  /** For the invariants: the latest log of each cluster. */
+  clusters: readonly Log[];
+}
+
+export interface Scenario {
+  readonly name: string;
+  readonly configs: readonly Config[];
+  /** How the first process was configured while it ran alone, if it did. Its disk of that time is the old copy. */
+  readonly alone?: Config;
+  /** How many processes have formed a cluster before the first fault. */
+  readonly formed: number;
+  /** The number of faults under each schedule. */
+  readonly maxFaults: Partial<Record<Schedule, number>>;
+}
+
+/**
+ * Under `any`, the processes' rounds and surveys interleave with everything else in every order. Under `prompt`, they
+ * take turns until nothing changes, and only a kill interrupts that. Starts, timeouts and faults come in every order.
+ */
+export type Schedule = "any" | "prompt";
+
+export const INVARIANTS = {
+  founding: "No cluster is founded beside one that answers or dials in time",
+  givingWay: "Only an unchanged cluster gives way, and it reports its requests",
+  identity: "An id has one directory, and a node with wrong data does not lead",
+  removal: "No member with its data is removed against its declaration",
+  fence: "The fence rises when a cluster has given way",
+  recovery: "Every state can recover",
+} as const;
+
+export class Violation extends Error {
+  constructor(readonly invariant: keyof typeof INVARIANTS, message: string) {
+    super(message);
+  }
+}
+
+/** Ends a move that leads beyond what any rule can decide. docs/reference/forming.md lists these limits. */
+export class BeyondLimits {}
+
+export function check(holds: unknown, invariant: keyof typeof INVARIANTS, message: string): void {
+  if (!holds) throw new Violation(invariant, message);
+}
+
+export function runs({ state }: Process): boolean {
+  return state?.phase === "Running";
+}
+
+export function reaches({ processes }: World, a: number, b: number): boolean {
+  return processes[b].state !== undefined && (a === b || !(processes[a].isIsolated || processes[b].isIsolated));
+}
+
+export function membersOf({ log, met, place }: Disk): readonly Member[] {
+  return log?.members ??
+    [...place!.founders].map(([id, address]) => ({
+      id,
+      address,
+      isVoter: true,
+      incarnation: met?.get(id),
+      ephemeralExpect: 0,
+    }));
+}
+
+export function memberIn(own: Disk, peer: Disk): Member | undefined {
+  return membersOf(own).find(({ id }) => id === peer.place!.id);
+}
+
+export function lengthOf({ log }: Disk): number {
+  return log ? 1 + log.index + Number(log.isChanged) : 0;
+}
+
+const TEXTS = new WeakMap<object, string>();
+
+/** Stands for a random incarnation. Reusing those that nothing refers to any more keeps the states few. */
+export function unusedIncarnation({ clusters, processes }: World, i: number): string {
+  const texts = [clusters, ...processes].map((part) => {
+    if (!TEXTS.has(part)) {
+      TEXTS.set(
+        part,
+        JSON.stringify(part, (_, value) => value instanceof Map ? [...value] : value),
+      );
+    }
+    return TEXTS.get(part)!;
+  });
+  for (let n = 0;; n++) if (!texts.some((text) => text.includes(`"${i}.${n}"`))) return `${i}.${n}`;
+}
+
+export function isFormer({ highestId, members }: Log, id: number): boolean {
+  return id <= highestId && !members.some((member) => member.id === id);
+}
+
+/** Why a node with the disk `own` refuses `peer`, as the runtime's admission does. */
+export function refusal(own: Disk, peer: Disk): "Name" | "History" | "WrongData" | undefined {
+  if (nameOf(own.place!) !== nameOf(peer.place!) || own.place!.id === peer.place!.id) return "Name";
+  if (own.log && peer.log && own.log.cluster !== peer.log.cluster) return "History";
+  const known = memberIn(own, peer)?.incarnation;
+  return peer.copy === "noticed" || (known && (known !== peer.incarnation || (peer.copy && own.log)))
+    ? "WrongData"
+    : undefined;
+}
+
+export function areConnected(world: World, a: number, b: number): boolean {
+  const [one, other] = [world.processes[a], world.processes[b]];
+  return runs(other) && reaches(world, a, b) &&
+    (a === b || (!refusal(one.disk, other.disk) && !refusal(other.disk, one.disk)));
+}
+
+const NAMES = new WeakMap<object, string>();
+
+export function nameOf({ founders }: Pick<Place, "founders">): string {
+  if (!NAMES.has(founders)) NAMES.set(founders, [...founders.values()].join());
+  return NAMES.get(founders)!;
+}
+
+export function viewOf(world: World, i: number): View {
+  const { processes } = world;
+  const { disk, disk: { log }, knowsRemoval, leader, successor = "" } = processes[i];
+  const { founders, id } = disk.place!;
+  const members = membersOf(disk);
+  const connected = processes.filter((_, j) => areConnected(world, i, j)).map(({ disk }) => disk.place!.id);
+  const highestId = log?.highestId ?? founders.size;
+  const voters = members.filter(({ isVoter }) => isVoter).map(({ id }) => id);
+  return {
+    id,
+    founders,
+    incarnation: disk.incarnation,
+    successor,
+    cluster: nameOf({ founders }),
+    clusterId: log ? O.some(`${log.cluster}`) : O.none,
+    foundedAt: log?.cluster ?? 0,
+    restoredAt: 0,
+    boundAddress: addressOf(i),
+    canResolve: true,
+    sawCluster: disk.stored.sawCluster ?? false,
+    isEmpty: log === undefined,
+    isOldCopy: disk.copy === "noticed",
+    isRemoved: knowsRemoval ?? false,
+    hadTerms: log !== undefined,
+    leader: leader === undefined ? O.none : O.fromNullable(processes[leader].disk.place?.id),
+    isCurrent: leader !== undefined,
+    isChangingMembers: false,
+    content: log?.isChanged ? "Changed" : "Unchanged",
+    requestCount: log?.requestCount ?? 0,
+    members: members.map(({ address, ephemeralExpect, id, isVoter }) => {
+      const isConnected = connected.includes(id);
+      const silentMs = isConnected ? 0 : Infinity;
+      return {
+        id,
+        address,
+        isVoter,
+        ephemeralExpect,
+        isConnected,
+        silentMs,
+        isEligible: true,
+        priority: 0,
+        appVersion: 0,
+      };
+    }),
+    incarnations: new Map(members.filter(({ incarnation }) => incarnation).map((one) => [one.id, one.incarnation!])),
+    removed: { ids: new Set(), upTo: log ? highestId : 0 },
+    highestId,
+    roster: { from: id, voters, members: members.map(({ id }) => id), highestId },
+    minAppVersion: 0,
+    supports: { joins: true, ephemeralMembers: true },
+  };
+}

@@ -1,0 +1,215 @@
+// Sole founders and processes that start over, on the real TCP transport with simulated sockets, disks and time.
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import * as O from "fp-ts/lib/Option.js";
+import * as raft from "../../../mod.ts";
+import { startRaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
+import type { RaftKvSettings } from "../../../effects/kv/serve/settings.ts";
+import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
+import { type ResettableStorage, SET_ASIDE } from "../../../effects/runtime/storage/set_aside.ts";
+import { right } from "../../either.ts";
+import { longTest } from "../../long.ts";
+import { Counter } from "../node/counter.ts";
+import { pipeWorld } from "../transport/pipes.ts";
+
+const add = (sum: number, by: number): number => sum + by;
+const addressOf = (n: number): string => `node-${n}:1`;
+
+type Handle = Pick<raft.ClusterMember, "close"> & {
+  readonly node: Pick<raft.ClusterMember["node"], "barrier" | "status">;
+};
+
+class Machines {
+  readonly world = pipeWorld();
+  readonly clock = this.world.clock;
+  readonly disks = new Map<number, raft.MemoryDisk>();
+  readonly logs: ({ n: number; message: string } & raft.LogFields)[] = [];
+  readonly #handles: Pick<Handle, "close">[] = [];
+
+  options(n: number, size = 1) {
+    const { clock } = this;
+    const disk = this.disks.get(n) ?? raft.memoryDisk();
+    this.disks.set(n, disk);
+    const logger: raft.Logger = { log: (level, message, fields) => this.logs.push({ ...fields, level, n, message }) };
+    return {
+      ...{ clock, logger, address: addressOf(n), cluster: [1, 2, 3].slice(0, size).map(addressOf) },
+      random: raft.seededRandom(10 * this.#handles.length + n),
+      storage: raft.fileStorage("data", { disk, clock }),
+      transport: this.world.transport(n),
+      expect: size,
+    };
+  }
+
+  async own<H extends Pick<Handle, "close">>(starting: Promise<H>): Promise<H> {
+    const handle = await this.clock.waitFor(starting);
+    this.#handles.push(handle);
+    return handle;
+  }
+
+  async until(condition: () => boolean): Promise<void> {
+    assert(await this.clock.runUntil(condition, 30_000), `${condition}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.clock.waitFor(Promise.all(this.#handles.map((handle) => handle.close())));
+  }
+}
+
+type Options = ReturnType<Machines["options"]> & {
+  readonly id?: number;
+  readonly electionMs: number;
+  readonly heartbeatMs: number;
+};
+
+const ENTRY_POINTS: Readonly<Record<string, (options: Options) => Promise<Handle>>> = {
+  replicate: (options) => raft.replicate(options, add, 0),
+  runOnLeader: (options) => raft.runOnLeader(options, () => {}),
+  "the tie-breaker": (options) => startTieBreaker(options),
+  async startNode({ id, ...options }) {
+    const placed = id === undefined
+      ? await raft.discoverCluster({ ...options, peers: options.cluster })
+      : { id, cluster: { 1: addressOf(1) }, acceptJoins: true };
+    const node = await raft.startNode({ ...options, ...placed, stateMachine: new Counter() });
+    return { node, close: () => node.close() };
+  },
+  // Only a founder that uses discovery accepts the others.
+  async serve({ address, clock, cluster: peers, electionMs, heartbeatMs, logger, random, storage, transport }) {
+    const placement = { peers, expect: 1 };
+    const settings = {
+      placement,
+      electionMs,
+      heartbeatMs,
+      listen: address,
+      advertise: address,
+      ...KV,
+    } as RaftKvSettings;
+    return right(await startRaftKvNode(settings, { host: { clock, random, storage, transport }, logger })());
+  },
+};
+
+const KV: Partial<RaftKvSettings> = {
+  store: "memory",
+  data: "data",
+  memoryBytes: Infinity,
+  compactBytes: 1 << 20,
+  allowHost: [],
+};
+
+for (const [name, start] of Object.entries(ENTRY_POINTS)) {
+  longTest(`an emptied sole founder of ${name} never leads a second cluster`, async () => {
+    for (const [id, electionMs] of [[1, 1_000], [1, 40], [undefined, 40]] as const) {
+      await using m = new Machines();
+      const launch = (n: number) =>
+        m.own(start({ ...m.options(n), id: n === 1 ? id : undefined, electionMs, heartbeatMs: electionMs / 4 }));
+      const [first, second] = [await launch(1), await launch(2), await launch(3)];
+      const voters = (): string => second.node.status().configuration.voters.join();
+      await m.until(() => voters() === "1,2,3");
+      await m.clock.waitFor(first.close());
+      m.disks.delete(1);
+      await m.clock.advance(3_000);
+      m.logs.length = 0;
+      await launch(1);
+      const stops = name === "startNode" && id !== undefined;
+      await m.until(() =>
+        stops ? m.logs.some(({ why }) => `${why}`.includes("has lost its data")) : voters() === "2,3,4"
+      );
+      assertEquals(m.logs.filter(({ n, term, to }) => n === 1 && to === "leader" && term === 1), []);
+    }
+  });
+}
+
+Deno.test("listening does not count against a short request timeout", async () => {
+  await using m = new Machines();
+  const store = await m.own(raft.replicate({ ...m.options(1), id: 1, requestTimeoutMs: 200 }, add, 0));
+  assertEquals(store.node.status().forming?.state, "Listening");
+  const requests = [store.dispatch(1), store.read({ timeoutMs: 50 }), store.node.barrier({ timeoutMs: 50 })] as const;
+  const [sum, , barrier] = await m.clock.waitFor(Promise.all(requests));
+  assertEquals([sum, barrier._tag, store.node.status().forming], [1, "Right", undefined]);
+});
+
+Deno.test("a founder with its own clock or on port 0 does not listen", async () => {
+  for (const more of [{ address: undefined }, { cluster: ["node-1:0"] }]) {
+    await using m = new Machines();
+    const store = await m.own(raft.replicate({ ...m.options(1), id: 1, ...more }, add, 0));
+    assertEquals(await m.clock.waitFor(store.dispatch(1), 20), 1);
+  }
+});
+
+longTest("a process that gives way reports its requests, and starts no run beside its previous one", async () => {
+  await using m = new Machines();
+  const [runs, released] = [[] as number[], Promise.withResolvers<void>()];
+  const start = (id: number, size: number) =>
+    m.own(raft.replicate({ ...m.options(id, size), id }, add, 0, () => id > 1 && runs.push(id) && released.promise));
+  const alone = await start(1, 1);
+  await m.clock.waitFor(alone.dispatch(7).then(() => alone.close()));
+  const added = [await start(2, 3), await start(3, 3)];
+  await m.clock.waitFor(Promise.all([0, 0, 1].map((i) => added[i].dispatch(0))));
+  await m.until(() => runs.length === 1);
+  const original = await start(1, 3);
+  await m.until(() => original.node.status().configuration.voters.length === 3);
+  assertEquals(m.logs.flatMap(({ acknowledged }) => acknowledged ?? []), [3, 3]);
+  const lead = async (): Promise<void> => {
+    await m.clock.advance(3_000);
+    right(await m.clock.waitFor(original.node.transferLeadership(added[runs[0] - 2].node.id)));
+    await m.clock.advance(500);
+  };
+  await lead();
+  assertEquals(runs.length, 1);
+  released.resolve();
+  await lead();
+  assertEquals(runs, [runs[0], runs[0]]);
+});
+
+Deno.test("setting data aside is atomic at every file operation", async () => {
+  const outcomes = new Set<string>();
+  for (let limit = 0, remaining = -1; remaining < 0; limit++) {
+    const disk = raft.memoryDisk();
+    const old = right(await raft.fileStorage("data", { disk }).open());
+    old.rememberPeer(1, O.some("old"));
+    await old.sync();
+    await old.close();
+    let left: raft.MemoryDisk | undefined;
+    remaining = limit;
+    const counted = Object.entries(disk).map(([name, method]) => [name, (...args: unknown[]) => {
+      if (remaining-- === 0) left = disk.crash(raft.seededRandom(limit));
+      return method(...args);
+    }]);
+    const storage = raft.fileStorage("data", { disk: Object.fromEntries(counted) }) as ResettableStorage;
+    await storage[SET_ASIDE]({ suffix: ".premature-x", peers: [[1, "new"]], term: 9 });
+    await right(await storage.open()).close();
+    const reopened = right(await raft.fileStorage("data", { disk: left ?? disk }).open());
+    const isKept = (left ?? disk).list("data").some((name) => name.endsWith(".seg.premature-x"));
+    outcomes.add(`${reopened.found.peers.get(1)} ${O.toUndefined(reopened.found.hardState)?.term} ${isKept}`);
+    await reopened.close();
+  }
+  assertEquals([...outcomes], ["old undefined false", "new 9 true"]);
+});
+
+longTest("restarts of an ephemeral member leave no growing traces", async () => {
+  await using m = new Machines();
+  const start = (n: number) => raft.replicate({ ...m.options(n, 3), ephemeralMember: n === 3 }, add, 0);
+  const stores = await m.clock.waitFor(Promise.all([1, 2, 3].map(start)));
+  const first = await m.own(Promise.resolve(stores[0]));
+  await m.own(Promise.resolve(stores[1]));
+  let third = stores[2];
+  const sizes: number[] = [];
+  for (let id = 3; id < 33; id++) {
+    // The requests wait while the process joins again.
+    assertEquals((await m.clock.waitFor(Promise.all([third.dispatch(1), third.read()])))[0], id - 2);
+    await m.until(() => third.node.id === id && third.node.status().forming === undefined);
+    await m.clock.waitFor(third.close(), 1_000);
+    const backup = right(await m.clock.waitFor(first.node.backup()));
+    sizes.push(backup.size);
+    backup.close();
+    third = await m.own(start(3));
+  }
+  assertEquals(m.logs.filter(({ level }) => level === "error"), []);
+  assertEquals([first.node.status().removed, sizes.at(-1)], [[], sizes.at(-3)]);
+  assertEquals(new Set(m.disks.get(3)!.list("data").flatMap((name) => /removed-.*/.exec(name) ?? [])).size, 1);
+});
+
+Deno.test("ephemeralMember needs assigned ids, and a storage that can start over", async () => {
+  const options = { ...new Machines().options(1), id: 1, ephemeralMember: true };
+  await assertRejects(() => raft.replicate(options, add, 0), raft.StartFailure, "Leave out id");
+  const own = { ...options, id: undefined, storage: { open: options.storage.open } };
+  await assertRejects(() => raft.replicate(own, add, 0), raft.StartFailure, "move its data aside");
+});
