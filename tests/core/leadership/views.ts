@@ -1,0 +1,122 @@
+// Builds the measurements of node 1. By default it follows node 2 in a healthy cluster of three with default timings.
+import { assertEquals } from "@std/assert";
+import * as O from "fp-ts/lib/Option.js";
+import { ofVoters } from "../../../core/configuration.ts";
+import { decideLeadership, initialLeadership, type LeadershipState } from "../../../core/leadership/decide.ts";
+import type { LinkReport, Timing, Trip } from "../../../core/leadership/links.ts";
+import type {
+  Action,
+  Condition,
+  LeadershipEvent,
+  Office,
+  Peer,
+  Report,
+  View,
+  Work,
+} from "../../../core/leadership/view.ts";
+
+export const TIMING: Timing = { tickMs: 100, electionMs: 1_000, promiseMs: 900, lateMs: 180, timeoutMs: 2_000 };
+
+/** The monotonic time at which a test begins. */
+export const START = 1_000_000;
+
+/** Probes a second apart with these round trips, the last one sent at `lastAt`. */
+export function tripsOf(all: readonly (number | null | "lost")[], lastAt = START): readonly Trip[] {
+  return all.map((ms, i) => ({
+    sentAt: lastAt - 1_000 * (all.length - 1 - i),
+    ms: ms === "lost" ? Infinity : ms,
+    isLost: ms === "lost",
+    backlogBytes: 0,
+  }));
+}
+
+/** A peer. `ms` are node 1's round trips to it, and `to` its own links. `ageMs` is null if it has sent no report. */
+export interface Member extends Partial<Report> {
+  readonly ms?: number | readonly number[];
+  readonly to?: Readonly<Record<number, number | Partial<LinkReport>>>;
+  readonly ageMs?: number | null;
+  readonly previouslyApplied?: number;
+}
+
+/** What differs from the default. Numeric keys are peers, and null is a peer that was never reached. */
+export interface Scene extends Partial<Omit<View, "condition" | "work">> {
+  readonly [id: number]: Member | null;
+  readonly condition?: Partial<Condition>;
+  readonly work?: Partial<Work>;
+  readonly leads?: Partial<Office>;
+}
+
+function peerOf({ ageMs = 0, ms = 1, previouslyApplied = 0, to, ...report }: Member, now: number): Peer {
+  const link = (one: number | Partial<LinkReport>): LinkReport =>
+    typeof one === "number"
+      ? link({ quickestMs: one, medianMs: one })
+      : { quickestMs: 1, medianMs: 1, backlogBytes: 0, ...one };
+  const links = to && new Map(Object.entries(to).map(([id, one]) => [Number(id), link(one)]));
+  return {
+    trips: tripsOf(typeof ms === "number" ? [ms, ms, ms] : ms, now),
+    report: ageMs === null ? undefined : { priority: 0, applied: 10, ...links && { links }, ...report },
+    reportedAt: now - (ageMs ?? 0),
+    previouslyApplied,
+  };
+}
+
+export function viewOf(scene: Scene = {}, now = START): View {
+  const { configuration = ofVoters(1, 2, 3), id = 1, leads } = scene;
+  const reached = configuration.members.filter((other) => other !== id && scene[other] !== null);
+  const idle = { applied: 10, syncingMs: 0, unappliedMs: 0, hasAppliedDurable: true };
+  return {
+    ...{ now, timing: TIMING, id, term: 5, configuration, pauses: [], speedTests: new Map() },
+    ...{ isTieBreaker: false, isOnProbation: false, hasLinkReports: true },
+    following: leads ? O.none : O.some(2),
+    office: leads ? O.some({ hasAppliedOwnTerm: true, isTransferring: false, available: [2, 3], ...leads }) : O.none,
+    peers: new Map(reached.map((other) => [other, peerOf(scene[other] ?? {}, now)])),
+    ...scene,
+    condition: { ...idle, isImpaired: false, isDiskFull: false, ...scene.condition },
+    work: { isPresent: false, lapsedAt: -Infinity, waitingMs: 0, ...scene.work },
+  };
+}
+
+/** Feeds the decision with events, and collects its actions with their times since the start. */
+export class Run {
+  state: LeadershipState;
+  now = START;
+  readonly actions: (readonly [number, Action])[] = [];
+
+  constructor(priority = 0) {
+    this.state = initialLeadership(priority, false);
+  }
+
+  on(event: LeadershipEvent, scene: Scene = {}): this {
+    const [state, actions] = decideLeadership(this.state, event, viewOf(scene, this.now));
+    this.state = state;
+    for (const action of actions) this.actions.push([this.now - START, action]);
+    return this;
+  }
+
+  /** Ticks once, `ms` after the start. */
+  at(ms: number, scene: Scene = {}): this {
+    this.now = START + ms;
+    return this.on({ type: "Tick" }, scene);
+  }
+
+  /** Ticks every 100 ms, including both ends. */
+  during(from: number, to: number, scene: Scene = {}): this {
+    for (let ms = from; ms <= to; ms += 100) this.at(ms, scene);
+    return this;
+  }
+
+  timesOf(type: Action["type"]): readonly number[] {
+    return this.actions.filter(([, action]) => action.type === type).map(([ms]) => ms);
+  }
+}
+
+/** One test that checks `compute` against rows of a description, an input and the expected result. */
+export function table<A>(
+  name: string,
+  compute: (input: A) => unknown,
+  rows: readonly (readonly [string, NoInfer<A>, unknown])[],
+): void {
+  Deno.test(name, () => {
+    for (const [description, input, expected] of rows) assertEquals(compute(input), expected, description);
+  });
+}
