@@ -29,6 +29,8 @@ export interface MemberReport {
   readonly space: Space | undefined;
   readonly silentMs: number;
   readonly isStalled: boolean;
+  /** Whether the member could lead, which implies that its state is intact. */
+  readonly isEligible: boolean;
   readonly applied: number;
 }
 

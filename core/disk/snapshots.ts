@@ -1,5 +1,7 @@
 // Whether a disk has room to make, stream, receive or restore a snapshot, and how far to compact the log to make room.
-import { MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
+import type { NodeId } from "../entry.ts";
+import { type DiskObservation, type DiskVerdict, hasMajority } from "./assess.ts";
+import { isAmple, MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
 
 /** A snapshot file up to this share of the reserve is too small to block writes. */
 const SMALL_FILE_SHARE = 0.0625;
@@ -39,6 +41,38 @@ export function declinesSnapshots(disk: Volume | undefined): boolean {
 /** The bytes that a disk lacks for a peer's snapshot, of which it already has `received` bytes. */
 export function missingRoom(disk: Volume | undefined, size: number, received: number, isDurable: boolean): number {
   return Math.max(0, size * (isDurable ? RESTORE_FACTOR : 1) - received - usableRoom(disk));
+}
+
+/** A leader's snapshot that does not fit beside this node's state. */
+export interface DeclinedSnapshot {
+  readonly from: NodeId;
+  readonly index: number;
+  readonly missingBytes: number;
+  /** The end of this node's log. */
+  readonly lastIndex: number;
+}
+
+/**
+ * Whether to delete the outdated state to make room for its replacement. The snapshot must supersede everything that this
+ * node has, and a majority of other voters must be beyond that too, so that no committed entry depends on this copy.
+ */
+export function discardsState(snapshot: DeclinedSnapshot, seen: DiskObservation): boolean {
+  const { from, index, lastIndex, missingBytes } = snapshot;
+  // The offer proves the sender's copy. Its report is usually missing, because each new connection discards it.
+  const sender = { space: undefined, silentMs: 0, isStalled: false, isEligible: true, applied: index };
+  const reports = new Map(seen.reports).set(from, sender);
+  return missingBytes <= seen.stateBytes && lastIndex < index &&
+    hasMajority({ ...seen, reports }, (_, { applied, isEligible }) => isEligible && applied > lastIndex);
+}
+
+/**
+ * The indexes after which members need the log, if a durable state cannot be discarded and no snapshot fits beside it.
+ * This node's volume shows what room a full member will regain. The log is never kept at the cost of rejecting writes.
+ */
+export function neededWithoutSnapshot({ samples }: DiskVerdict, seen: DiskObservation): readonly number[] {
+  const lacksRoom = (id: NodeId): boolean => missingRoom(samples.get(id)?.disk, seen.stateBytes, 0, true) > 0;
+  if (!isAmple(samples.get(seen.self)?.disk) || !lacksRoom(seen.self)) return [];
+  return [...seen.reports].filter(([id]) => id !== seen.self && lacksRoom(id)).map(([, { applied }]) => applied);
 }
 
 /** Whether a durable state machine's copy of a snapshot fits beside the file. */

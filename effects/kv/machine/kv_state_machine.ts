@@ -4,14 +4,8 @@ import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts"
 import { method, objectWith, withoutCollisions } from "../../runtime/own_fields.ts";
 import { adaptDurability } from "../../runtime/node/contract/later_members.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
-import { DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
-import type {
-  Batch,
-  QueriedAt,
-  Restored,
-  StateMachine,
-  WatchHooks,
-} from "../../runtime/node/contract/state_machine.ts";
+import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
+import type { Batch, QueriedAt, StateMachine, WatchHooks } from "../../runtime/node/contract/state_machine.ts";
 import { CommandEngine } from "../engine/engine.ts";
 import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/steps.ts";
 import type { KvStore } from "../store/store.ts";
@@ -50,6 +44,7 @@ export function kvStateMachine(
     durability: adaptDurability,
   });
   const { clock = systemClock, durability } = store;
+  const discard = discardOf(durability);
   const space = new KeySpace(store);
   const engine = new CommandEngine(space);
   const scheduler = new Scheduler(clock);
@@ -95,8 +90,8 @@ export function kvStateMachine(
     return yield* query.type === "Read" ? engine.read(query) : answerQuery(space, query);
   }
 
-  function* restoreFrom(chunks: AsyncIterable<Bytes>, at: Restored): Steps<void> {
-    yield* awaited(store.restore(chunks, at));
+  function* replaceState(replace: () => Promise<void>): Steps<void> {
+    yield* awaited(replace());
     space.reset();
   }
 
@@ -135,7 +130,7 @@ export function kvStateMachine(
         : { type: "Ran", replies: [], changes: swept.map((key) => ({ type: "Deleted", cf: "default", key })) },
     digest: () => digestOf(store.snapshot()),
     snapshot: () => store.snapshot(),
-    restore: async (chunks, at) => await scheduler.run(restoreFrom(chunks, at)),
+    restore: async (chunks, at) => await scheduler.run(replaceState(() => store.restore(chunks, at))),
     durability: durability === undefined ? undefined : {
       index: durability.index,
       records: durability.records,
@@ -144,6 +139,7 @@ export function kvStateMachine(
       durable: () => durability.durable(),
       size: durability.size?.bind(durability),
       sync: async () => (await scheduler.run(between(() => durability.sync())))[0],
+      ...discard && { [DISCARD_STATE]: async () => await scheduler.run(replaceState(discard)) },
     },
   };
 }

@@ -20,6 +20,8 @@ import {
   StateCorruption,
   type SystemRecord,
 } from "../../runtime/node/contract/state_machine.ts";
+import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
+import { SnapshotEncoder } from "./snapshot_format.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import { detachEarly } from "./sqlite/blob.ts";
@@ -127,6 +129,7 @@ class OpenSqliteStore implements SqliteStore {
       durable: () => this.#status.durable,
       sync: () => this.#sync(),
       size: () => this.#status.fileBytes,
+      ...{ [DISCARD_STATE]: () => this.#discard() },
     };
     this.#vacuum = new Vacuum({
       clock: this.#clock,
@@ -201,7 +204,7 @@ class OpenSqliteStore implements SqliteStore {
     return new SnapshotChunks(this.#worker, snapshot, pinned);
   }
 
-  async restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void> {
+  async restore(chunks: AsyncIterable<Bytes> | Iterable<Bytes>, at: Restored): Promise<void> {
     if (at.isRepair || this.#queue.failure instanceof StateCorruption) {
       await this.#queue.reset();
       this.#reader.close();
@@ -223,6 +226,14 @@ class OpenSqliteStore implements SqliteStore {
       // Not awaited: the caller must learn of the new state before a read sees it. The next call reports a failure.
       this.#worker.call({ type: "RemoveReplaced" }).catch(() => {});
     });
+  }
+
+  /** Replaces the database with an empty one, which the next start does not mistake for a new store. */
+  async #discard(): Promise<void> {
+    const empty = new SnapshotEncoder();
+    empty.end();
+    await this.#worker.call({ type: "MarkDiscarded" });
+    await this.restore(empty.ready, { index: 0, records: [] });
   }
 
   async close(): Promise<void> {

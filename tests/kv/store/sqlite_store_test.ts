@@ -6,6 +6,7 @@ import { DatabaseSync } from "node:sqlite";
 import { Memtables } from "../../../effects/kv/store/sqlite/memtables.ts";
 import { SqliteWriteQueue } from "../../../effects/kv/store/sqlite/write_queue.ts";
 import { kvStateMachine, type SqliteStore, sqliteStore, StoreFailure } from "../../../effects/kv/mod.ts";
+import { discardOf } from "../../../effects/runtime/node/contract/disk_reserve.ts";
 import { bytes } from "../../bytes.ts";
 import { left } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
@@ -32,6 +33,24 @@ test("a closed store reopens with all its data", () =>
     assertEquals(await contentsOf(kvStateMachine(second)), [[["a", "1"], ["c", ""]], [["b", "1"]], []]);
     assertEquals(await countOf(kvStateMachine(second)), 2);
     await second.close();
+  }));
+
+test("a discarded state frees its space, and counts as lost until a snapshot is restored", () =>
+  withFolder(async (folder) => {
+    const first = await openSqlite(folder);
+    const machine = kvStateMachine(first);
+    await apply(machine, 1, [set("a", "v".repeat(500_000))]);
+    const snapshot = await collect(machine.snapshot());
+    await discardOf(machine.durability)!();
+    assertGreater(200_000, first.durability.size!());
+    first.crash();
+    const second = await openSqlite(folder);
+    assertEquals([second.durability.index, second.durability.wasCorrupt], [0, true]);
+    await second.restore(streamOf(snapshot), { index: 5, records: [] });
+    await second.close();
+    const third = await openSqlite(folder);
+    assertEquals([third.durability.wasCorrupt, await countOf(kvStateMachine(third))], [false, 1]);
+    await third.close();
   }));
 
 test("keys with large values are found and deleted", () =>

@@ -8,6 +8,8 @@ import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 
 const QUARANTINED = "corrupt.db";
+/** The suffix of an empty file beside a database that is empty because its predecessor was deleted to make room. */
+const DISCARDED = "-discarded";
 /** A mark without its database shows that the database was lost. */
 const NAME = /^pairs-(\d+)\.db(?:-mark)?$/;
 const DATABASE_FILE = /^pairs-\d+\.db/;
@@ -54,7 +56,7 @@ export function partPath(folder: string, number: number): string {
 export function removeOthers(folder: string, kept: number): void {
   const name = `pairs-${kept}.db`;
   for (const file of withSpareFiles(() => readdirSync(folder))) {
-    const isKept = ["", "-wal", "-shm", "-mark"].some((suffix) => file === name + suffix);
+    const isKept = ["", "-wal", "-shm", "-mark", DISCARDED].some((suffix) => file === name + suffix);
     if (DATABASE_FILE.test(file) && !isKept) remove(`${folder}/${file}`);
   }
 }
@@ -92,4 +94,13 @@ function renameDatabase(from: string, to: string): void {
 
 export function hasQuarantined(folder: string): boolean {
   return existsSync(`${folder}/${QUARANTINED}`);
+}
+
+export function markDiscarded(folder: string, number: number): void {
+  withSpareFiles(() => createFile(databasePath(folder, number) + DISCARDED));
+  fsyncDirectory(folder);
+}
+
+export function isDiscarded(folder: string, number: number): boolean {
+  return existsSync(databasePath(folder, number) + DISCARDED);
 }

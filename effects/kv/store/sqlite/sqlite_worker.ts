@@ -22,7 +22,9 @@ import {
   createFile,
   databasePath,
   hasQuarantined,
+  isDiscarded,
   makeFolder,
+  markDiscarded,
   newestDatabase,
   partPath,
   quarantine,
@@ -36,6 +38,8 @@ import { WritingConnection } from "./writing_connection.ts";
 
 /** How long to wait for a terminated worker to release the lock. */
 const LOCK_TIMEOUT_MS = 1000;
+
+const WAS_DISCARDED = "The database was deleted to make room for a snapshot, and the node stopped before loading it.";
 
 class DatabaseWorker {
   #folder = "";
@@ -79,6 +83,9 @@ class DatabaseWorker {
         return this.#endLoad(request.at);
       case "AbandonLoad":
         return this.#abandonLoad();
+      case "MarkDiscarded":
+        this.#activeLoader(); // Files of the next database are kept only during a load.
+        return markDiscarded(this.#folder, this.#number + 1);
       case "RemoveReplaced":
         return this.#removeReplaced();
       case "Close":
@@ -119,8 +126,9 @@ class DatabaseWorker {
     const [records, status] = [this.#database.records(), this.#database.status];
     fsyncDirectory(this.#folder); // SQLite does not sync the directory of a new database.
     removeOthers(this.#folder, number);
-    const wasCorrupt = status.applied === 0 && hasQuarantined(this.#folder);
-    const { notice } = this.#database;
+    const wasDiscarded = status.applied === 0 && isDiscarded(this.#folder, number);
+    const wasCorrupt = wasDiscarded || (status.applied === 0 && hasQuarantined(this.#folder));
+    const notice = wasDiscarded ? WAS_DISCARDED : this.#database.notice;
     return { path: this.#path, records, status, wasCorrupt, notices: notice === null ? [] : [notice] };
   }
 

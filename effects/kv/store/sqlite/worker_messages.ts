@@ -42,6 +42,8 @@ export type WorkerRequest =
   /** Replaces the current database with the new one. */
   | { readonly type: "EndLoad"; readonly at: Restored }
   | { readonly type: "AbandonLoad" }
+  /** Records that the next database replaces a state that was deleted to make room. */
+  | { readonly type: "MarkDiscarded" }
   /** Deletes replaced databases. Windows cannot do so until their last connection is closed. */
   | { readonly type: "RemoveReplaced" }
   | { readonly type: "Close" };
@@ -86,7 +88,7 @@ export interface Opened {
   readonly path: string;
   readonly records: readonly SystemRecord[];
   readonly status: DatabaseStatus;
-  /** Whether the database is the still empty replacement of a corrupt one. */
+  /** Whether the database is the still empty replacement of a corrupt or deleted one. */
   readonly wasCorrupt: boolean;
   /** The damage that was found, and what was done about it. */
   readonly notices: readonly string[];

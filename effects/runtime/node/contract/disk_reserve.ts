@@ -7,6 +7,7 @@ import type { DiskUse } from "../../../../core/disk/writes.ts";
 import type { EntryId } from "../../../../core/entry.ts";
 import type { OpenStorage, SnapshotFile } from "../../storage/storage.ts";
 import type { DiskStatus } from "./raft_node.ts";
+import type { Durability } from "./state_machine.ts";
 
 /** The key of a state machine's method that refines `mayGrow`. A symbol cannot collide with a user's field. */
 export const DISK_USE: unique symbol = Symbol("diskUse");
@@ -21,6 +22,21 @@ export function diskUseIn<Command>(machine: WithDiskUse<Command>, command: Comma
   if (machine.mayGrow?.(command) !== false) return "data";
   const use = machine[DISK_USE]?.(command) ?? "nothing";
   return use === "data" ? "metadata" : use; // A wrapper may have replaced `mayGrow`.
+}
+
+/**
+ * The key of a method of `Durability` that deletes the state to make room for a snapshot. Until a snapshot has been
+ * restored, the state machine must open with `wasCorrupt`.
+ */
+export const DISCARD_STATE: unique symbol = Symbol("discardState");
+
+export interface DiscardableDurability extends Durability {
+  readonly [DISCARD_STATE]?: () => Promise<void>;
+}
+
+/** The method that deletes a durable state, if it has one. */
+export function discardOf(durability: DiscardableDurability | undefined): (() => Promise<void>) | undefined {
+  return durability?.[DISCARD_STATE];
 }
 
 /** The key in a node's status of the disk with the least room among those that limit writes. */

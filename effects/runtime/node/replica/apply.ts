@@ -73,6 +73,8 @@ export class Applier<Command, Reply, Query, Answer> {
   dequeued: number;
   /** Why the state cannot be trusted, or null. Applying and querying are suspended until a snapshot is restored. */
   corruption: string | null = null;
+  /** The index of the snapshot for which the state was deleted, or 0. */
+  discardedFor = 0;
   /** The size of the queued entries. */
   backlogBytes = 0;
   readonly counters = { appliedEntries: 0, applyBatches: 0, slowApplies: 0 };
@@ -129,6 +131,12 @@ export class Applier<Command, Reply, Query, Answer> {
     this.corruption ??= error.message;
     this.#gate.close();
     return true;
+  }
+
+  /** Call before the state is deleted to make room for the snapshot at `index`. */
+  suspendUntilSnapshot(index: number): void {
+    this.discardedFor = index;
+    this.suspendIfCorrupt(new StateCorruption("The outdated state was deleted to make room for a snapshot."));
   }
 
   /**
@@ -339,7 +347,8 @@ export class Applier<Command, Reply, Query, Answer> {
 
   async #restoreFrom(snapshot: Snapshot): Promise<void> {
     const { engine, machine, observer, storage, system } = this.#parts;
-    const isRepair = this.corruption !== null;
+    const wasSuspended = this.corruption !== null;
+    const isRepair = wasSuspended && this.discardedFor === 0;
     const file = openToRestore(storage, snapshot, machine.durability !== undefined);
     if (O.isNone(file)) throw new Error(`Cannot find the snapshot at index ${snapshot.index} that was received.`);
     try {
@@ -349,10 +358,11 @@ export class Applier<Command, Reply, Query, Answer> {
       if (this.#snapshot === snapshot) this.#snapshot = null;
     }
     this.corruption = null;
+    this.discardedFor = 0;
     this.#advance(snapshot.index);
     const { index, term, configuration, data } = snapshot;
     // The snapshot may end at the batch that failed, which was never reported as applied.
-    if (isRepair && index > engine.node.log.snapshot.index) engine.deliver({ type: "Applied", index });
+    if (wasSuspended && index > engine.node.log.snapshot.index) engine.deliver({ type: "Applied", index });
     engine.deliver({ type: "SnapshotAvailable", index, term, configuration, data });
     observer.restored(snapshot, isRepair);
     observer.appliedUpTo(snapshot.index, 0);

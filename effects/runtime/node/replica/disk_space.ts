@@ -10,7 +10,12 @@ import {
   noVerdict,
 } from "../../../../core/disk/assess.ts";
 import { usableRoom } from "../../../../core/disk/reserve.ts";
-import { declinesSnapshots } from "../../../../core/disk/snapshots.ts";
+import {
+  type DeclinedSnapshot,
+  declinesSnapshots,
+  discardsState,
+  neededWithoutSnapshot,
+} from "../../../../core/disk/snapshots.ts";
 import {
   commandFits,
   type DiskUse,
@@ -25,7 +30,7 @@ import type { Append } from "../../../../core/message.ts";
 import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { supports } from "../state/cluster_record.ts";
-import { diskOf } from "../contract/disk_reserve.ts";
+import { discardOf, diskOf } from "../contract/disk_reserve.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { Persistence } from "../state/persistence.ts";
@@ -157,6 +162,17 @@ export class DiskWatch {
     return declinesSnapshots(this.#verdict.samples.get(id)?.disk);
   }
 
+  discardsStateFor(snapshot: DeclinedSnapshot): boolean {
+    return discardsState(snapshot, this.#observe());
+  }
+
+  /** The indexes after which members need the log, because they could not take a snapshot instead. */
+  neededIndexes(): readonly number[] {
+    const { durability } = this.#parts.machine;
+    if (durability === undefined || discardOf(durability) !== undefined || this.#assessed === undefined) return [];
+    return neededWithoutSnapshot(this.#verdict, this.#assessed);
+  }
+
   tick(): void {
     const { clock, journal, persistence, probes } = this.#parts;
     const [now, before] = [clock.now(), this.#verdict];
@@ -196,9 +212,10 @@ export class DiskWatch {
       const report = probes.reportOf(id);
       if (report === undefined) continue;
       const silentMs = probes.lastContactMs(id, now) ?? Infinity;
-      reports.set(id, { space: report.disk, silentMs, isStalled: report.stalled !== null, applied: report.applied });
+      const { applied, disk: space, isEligible, stalled } = report;
+      reports.set(id, { space, silentMs, isStalled: stalled !== null, isEligible, applied });
     }
-    reports.set(self, { space: this.own, silentMs: 0, isStalled: false, applied });
+    reports.set(self, { space: this.own, silentMs: 0, isStalled: false, isEligible: true, applied });
     return {
       now,
       self,

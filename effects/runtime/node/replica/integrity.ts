@@ -84,7 +84,10 @@ export class Integrity {
     this.check.tick();
     const { divergence } = this.check;
     if (divergence !== null) this.#diverged(divergence);
-    if (applier.corruption !== null) {
+    // The leader's snapshot replaces a deleted state. Only if a new leader sends the entries instead is a repair needed.
+    const awaitsLeader = applier.discardedFor > 0 &&
+      (node.commit < applier.discardedFor || node.log.snapshot.index > applier.index);
+    if (applier.corruption !== null && !awaitsLeader) {
       this.#alert(
         "stateCorrupt",
         node.id,
@@ -140,7 +143,7 @@ interface IntegrityParts extends NodeContext {
   readonly machine: Pick<StateMachine<never, never>, "digest">;
   readonly applier: Pick<
     Applier<never, never, never, never>,
-    "corruption" | "dequeued" | "index" | "isRestoring" | "repair" | "suspendIfCorrupt" | "whenAtRest"
+    "corruption" | "dequeued" | "discardedFor" | "index" | "isRestoring" | "repair" | "suspendIfCorrupt" | "whenAtRest"
   >;
   readonly snapshots: Pick<
     MachineSnapshots<never, never, never, never>,

@@ -30,6 +30,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { reasonOf } from "../../problem.ts";
 import { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
+import { discardOf } from "../contract/disk_reserve.ts";
 import { type DiskWatch, formatMib } from "./disk_space.ts";
 
 interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
@@ -80,6 +81,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   #isPreparing = false;
   #streamAt = 0;
   #isKeeping = false;
+  #isDiscarding = false;
   readonly holds = new LogHolds();
   readonly counters = { snapshotsMade: 0, snapshotsSent: 0, snapshotsFailed: 0 };
 
@@ -195,8 +197,12 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     };
     const receiver = guarded(() => storage.receiveSnapshot(from, at, size, isRepair));
     guarded(() => this.#removeOthers()); // Abandoned transfers may be in the way.
-    if (missingRoom(disk.measure(), size, receiver.offset, machine.durability !== undefined) > 0) {
+    const missingBytes = missingRoom(disk.measure(), size, receiver.offset, machine.durability !== undefined);
+    if (missingBytes > 0 || this.#isDiscarding) {
       receiver.pause();
+      if (this.#makeRoom(from, at.index, missingBytes)) {
+        return E.left(`Node ${identity.id} is making room for the snapshot.`);
+      }
       const what =
         "its disk has no room for the snapshot that it needs. Enlarge its volume, or replace it with an empty node";
       journal.recordOngoing({ type: "Alert", peer: identity.id, what });
@@ -211,6 +217,22 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       },
       pause: () => receiver.pause(),
     });
+  }
+
+  /** Starts to delete the outdated state if that is safe and lets the next offer fit. Returns whether it is doing so. */
+  #makeRoom(from: NodeId, index: number, missingBytes: number): boolean {
+    const { applier, disk, engine: { node: { log: { lastIndex } } }, logger, machine } = this.#parts;
+    const discard = discardOf(machine.durability);
+    // A corrupt state is kept for the operator.
+    if (discard === undefined || applier.corruption !== null || applier.isRestoring) return this.#isDiscarding;
+    if (!disk.discardsStateFor({ from, index, missingBytes, lastIndex })) return false;
+    logger.log("warn", "Deleting this node's outdated state, because the leader's snapshot does not fit beside it", {
+      applied: applier.index,
+      index,
+    });
+    applier.suspendUntilSnapshot(index);
+    this.#atRest(discard).catch((error) => this.failed(error)).finally(() => this.#isDiscarding = false);
+    return this.#isDiscarding = true;
   }
 
   send(message: InstallSnapshot): void {
@@ -676,7 +698,8 @@ export class Compaction<Command, Reply, Query, Answer> {
       engine.node,
       (peer) => probes.reportOf(peer)?.applied,
     );
-    return Math.min(to, ...held.filter(fits));
+    const needed = this.#parts.disk.neededIndexes().filter((index) => index >= engine.node.log.snapshot.index);
+    return Math.min(to, ...[...held, ...needed].filter(fits));
   }
 
   /** Retains at most half of the byte limit, assuming entries of average size. */

@@ -3,7 +3,7 @@ import { afterEach, describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
-import { DISK_USE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
+import { DISCARD_STATE, DISK_USE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
 import { DISK_USES } from "../../../../core/disk/writes.ts";
 import type { Restored } from "../../../../effects/runtime/node/contract/state_machine.ts";
 import { spaceOf } from "../../../../effects/runtime/disk/volume.ts";
@@ -52,6 +52,11 @@ class StoredCounter extends Counter {
     this.#index = at?.index ?? 0;
   }
 
+  discard(): Promise<void> {
+    this.#store(this.value = this.#index = 0);
+    return Promise.resolve();
+  }
+
   #store(pieces: number): void {
     const file = this.disk.open("state", { create: true });
     const size = file.size();
@@ -66,9 +71,10 @@ describe("a cluster on small disks", () => {
   let machines: StoredCounter[];
   afterEach(() => cluster.close());
 
-  async function start(id: number, capacity = CAPACITY): Promise<void> {
+  async function start(id: number, capacity = CAPACITY, wasCorrupt = false): Promise<void> {
     const disk = disks[id] ??= memoryDisk({ capacity });
     const stateMachine = machines[id] = new StoredCounter(disk);
+    Object.assign(stateMachine.durability, { wasCorrupt });
     const storage = fileStorage("data", { disk, clock: cluster.clock, segmentBytes: 2048 });
     await cluster.start(id, { storage, stateMachine, compaction: { keep: 0 }, join: id > cluster.members.size });
     cluster.counters.set(id, stateMachine);
@@ -139,6 +145,96 @@ describe("a cluster on small disks", () => {
       assertEquals([await add(1, id), alarmsOf(cluster.node(2))], [E.right(6), []]);
     });
   }
+
+  /** The state takes over half of each volume, and node 3 misses a compaction while its volume is full. */
+  async function missCompaction(canDiscard: boolean, compacting = [1, 2]): Promise<void> {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    for (const machine of machines.slice(1)) {
+      const discard = canDiscard ? () => machine.discard() : undefined;
+      Object.assign(machine.durability, { size: () => machine.value * PIECE, [DISCARD_STATE]: discard });
+    }
+    right(await add(11));
+    await cluster.counts(3, 11);
+    fill(3, 0.43);
+    await cluster.clock.advance(1_500);
+    await cluster.counts(2, right(await add(canDiscard ? -2 : -1)));
+    for (const id of compacting) await cluster.waitFor(cluster.node(id).compact());
+  }
+
+  async function freeUntilDiscarded(): Promise<void> {
+    disks[3].remove("other");
+    await cluster.clock.runUntil(() => machines[3].value === 0, 10_000);
+    assertEquals(machines[3].value, 0);
+  }
+
+  it("keeps the log for a full voter that could never take a snapshot", async () => {
+    await missCompaction(false);
+    disks[3].remove("other");
+    await cluster.counts(3, 10);
+    right(await add(0, 3));
+  });
+
+  it("a follower deletes its outdated state for a snapshot, and serves no read from the empty one", async () => {
+    await missCompaction(true);
+    await freeUntilDiscarded();
+    const read = cluster.node(3).read(null, { consistency: "stale", timeoutMs: 10_000 });
+    await cluster.clock.advance(300);
+    assertEquals([cluster.node(3).status().integrity, await cluster.waitFor(read)], [undefined, E.right(9)]);
+    assertEquals(await add(1, 3), E.right(10));
+  });
+
+  it("a follower keeps its outdated state while only the leader is known to have a newer one", async () => {
+    await missCompaction(true);
+    cluster.network.cut(2, 3);
+    cluster.network.cut(3, 2);
+    await cluster.clock.advance(5_000);
+    disks[3].remove("other");
+    await cluster.clock.advance(3_000);
+    assertEquals([machines[3].value, cluster.node(1).status().counters.snapshotsFailed > 0], [11, true]);
+  });
+
+  it("a follower that has deleted its state recovers under a new leader that sends entries", async () => {
+    await missCompaction(true, [1]);
+    await freeUntilDiscarded();
+    await cluster.stop(1);
+    await cluster.counts(3, 9);
+    assertEquals(await add(1, 3), E.right(10));
+  });
+
+  it("a follower that has deleted its state recovers from a crash", async () => {
+    await missCompaction(true, [1, 2, 3]);
+    await freeUntilDiscarded();
+    disks[3] = disks[3].crash(seededRandom(1));
+    await cluster.stop(3);
+    await start(3, CAPACITY, true);
+    await cluster.counts(3, 9);
+    assertEquals(await add(1, 3), E.right(10));
+  });
+
+  it("a failed transfer does not keep the log from being compacted", async () => {
+    await setUp(CAPACITY);
+    right(await add(4));
+    await addLearner(CAPACITY / 10);
+    await cluster.clock.runUntil(() => cluster.node(1).status().counters.snapshotsFailed > 0, 5_000);
+    await cluster.stop(2);
+    await cluster.clock.advance(3_000);
+    for (let i = 0; i < 3; i++) right(await add(0));
+    await cluster.waitFor(cluster.node(1).compact());
+    const { applied, counters, first } = cluster.node(1).status();
+    assertEquals([counters.snapshotsFailed > 0, first], [true, applied + 1]);
+  });
+
+  it("a stalled voter does not count toward the majority that can do without a full one", async () => {
+    await setUp(CAPACITY, CAPACITY, CAPACITY);
+    const hang = Promise.withResolvers<void>();
+    Object.assign(machines[2], { apply: ({ commands }: { commands: number[] }) => hang.promise.then(() => commands) });
+    right(await add(0));
+    fill(3, 0.92);
+    await cluster.clock.advance(5_000);
+    const { diskFull } = cluster.node(1).status();
+    hang.resolve();
+    assertEquals(diskFull, [3]);
+  });
 
   it("a voter that has no room for a large entry rejects writes instead of losing their results", async () => {
     await setUp(CAPACITY, CAPACITY, CAPACITY);

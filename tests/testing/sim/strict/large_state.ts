@@ -1,5 +1,6 @@
 // Gives a durable state machine a state that takes over half of a volume, so that no snapshot fits beside it.
 import type { Bytes } from "../../../../core/entry.ts";
+import { DISCARD_STATE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
 import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";
 import type { AppHost } from "../../../../effects/testing/sim/host/host.ts";
 import { VOLUME_BYTES } from "../../../../effects/testing/sim/host/inspect.ts";
@@ -15,7 +16,7 @@ export function withLargeState<C, R, Q, A>(
     host.limitDisk((host.disk.space?.("")?.freeBytes ?? Infinity) + size - bytes);
     size = bytes;
   };
-  const durability = { ...machine.durability!, size: () => size };
+  const durability = { ...machine.durability!, size: () => size, [DISCARD_STATE]: () => Promise.resolve(resize(0)) };
   return {
     ...machine,
     durability,

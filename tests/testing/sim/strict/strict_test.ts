@@ -1,0 +1,38 @@
+// Incidents that the strict check has found. `deno task lasting` runs it on random scenarios.
+import { assertEquals } from "@std/assert";
+import { longTest } from "../../../long.ts";
+import { runStrict, strictPlan } from "./run.ts";
+import type { StrictScenario } from "./scenario.ts";
+
+const QUIET: StrictScenario = {
+  ...{ faults: [], hitsLeader: false, laggingMs: 0, clients: "steady", largeBytes: 0, operation: { type: "none" } },
+  ...{ hasJob: true, preferred: "none", watchMs: 0 },
+};
+
+const INCIDENTS: Readonly<Record<string, Partial<StrictScenario>>> = {
+  "a follower on a half-full volume catches up after its disk was full": {
+    faults: [{ type: "fullDisk", reserveShare: 0.2 }],
+    freedAfterMs: 8_000,
+  },
+  "the job runs although the preferred node is behind a slow link": {
+    faults: [{ type: "latency", ms: 700, direction: "in" }],
+    preferred: "faulty",
+    clients: "idle", // Steady writes would keep it from catching up, and so from being chosen.
+    watchMs: 75_000,
+  },
+  "the job finishes although its leader pauses every few seconds": {
+    faults: [{ type: "flapping", outage: { type: "paused" }, downMs: 800, upMs: 2_700 }],
+    hitsLeader: true,
+  },
+};
+
+for (const [name, incident] of Object.entries(INCIDENTS)) {
+  longTest(name, async () => {
+    const plan = {
+      ...strictPlan(1, { ...QUIET, ...incident }),
+      heartbeatMs: 100,
+      compaction: { entries: 20, keep: 5 },
+    };
+    assertEquals((await runStrict(plan)).failure?.sentence, undefined);
+  });
+}
