@@ -20,6 +20,7 @@ import "../examples/reducer_page_test.ts";
 import "../examples/runtimes_test.ts";
 import "../examples/scheduler_test.ts";
 import "../installing/jsr_test.ts";
+import "../mutation/mutate_test.ts";
 import "../std/strictness_test.ts";
 import "../structure/assertions_test.ts";
 import "../structure/package_test.ts";

@@ -53,6 +53,7 @@ import "../testing/sim/recordings_test.ts";
 import "../testing/sim/redis/workload_test.ts";
 import "../testing/sim/run_plan_test.ts";
 import "../testing/sim/simulate_releases_test.ts";
+import "../testing/sim/strict/strict_test.ts";
 import "../testing/tinykv_cluster/part_2b_test.ts";
 import "../testing/tinykv_cluster/part_2c_test.ts";
 import "../testing/tinykv_cluster/processes_test.ts";

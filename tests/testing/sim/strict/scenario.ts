@@ -22,7 +22,18 @@ export interface StrictScenario extends Scenario {
 /** Longer than the minute for which nodes remember a slow leader or a stall, and than the move that could follow. */
 const LONG_WATCH_MS = 75_000;
 
+/** For how long a preferred node must be healthy to get leadership back, in election timeouts, less one to notice a spell. */
+const STABLE_TIMEOUTS = 4;
+
 export function drawStrictScenario(plan: Plan): StrictScenario {
+  const scenario = drawConditions(plan);
+  const { faults: [fault], hasJob, preferred } = scenario;
+  // The manual's exception: without a job, a preferred node leads again after each spell, and so each is a new fault.
+  const returns = !hasJob && fault?.type === "flapping" && fault.upMs > STABLE_TIMEOUTS * plan.electionMs;
+  return returns && preferred === "faulty" ? { ...scenario, preferred: "none" } : scenario;
+}
+
+function drawConditions(plan: Plan): StrictScenario {
   const draw = new Draw(plan, "strict scenario");
   const drawn: StrictScenario = {
     ...scenarioOf(plan)!,
