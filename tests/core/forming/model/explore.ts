@@ -149,6 +149,8 @@ function isRecovered({ configs }: Scenario, world: World): boolean {
     ) && held.every(raisesAlarm);
   }
   const lostCount = processes.filter(({ disk }) => !disk.place && disk.stored.sawCluster).length;
+  // One founder has lost the only place that was assigned, and another, which had met it, had lost its disk before.
+  if (clusters.length === 0 && lostCount > 0 && !processes.some(({ disk }) => disk.place)) return true;
   if (clusters.length > 0 ? !held.some(keepsMajority) : 2 * lostCount >= processes.length) return true;
   const shell = new Shell(configs, world);
   const leaders = processes.filter(({ leader }, i) => leader === i);
