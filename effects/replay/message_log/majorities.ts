@@ -95,12 +95,14 @@ export class Majorities {
         line: changeLine,
         note: "this suggests a membership change",
       }].sort((a, b) => a.line - b.line),
-      cause: `With fewer voters at that time, the run is correct. ${this.#assumption}`,
+      cause: `With fewer voters at that time, the run may be correct. ${this.#assumption}`,
     };
   }
 
   get #assumption(): string {
     return `This assumes that the voters are ${nodesInWords(this.voters)}. To state them, print a line such as ` +
-      `\`raftfold: voters ${this.voters.join(" ")}\` at the start and after each change.`;
+      `\`raftfold: voters ${
+        this.voters.join(" ")
+      }\` with the voters of that moment, at the start and after each change.`;
   }
 }

@@ -1,7 +1,7 @@
 // Decides whose votes and acknowledgements a leader needs: those of the voters that the log states, or else those of the
 // nodes that take part in its elections.
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/entry.ts";
+import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Append, PeerMessage } from "../../../core/message.ts";
 import type { Claim, VoterSet } from "../checks/safety/evidence.ts";
 import { entryOf, isFromLeader } from "./hints/hint.ts";
@@ -161,7 +161,9 @@ export class AssumedVoters {
   readonly #newcomers = new Set<NodeId>();
   /** The lowest and the highest index of the entries that may change the membership. */
   #changes: readonly [first: number, last: number] = [Infinity, 0];
-  /** The nodes that still get new entries after all of those are committed. */
+  /** The highest term among them. */
+  #changeTerm = 0;
+  /** The nodes that take part in an election after all of those. One that only gets entries may be a learner by then. */
   readonly #remaining = new Set<NodeId>();
   /** The highest commit index that the leader of each term has announced so far. */
   readonly #commits = new Map<number, number>();
@@ -172,7 +174,7 @@ export class AssumedVoters {
     for (const event of events) {
       const [{ happened, line }, message] = [event, peerMessageOf(event)];
       if (line === endLine) break;
-      if ("possibleChange" in happened) this.#addChange(happened.possibleChange.index, line);
+      if ("possibleChange" in happened) this.#addChange(happened.possibleChange, line);
       if (message === null) continue;
       const { from, term, to, type } = message;
       const commit = "commit" in message ? message.commit : type === "InstallSnapshot" ? message.snapshot.index : null;
@@ -185,19 +187,18 @@ export class AssumedVoters {
         this.changeLine ||= line;
       }
       seen.add(from).add(to);
-      if (
-        type === "Append" && message.entries.length > 0 &&
-        Math.min(message.prev.index, message.commit) > this.#changes[1]
-      ) {
+      if (term === appointedTerm && commit !== null) this.#firstTerms.set(from, term);
+      if (type === "RequestVote" && message.last.index > this.#changes[1] && message.last.term >= this.#changeTerm) {
         this.#remaining.add(from).add(to);
       }
     }
   }
 
-  #addChange(index: number, line: number): void {
+  #addChange({ index, term }: EntryId, line: number): void {
     const [first, last] = this.#changes;
     this.changeLine ||= line;
-    if (index > last) this.#remaining.clear();
+    this.#remaining.clear();
+    this.#changeTerm = Math.max(term, this.#changeTerm);
     this.#changes = [Math.min(first, index), Math.max(last, index)];
   }
 
@@ -225,7 +226,7 @@ export class AssumedVoters {
     // A node that falls silent may be partitioned, so only an entry suggests a removal.
     if (!this.hasChanges || lastIndex < first) return { voters: this.voters.filter(hasJoined) };
     if (kind === "election") return { voters: this.#campaigns.askedBy(claim) };
-    const isSettled = (this.#commits.get(term) ?? 0) >= last;
+    const isSettled = (this.#commits.get(term) ?? 0) >= last && term >= this.#changeTerm;
     return { voters: isSettled ? this.voters.filter((id) => this.#remaining.has(id)) : [leader] };
   }
 }

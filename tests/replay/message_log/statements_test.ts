@@ -55,6 +55,11 @@ describe("stated voters", () => {
     ]);
   });
 
+  it("exclude a leader that has removed itself", () => {
+    const { violations } = right(checkLog([voters("2 3"), ...firstTerm(2, 3).toSpliced(3, 1)]));
+    assertStringIncludes(violations[0].message, "the leader is not a voter");
+  });
+
   it("join the two sides of a partition", () => {
     assertEquals(
       findings(voters("1 2 3 4"), ask(1, 2, 1), send(1, 2, 1), ask(3, 4, 1), send(3, 4, 1))[1],
@@ -82,6 +87,16 @@ describe("assumed voters", () => {
       right(checkLog(run({ command: "b" }))).violations[0].cause,
       /nodes 1, 2, 3, 4 and 5\..*`raftfold: voters 1 2 3 4 5`/,
     );
+  });
+
+  it("may have become learners, unless a later election asks them", () => {
+    const alone = [
+      ...firstTerm(2, 3),
+      ...[2, 3].map((to) => send(1, to, 1, [1, 1], [{ type: "CONFIG" }], 1)),
+      ...[2, 3].flatMap((prev) => [2, 3].map((to) => send(1, to, 1, [prev, 1], ["b"], prev + 1))),
+    ];
+    assertEquals(findings(...alone), ["assumed-voters"]);
+    assertEquals(findings(...alone, ask(2, 3, 2, [4, 1]))[0], "commit-without-majority");
   });
 
   it("give only a hint if an entry may change them", () => {

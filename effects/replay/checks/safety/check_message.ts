@@ -6,10 +6,12 @@
 import * as O from "fp-ts/lib/Option.js";
 import { isConfChange } from "../../../../core/entry.ts";
 import type { Append, Heartbeat, Message } from "../../../../core/message.ts";
+import { nodesInWords } from "../../../runtime/words.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { checkGrantedVote, checkLeader, checkVoteRequest } from "./elections.ts";
 import {
   type CheckResult,
+  countsIn,
   type Evidence,
   majorityIndex,
   quorumSize,
@@ -98,7 +100,9 @@ function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbea
     lastIndex: Math.max(current.lastIndex, commit),
   });
   if (sets.length === 0) return [before, []];
-  const quorum = quorumSize(sets[0]);
+  const quorum = countsIn(sets[0], from)
+    ? `${quorumSize(sets[0])} nodes, itself included`
+    : `${quorumSize(sets[0])} of ${nodesInWords(sets[0].voters)}; the leader is not a voter, and must not count itself`;
   const evidence = updateTerm(before, term, { commit });
   let replicatedIn: TermFacts | null = null;
   for (const [earlier, facts] of descending(before.terms, term)) {
@@ -132,7 +136,7 @@ function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbea
     : violation(
       "commit-without-majority",
       evidence.line,
-      `${claim}, but no leader has received acknowledgements of that index from a majority (${quorum} nodes, itself included)`,
+      `${claim}, but no leader has received acknowledgements of that index from a majority (${quorum})`,
       [
         { line: current.leader.line, note: `node ${from} acts as leader` },
         ...ackLines(current),

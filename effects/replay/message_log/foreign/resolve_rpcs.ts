@@ -247,7 +247,10 @@ class Translation {
     this.#changes = possibleChanges(this.#rpcs);
     this.#rpcs.forEach((rpc, at) => {
       const { from, id, request, response, stage, to } = rpc;
-      if (response !== null && request === null) this.#responses.set(this.#pairings.get(at)?.at ?? at, response);
+      const asked = this.#pairings.get(at)?.at ?? -1;
+      // A handler may drop a request, so only an id ties it to a refusal of a later term.
+      const isCertain = id !== undefined || (response?.term ?? 0) <= (this.#rpcs[asked]?.request?.term ?? 0);
+      if (response !== null && asked >= 0 && isCertain) this.#responses.set(asked, response);
       if (request !== null) this.#asked.add(`${from} ${to} ${request.term} ${"last" in request}`);
       if (stage === "sent" && id !== undefined && !this.#sends.has(keyOf(rpc))) {
         this.#sends.set(keyOf(rpc), this.#lines[at]);

@@ -339,10 +339,11 @@ class Elections {
   #lostCampaigns(candidacy: Candidacy, { candidacies, endLine, stepDown }: Outage): readonly Hint[] {
     const group = this.#group;
     const { firstLine, hasYielded, node, roundLines, rounds } = candidacy;
-    // A removed node campaigns in vain.
-    if (!isDefaultLog(group) && group.voters?.includes(node) === false) return [];
+    // A removed node, or one with an uncommitted change, has other voters than the stated ones.
+    const hasOwnVoters = isDefaultLog(group) ||
+      [node, ...candidacy.voters.keys()].some((id) => !group.voters?.includes(id));
     if (hasYielded && FORMATS[group.format].hidesFoundLeaders && rounds < 3) return [];
-    const peers = (this.#voters ?? (isDefaultLog(group) ? null : group.voters) ?? [...candidacy.voters.keys()])
+    const peers = (this.#voters ?? (hasOwnVoters ? null : group.voters) ?? [...candidacy.voters.keys()])
       .filter((id) => id !== node).map((id) => ({ id, ...this.#voter(candidacy, id) }));
     const isQuiet = ({ answer, delivered, failed, sent }: Voter): boolean =>
       answer === null || Math.max(sent, delivered, failed) >= 2;
