@@ -137,6 +137,6 @@ longTest("members, known peers and snapshots do not grow with the number of repl
     // A snapshot may catch two more members in the middle of a deploy.
     assertLess(late.snapshot, early.snapshot + 300);
     assertLess(late.metadata, early.metadata + 50);
-  });
+  }, 10_000 * total);
   assertEquals(failure, null, `${failure?.check}: ${failure?.sentence}`);
 });

@@ -99,7 +99,7 @@ export class Fleet {
   }
 
   /** Starts the replicas, and runs `scenario` under load. */
-  run(scenario: () => Promise<void>): Promise<Failure | null> {
+  run(scenario: () => Promise<void>, limitMs = 900_000): Promise<Failure | null> {
     this.world.spawn(this.#useCluster());
     return this.world.run(async () => {
       await this.settle();
@@ -109,7 +109,7 @@ export class Fleet {
         if (!(error instanceof MajorityLost)) throw error;
         await this.#startAfresh();
       }
-    }, Infinity);
+    }, limitMs);
   }
 
   add(): Pod {
@@ -213,8 +213,12 @@ export class Fleet {
   /** The pods whose `/ready` would succeed. */
   async #readyPods(): Promise<readonly Pod[]> {
     const members = this.pods.filter(({ node }) => node !== null && node.status().forming === undefined);
-    const barriers = await Promise.all(members.map(({ node }) => node!.barrier({ timeoutMs: 800 })));
-    return members.filter((pod, i) => E.isRight(barriers[i]) && this.pods.includes(pod));
+    // A pod that is killed meanwhile never answers.
+    const timeout = this.world.sleep(1_000).then(() => false);
+    const answers = await Promise.all(
+      members.map(({ node }) => Promise.race([node!.barrier({ timeoutMs: 800 }).then(E.isRight), timeout])),
+    );
+    return members.filter((pod, i) => answers[i] && this.pods.includes(pod));
   }
 
   /** A dead voter stays while there are no more than `expect`. */
