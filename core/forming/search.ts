@@ -216,8 +216,10 @@ function join(before: Searching, [ours, ...rivals]: readonly (readonly Answered[
     members: rivals.length > 0 ? [] : [...new Set([...ours.map(({ name }) => name), ...leaders])],
   };
   // Other namespaces may use the same shared name, so it counts only if it leads the cluster back to this node.
-  const isMutual = O.isNone(sharedName) || ours.some(({ answer }) => answer.hasFoundProber !== false);
-  const because = (reason: string): FormingStep => wait(isMutual ? metCluster(state) : [state, []], round, reason);
+  // An ephemeral cluster may have shrunk to one voter, whose crash must not let its replacements start afresh.
+  const hasMet = O.isNone(sharedName) || config.isEphemeral ||
+    ours.some(({ answer }) => answer.hasFoundProber !== false);
+  const because = (reason: string): FormingStep => wait(hasMet ? metCluster(state) : [state, []], round, reason);
   if (rivals.length > 0) {
     return because(`${where} and ${rivals[0][0].address} belong to different clusters; stop the one that is wrong`);
   }

@@ -102,6 +102,18 @@ fleetTest(
   true,
 );
 
+fleetTest("processes that have seen the last voter wait for it after its crash", 3, async (fleet) => {
+  fleet.replicas = 1;
+  await fleet.settle();
+  const [last] = fleet.pods;
+  fleet.scale(4);
+  await fleet.world.sleep(20); // too short for the voter to find them
+  fleet.crash(last);
+  await fleet.world.sleep(3_000);
+  fleet.resume(last);
+  await fleet.settle();
+});
+
 fleetTest("data that is set aside does not grow with the number of restarts", 3, async (fleet) => {
   const [pod] = fleet.pods;
   const counts: number[] = [];
