@@ -247,8 +247,8 @@ export class Membership<Reply> {
   }
 
   /**
-   * Whether a learner is still loading its snapshot, and would have to stand in for an unhealthy voter after `changes`.
-   * It accepts entries only until its backlog is full, and writes would then stop.
+   * Whether a learner is still loading its snapshot or lacks the entries since, and would have to stand in for an
+   * unhealthy voter after `changes`. It accepts entries only until its backlog is full, and writes would then stop.
    */
   #wouldStallQuorum(
     { commit, configuration, election, log, own }: Leader,
@@ -257,12 +257,13 @@ export class Membership<Reply> {
   ): boolean {
     const { voters } = configurationAfter(configuration, changes);
     // A voter that receives nothing may still send, so it must also have acknowledged a recent entry.
+    const lags = (member: NodeId): boolean =>
+      own.progress[positionOf(configuration, member)].match < (this.#commitsForPromotion.at(0)?.index ?? commit);
     const isUnhealthy = (voter: NodeId): boolean =>
-      election.peers.some(({ healthy, peer }) => peer === voter && !healthy) ||
-      own.progress[positionOf(configuration, voter)].match < (this.#commitsForPromotion.at(0)?.index ?? commit);
+      election.peers.some(({ healthy, peer }) => peer === voter && !healthy) || lags(voter);
     const unhealthy = voters.filter((voter) => isVoter(configuration, voter) && isUnhealthy(voter)).length;
     const isLoading = (this.#parts.probes.reportOf(id)?.applied ?? Infinity) < log.snapshot.index;
-    return isLoading && unhealthy > 0 && voters.length - 1 - unhealthy < majority(voters.length);
+    return (isLoading || lags(id)) && unhealthy > 0 && voters.length - 1 - unhealthy < majority(voters.length);
   }
 
   /** A learner must have acknowledged something: with a short log, an absent one would also be within the lag limit. */
