@@ -96,7 +96,10 @@ export function hasLateTrip(trips: readonly Trip[], now: number, { lateMs }: Tim
 /** Sums up the probes to a member. `trips` is undefined if the member has never been reached. */
 export function linkOf(trips: readonly Trip[] | undefined, { now, pauses, timing }: Prober): Link {
   const { lateMs, timeoutMs } = timing;
-  const recent = trips === undefined ? [timeoutMs] : recentMs(trips, now, timing);
+  const counted = trips === undefined ? [{ ms: timeoutMs }] : recentTrips(trips, now, timing);
+  const recent = counted.map(({ ms }) => ms);
+  // The age of a probe in flight is no evidence that the link has become quicker.
+  const proven = counted.filter(({ isInFlight }: Counted, i) => i === 0 || !isInFlight).map(({ ms }) => ms);
   const sorted = recent.toSorted((a, b) => a - b);
   let [lost, backlogBytes] = [0, 0];
   for (const trip of trips ?? []) {
@@ -108,7 +111,7 @@ export function linkOf(trips: readonly Trip[] | undefined, { now, pauses, timing
   const pausedMs = recentPauses(pauses, now).map(({ ms }) => ms);
   const repeatedMs = pausedMs.length < REPEATED_PAUSES ? 0 : Math.min(...pausedMs);
   return {
-    quickestMs: sorted.at(0) ?? 0,
+    quickestMs: proven.length === 0 ? 0 : Math.min(...proven),
     medianMs: Math.max(isLossy ? timeoutMs : sorted.at((sorted.length - 1) >> 1) ?? 0, repeatedMs),
     backlogBytes,
     slowestMs: Math.max(lost > 0 ? timeoutMs : sorted.at(-1) ?? timeoutMs, ...pausedMs),
@@ -116,14 +119,19 @@ export function linkOf(trips: readonly Trip[] | undefined, { now, pauses, timing
   };
 }
 
+interface Counted {
+  readonly ms: number;
+  readonly isInFlight?: boolean;
+}
+
 /** The round trips that count, oldest first, or none if they do not span enough time yet. */
-function recentMs(trips: readonly Trip[], now: number, { lateMs, timeoutMs }: Timing): readonly number[] {
-  const recent: number[] = [];
+function recentTrips(trips: readonly Trip[], now: number, { lateMs, timeoutMs }: Timing): readonly Counted[] {
+  const recent: Counted[] = [];
   let lastAt: number | undefined;
   for (const { ms, sentAt } of trips.toReversed()) {
     if (ms === null && now - sentAt <= lateMs) continue; // a probe in flight counts once it is late
     lastAt ??= sentAt;
-    recent.unshift(Math.min(ms ?? now - sentAt, timeoutMs));
+    recent.unshift({ ms: Math.min(ms ?? now - sentAt, timeoutMs), isInFlight: ms === null });
     if (sentAt <= lastAt - SPAN_MS) return recent;
   }
   return [];

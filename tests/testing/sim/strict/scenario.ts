@@ -28,9 +28,13 @@ const STABLE_TIMEOUTS = 4;
 export function drawStrictScenario(plan: Plan): StrictScenario {
   const scenario = drawConditions(plan);
   const { faults: [fault], hasJob, preferred } = scenario;
-  // The manual's exception: without a job, a preferred node leads again after each spell, and so each is a new fault.
-  const returns = !hasJob && fault?.type === "flapping" && fault.upMs > STABLE_TIMEOUTS * plan.electionMs;
-  return returns && preferred === "faulty" ? { ...scenario, preferred: "none" } : scenario;
+  if (preferred !== "faulty" || fault === undefined) return scenario;
+  // These are exceptions in the manual. Without a job, a preferred node leads again after each spell.
+  if (!hasJob && fault.type === "flapping" && fault.upMs > STABLE_TIMEOUTS * plan.electionMs) {
+    return { ...scenario, preferred: "none" };
+  }
+  // It also stays if it misses a member, which then learns of no change of members.
+  return "peers" in fault ? { ...scenario, operation: { type: "none" } } : scenario;
 }
 
 function drawConditions(plan: Plan): StrictScenario {

@@ -36,3 +36,19 @@ for (const [name, incident] of Object.entries(INCIDENTS)) {
     assertEquals((await runStrict(plan)).failure?.sentence, undefined);
   });
 }
+
+const SEEDS = {
+  122: "a leader without work is replaced if a member's link to it is clogged",
+  188: "a new member that a quorum would need is promoted only once it has the entries after its snapshot",
+};
+
+for (const [seed, name] of Object.entries(SEEDS)) {
+  longTest(name, async () => {
+    const plan = strictPlan(Number(seed));
+    assertEquals(plan.scenario.faults[0].type, "bandwidth");
+    assertEquals(
+      (await runStrict({ ...plan, scenario: { ...plan.scenario, watchMs: 0 } })).failure?.sentence,
+      undefined,
+    );
+  });
+}
