@@ -512,7 +512,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.#delays.tick(awakeMs);
       this.disk.tick();
       const instant = instantOf(this.settings.clock); // after the disk's measurement, which may block
-      this.probes.tick(instant);
+      const isActive = this.probes.tick(instant, this.leadership.isAtRest(instant.now));
       this.#arrivals.tick(this.#arrivalAt(this.time.tick(instant)));
 
       const { now } = instant;
@@ -529,10 +529,13 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.compaction.tick();
       this.integrity.tick();
 
-      this.clients.tick();
-      void this.addressChanges.replicate();
-      void this.membership.promoteLearners(now);
-      this.cluster.tick();
+      // These follow changes of members and connections, so a node at rest checks them only when it probes its peers.
+      if (isActive || this.node.configuration.learners.length > 0) {
+        this.clients.tick();
+        void this.addressChanges.replicate();
+        void this.membership.promoteLearners(now);
+        this.cluster.tick();
+      }
       this.forming.tick(awakeMs);
 
       this.selfWatch.tick(instant);

@@ -54,6 +54,9 @@ interface LeadershipParts extends NodeContext {
 /** The size of a speed test's first probe. */
 const FIRST_TEST_BYTES = 4 << 10;
 
+/** The consequences of a write or an election, such as a new cluster record, are over after this time. */
+const REST_AFTER_MS = 3_000;
+
 export class Leadership {
   readonly #parts: LeadershipParts;
   readonly #isTieBreaker: boolean;
@@ -105,6 +108,11 @@ export class Leadership {
     this.#state = after;
     if (event.type === "PrioritySet" || after.priority !== before.priority) this.#parts.engine.wake();
     return Promise.all(actions.map((action) => this.#act(action)));
+  }
+
+  /** Whether nothing has happened for a while that needed a decision: no write, no election and no late probe. */
+  isAtRest(now: number): boolean {
+    return now - this.#seen.at >= REST_AFTER_MS && this.#seen.hasLeader && this.#parts.delays.isIdle;
   }
 
   tick(now: number): void {

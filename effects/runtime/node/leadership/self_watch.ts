@@ -140,9 +140,10 @@ export class SelfWatch {
       journal.recordOngoing({ type: "NoLeader", before: this.#leader, ...this.#leader === null && this.#unwitnessed });
     }
     this.#checkStall(now);
-    this.#checkPeers(instant);
+    this.#checkPeers(now);
     if (now - this.#secondAt < 1_000) return;
     this.#secondAt = now;
+    this.#checkClocks(instant);
     this.#sampleMatches(now);
     this.#commitPerSecond = node.role === "leader"
       ? [...this.#commitPerSecond, node.commit].slice(-MAX_LAG_SECONDS)
@@ -173,8 +174,7 @@ export class SelfWatch {
     return this.#parts.cluster.local.metadata.starts > 1 ? { isStartUnknown: true } : {};
   }
 
-  #checkPeers(instant: Instant): void {
-    const { now } = instant;
+  #checkPeers(now: number): void {
     const { engine: { node }, journal, network, probes, settings: { electionMs } } = this.#parts;
     const counters = network.transport?.counters();
     const unreachable: NodeId[] = [];
@@ -224,12 +224,18 @@ export class SelfWatch {
       if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs) {
         journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs }, roundTripMs);
       }
+    }
+    if (unreachable.length > 0) this.#checkDeadVoters(unreachable, now);
+  }
+
+  #checkClocks(instant: Instant): void {
+    const { engine: { node }, journal, probes } = this.#parts;
+    for (const peer of node.configuration.members) {
       const aheadMs = probes.aheadOf(peer, instant);
       if (aheadMs !== undefined && Math.abs(aheadMs) >= THRESHOLDS.clockOffsetMs) {
         journal.recordOngoing({ type: "ClockDiffers", peer, aheadMs });
       }
     }
-    if (unreachable.length > 0) this.#checkDeadVoters(unreachable, now);
   }
 
   /** A voter that was replaced but not removed still counts toward the quorum, so the next replacement can lose it. */

@@ -15,6 +15,7 @@ import type { LeadershipState } from "../../../../core/leadership/decide.ts";
 import type { Peer } from "../../../../core/leadership/view.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { type Instant, instantOf } from "../../clock/clock.ts";
+import { DateJumps } from "../../clock/date_jumps.ts";
 import { STAMPS_SINCE_MINOR } from "../../session/stamp.ts";
 import type { ClusterGuard } from "./admission.ts";
 import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
@@ -69,8 +70,7 @@ export class PeerProbes {
   readonly #inbound = new Map<NodeId, boolean>();
   #directions: Directions = { demoted: [], probeIntervalMs: PROBE_INTERVAL_MS };
   #probeCount = 0;
-  /** The date minus the monotonic time, at the last tick. */
-  #offsetOfSamples = 0;
+  readonly #jumps = new DateJumps();
   #ledTerm = 0;
 
   constructor(parts: PeerProbesParts) {
@@ -214,16 +214,27 @@ export class PeerProbes {
     return roundTrips === undefined ? undefined : Math.min(...roundTrips);
   }
 
-  tick({ date, now }: Instant): void {
+  /** Whether every member answers, none is silent, and no probe is due. */
+  #isQuiet(now: number): boolean {
+    const { cluster, engine: { node }, settings: { electionMs } } = this.#parts;
+    if (node.role === "leader" && node.own.lease.isRevoked) return false;
+    for (const [id, { isAnswering, probeAt, sample }] of this.#peers) {
+      if (!isAnswering || sample === undefined || now >= probeAt) return false;
+      if (node.role === "leader" && now - cluster.heardAt(id) >= electionMs) return false;
+    }
+    return this.#peers.size > 0 && this.#peers.size === node.configuration.members.length - 1;
+  }
+
+  /** Returns false if it had nothing to do, which is possible only if the node `isIdle`. */
+  tick({ date, now }: Instant, isIdle: boolean): boolean {
     const { cluster, engine, settings: { tickMs } } = this.#parts;
     const { configuration: { members }, id: self, lead, role, term } = engine.node;
     // If the date jumped because the machine was suspended, every sample is now wrong.
-    const dateOffset = date - now;
-    const hasJumped = Math.abs(dateOffset - this.#offsetOfSamples) > PROBE_INTERVAL_MS;
-    this.#offsetOfSamples = dateOffset;
+    const hasJumped = Math.abs(this.#jumps.measure(date, now)) > PROBE_INTERVAL_MS;
     // The previous leader may have lowered its priority just before it left.
     const isNewLeader = role === "leader" && term !== this.#ledTerm;
     if (isNewLeader) this.#ledTerm = term;
+    if (isIdle && !hasJumped && !isNewLeader && this.#isQuiet(now)) return false;
     for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
     const leader = O.toNullable(lead);
     for (const id of members) {
@@ -241,6 +252,7 @@ export class PeerProbes {
         void this.#probe(id, peer, now);
       }
     }
+    return true;
   }
 
   async #probe(id: NodeId, peer: ProbedPeer, sentAt: number): Promise<void> {

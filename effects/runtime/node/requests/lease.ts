@@ -2,6 +2,7 @@
 // of the last `TimeElapsed`, and this file measures the time since then.
 import { leaseMs } from "../../../../core/lease.ts";
 import type { Cancel } from "../../clock/clock.ts";
+import { DateJumps } from "../../clock/date_jumps.ts";
 import type { LocalState } from "../peers/admission.ts";
 import type { Engine, NodeContext } from "../state/engine.ts";
 
@@ -25,8 +26,7 @@ export class LeaseClock {
   #reportedAt: number;
   /** The forward jumps of the date since the last report. */
   #suspendedMs = 0;
-  /** The date minus the monotonic time, at the last reading. */
-  #offsetAtReading = Infinity;
+  readonly #jumps = new DateJumps();
   #cancelTimer: Cancel | null = null;
 
   constructor(parts: LeaseClockParts) {
@@ -81,9 +81,8 @@ export class LeaseClock {
   #read(): number {
     const { clock } = this.#parts;
     const now = clock.now();
-    const offset = (clock.date?.() ?? now) - now;
-    if (offset - this.#offsetAtReading > SUSPEND_THRESHOLD_MS) this.#suspendedMs += offset - this.#offsetAtReading;
-    this.#offsetAtReading = offset;
+    const jumpMs = this.#jumps.measure(clock.date?.() ?? now, now);
+    if (jumpMs > SUSPEND_THRESHOLD_MS) this.#suspendedMs += jumpMs;
     return now;
   }
 }
