@@ -1,11 +1,19 @@
 // How well the members reach each other, from this node's probes and the members' reports.
 import type { NodeId } from "../entry.ts";
 import { voteResult } from "../quorum.ts";
-import { hasLateTrip, type Link, linkOf, type LinkReport, PROBE_INTERVAL_MS } from "./links.ts";
-import type { Report, View } from "./view.ts";
+import { hasLateTrip, type Link, linkOf, type LinkReport, PROBE_INTERVAL_MS, type Timing } from "./links.ts";
+import type { Peer, Report, View } from "./view.ts";
 
 /** After this time, the answer to the next probe is overdue. */
 const REPORT_TTL_MS = 2 * PROBE_INTERVAL_MS;
+
+/** As long as the reducer wants a preferred voter to be healthy. It does not notice a quick restart. */
+const SETTLING_TIMEOUTS = 5;
+
+/** Whether a member may have just restarted, and so forgotten its interruptions. */
+export function isSettling({ reconnectedAt }: Peer, now: number, { electionMs }: Timing): boolean {
+  return now - reconnectedAt < SETTLING_TIMEOUTS * electionMs;
+}
 
 /** A member's latest report, however old it is. */
 export function reportOf({ peers }: View, id: NodeId): Report | undefined {
@@ -37,7 +45,9 @@ export function isQuorum({ configuration }: View, isIncluded: (id: NodeId) => bo
 
 /** Whether no probe and no report shows any trouble. A healthy cluster needs no closer look than this. */
 export function isCalm({ now, peers, timing }: Pick<View, "now" | "peers" | "timing">): boolean {
-  for (const { report, trips } of peers.values()) {
+  for (const peer of peers.values()) {
+    const { report, trips } = peer;
+    if (isSettling(peer, now, timing)) return false;
     if (hasLateTrip(trips, now, timing) || report?.work?.isFailing === true) return false;
     for (const { medianMs } of report?.links?.values() ?? []) if (medianMs > timing.lateMs) return false;
   }

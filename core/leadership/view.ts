@@ -39,6 +39,8 @@ export interface Peer {
   readonly trips: readonly Trip[];
   readonly report?: Report | undefined;
   readonly reportedAt: number;
+  /** When the member last connected again, as it does after a restart. */
+  readonly reconnectedAt: number;
   /** The applied index in the report before that one. */
   readonly previouslyApplied: number;
 }

@@ -3,7 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { LATE_DIVISOR, PROBE_INTERVAL_MS, recentPauses, type Timing } from "./links.ts";
-import { currentReportOf, isCalm, isQuorum, linkBetween, linkTo, reportOf } from "./reach.ts";
+import { currentReportOf, isCalm, isQuorum, isSettling, linkBetween, linkTo, reportOf } from "./reach.ts";
 import type { View, WorkReport } from "./view.ts";
 
 /** Work runs for slightly less than this share of a promise after a renewal was sent, so a longer pause ends it. */
@@ -78,9 +78,10 @@ export function cannotRunWork(view: View, leader: NodeId): boolean {
 export function unfitForWork(view: View, ownPriority: number): readonly NodeId[] {
   if (O.isNone(view.office) || !view.work.isPresent) return [];
   return view.configuration.voters.filter((id) => {
-    const report = reportOf(view, id);
-    if (report === undefined || report.priority <= ownPriority) return false;
-    return report.work?.isFailing === true || !canRenewLease(view, id, "medianMs");
+    const peer = view.peers.get(id);
+    if (peer?.report === undefined || peer.report.priority <= ownPriority) return false;
+    return peer.report.work?.isFailing === true || isSettling(peer, view.now, view.timing) ||
+      !canRenewLease(view, id, "medianMs");
   });
 }
 

@@ -8,7 +8,7 @@ const WHY_PLANNED: Readonly<Record<PlannedReason, string>> = {
   Shutdown: "it is shutting down",
   Removal: "it is being removed from the cluster",
   Deploy: "it is an ephemeral member that is leaving, or that waits for a rollout",
-  HigherPriority: "its successor has a higher priority",
+  HigherPriority: "its successor has a higher priority, or has the job that it lacks",
   TieBreaker: "it is a tie-breaker",
 };
 

@@ -525,8 +525,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.leadership.tick(now);
       this.leaderWork.renew();
       this.stamping.tick();
-      this.snapshots.tick();
-      this.compaction.tick();
+      if (isActive) {
+        this.snapshots.tick();
+        this.compaction.tick();
+      }
       this.integrity.tick();
 
       // These follow changes of members and connections, so a node at rest checks them only when it probes its peers.
@@ -538,7 +540,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       }
       this.forming.tick(awakeMs);
 
-      this.selfWatch.tick(instant);
+      this.selfWatch.tick(instant, isActive);
       this.job.tick(now);
       this.requests.reportFailures();
       this.context.journal.tick();

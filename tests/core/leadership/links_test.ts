@@ -53,5 +53,6 @@ table("a cluster is calm", (scene: Scene) => isCalm(viewOf(scene)), [
   ["with links in time", { 2: { ms: 180, to: { 3: 180 } }, 3: { ageMs: null } }, true],
   ["not with a late probe", { 3: { ms: [181, 1, 1] } }, false],
   ["not with a late report", { 2: { to: { 3: 181 } } }, false],
+  ["not just after a restart", { 2: { connectedMs: 0 } }, false],
   ["not with failing work", { 2: { work: { isFailing: true, interruptedForMs: 0 } } }, false],
 ]);

@@ -34,6 +34,7 @@ export function tripsOf(all: readonly (number | null | "lost")[], lastAt = START
 export interface Member extends Partial<Report> {
   readonly ms?: number | readonly number[];
   readonly to?: Readonly<Record<number, number | Partial<LinkReport>>>;
+  readonly connectedMs?: number;
   readonly ageMs?: number | null;
   readonly previouslyApplied?: number;
 }
@@ -46,7 +47,10 @@ export interface Scene extends Partial<Omit<View, "condition" | "work">> {
   readonly leads?: Partial<Office>;
 }
 
-function peerOf({ ageMs = 0, ms = 1, previouslyApplied = 0, to, ...report }: Member, now: number): Peer {
+function peerOf(
+  { ageMs = 0, connectedMs = Infinity, ms = 1, previouslyApplied = 0, to, ...report }: Member,
+  now: number,
+): Peer {
   const link = (one: number | Partial<LinkReport>): LinkReport =>
     typeof one === "number"
       ? link({ quickestMs: one, medianMs: one })
@@ -56,6 +60,7 @@ function peerOf({ ageMs = 0, ms = 1, previouslyApplied = 0, to, ...report }: Mem
     trips: tripsOf(typeof ms === "number" ? [ms, ms, ms] : ms, now),
     report: ageMs === null ? undefined : { priority: 0, applied: 10, ...links && { links }, ...report },
     reportedAt: now - (ageMs ?? 0),
+    reconnectedAt: now - connectedMs,
     previouslyApplied,
   };
 }

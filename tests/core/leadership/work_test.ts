@@ -59,6 +59,8 @@ table("a leader keeps its work from a preferred voter", (scene: Scene) => new Ru
   ["unless it just can", beside({ ...FAR, to: { 3: 315 } }), []],
   ["or is not late", { ...beside({ ms: 180, to: { 3: 180 } }), timing: { ...TIMING, promiseMs: 100 } }, []],
   ["where work has failed", beside({ work: { isFailing: true, interruptedForMs: 0 } }), [2]],
+  ["that has just restarted", beside({ connectedMs: 4_999 }), [2]],
+  ["until it has stayed up", beside({ connectedMs: 5_000 }), []],
   ["an equal voter needs no demotion", beside({ ...FAR, priority: 5 }), []],
   ["without work, the priority wins", { ...beside(FAR), work: {} }, []],
   ["a follower demotes nobody", { ...beside(FAR), leads: undefined }, []],

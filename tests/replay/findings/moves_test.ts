@@ -10,7 +10,12 @@ const test = testsThatNeed("read", "write");
 
 /** The reason, what causes the move away from node 1, how long it takes, and what else `explain` must say. */
 const MOVES: readonly (readonly [string, (cluster: RecordedCluster) => unknown, number, RegExp])[] = [
-  ["its successor has a higher priority", (one) => one.node(2).setLeaderPriority(1), 6_000, /^No problem[^]*^Note: /m],
+  [
+    "its successor has a higher priority, or has the job that it lacks",
+    (one) => one.node(2).setLeaderPriority(1),
+    6_000,
+    /^No problem[^]*^Note: /m,
+  ],
   ["it is shutting down", (one) => one.node(1).close(), 500, /leader 1 transfers leadership/],
   ["it is being removed from the cluster", (one) => one.node(2).changeMembers({ remove: [1] }), 500, /^Note: /m],
   ["it reaches a member late or not at all", ({ network }) => network.cut(1, 3), 9_000, /leader 1 transfers/],

@@ -126,7 +126,8 @@ export class SelfWatch {
     journal.recordOngoing({ type: "Unreachable", peer, connected: false });
   }
 
-  tick(instant: Instant): void {
+  /** Unless the node `isActive`, all its recent probes were answered in time. */
+  tick(instant: Instant, isActive: boolean): void {
     const { engine: { node }, journal, pauses } = this.#parts;
     const { now } = instant;
     const gapMs = now - this.#tickAt;
@@ -140,7 +141,7 @@ export class SelfWatch {
       journal.recordOngoing({ type: "NoLeader", before: this.#leader, ...this.#leader === null && this.#unwitnessed });
     }
     this.#checkStall(now);
-    this.#checkPeers(now);
+    this.#checkPeers(now, isActive);
     if (now - this.#secondAt < 1_000) return;
     this.#secondAt = now;
     this.#checkClocks(instant);
@@ -174,7 +175,7 @@ export class SelfWatch {
     return this.#parts.cluster.local.metadata.starts > 1 ? { isStartUnknown: true } : {};
   }
 
-  #checkPeers(now: number): void {
+  #checkPeers(now: number, isActive: boolean): void {
     const { engine: { node }, journal, network, probes, settings: { electionMs } } = this.#parts;
     const counters = network.transport?.counters();
     const unreachable: NodeId[] = [];
@@ -194,6 +195,7 @@ export class SelfWatch {
       // Only a leader and its followers exchange heartbeats, so between followers only missing probes count.
       const speaks = node.role === "leader" || (O.isSome(node.lead) && node.lead.value === peer);
       const silentMs = now - Math.max(before?.at ?? now, speaks ? this.#listensSince : 0);
+      if (!isActive && connected && !(speaks && silentMs >= electionMs)) continue;
       const { roundTripMs, silentMs: unprobedMs } = this.#links.check(peer, now, this.#awakeSince);
       if (connected ? (speaks && silentMs >= electionMs) || unprobedMs > 0 : before !== undefined || !isStarting) {
         // A former leader has been silent since its last heartbeat or probe, not just since the election.

@@ -45,12 +45,13 @@ export class LinkWatch {
     this.#parts = parts;
   }
 
-  /** Call on every tick. This process has run without a pause since `awakeSince`. */
+  /** Call on every tick, unless the node is at rest. This process has run without a pause since `awakeSince`. */
   check(peer: NodeId, now: number, awakeSince: number): LinkCondition {
     const { cluster, probes, settings: { electionMs } } = this.#parts;
     const report = probes.reportOf(peer);
     if (report !== undefined && report !== this.#links.get(peer)?.report) {
-      this.#links.set(peer, { report, answeredAt: now, slowTripMs: 0, isMeasuring: false });
+      const answeredAt = probes.peers.get(peer)?.reportedAt ?? now;
+      this.#links.set(peer, { report, answeredAt, slowTripMs: 0, isMeasuring: false });
     }
     const link = this.#links.get(peer);
     // Without a report, the peer may run a release that has no such probes.

@@ -52,6 +52,7 @@ interface ProbedPeer extends Peer {
   sample?: ClockSample;
   report?: ProbeReport;
   reportedAt: number;
+  reconnectedAt: number;
   previouslyApplied: number;
   /** This node's commit index when the previous report arrived. */
   previousCommit: number;
@@ -88,6 +89,7 @@ export class PeerProbes {
   /** Call when a peer connects. It may have restarted with other settings, so its report is discarded. */
   connected(id: NodeId): void {
     const peer = this.#peer(id);
+    if (peer.reportedAt > -Infinity) peer.reconnectedAt = this.#parts.clock.now();
     peer.report = peer.isAnswering = undefined;
     peer.outdated = this.#probeCount;
     peer.probeAt = -Infinity;
@@ -219,7 +221,9 @@ export class PeerProbes {
     const { cluster, engine: { node }, settings: { electionMs } } = this.#parts;
     if (node.role === "leader" && node.own.lease.isRevoked) return false;
     for (const [id, { isAnswering, probeAt, sample }] of this.#peers) {
-      if (!isAnswering || sample === undefined || now >= probeAt) return false;
+      if (!isAnswering || sample === undefined || (now >= probeAt && now >= probeAt + this.#heartbeatWaitMs(id))) {
+        return false;
+      }
       if (node.role === "leader" && now - cluster.heardAt(id) >= electionMs) return false;
     }
     return this.#peers.size > 0 && this.#peers.size === node.configuration.members.length - 1;
@@ -227,8 +231,8 @@ export class PeerProbes {
 
   /** Returns false if it had nothing to do, which is possible only if the node `isIdle`. */
   tick({ date, now }: Instant, isIdle: boolean): boolean {
-    const { cluster, engine, settings: { tickMs } } = this.#parts;
-    const { configuration: { members }, id: self, lead, role, term } = engine.node;
+    const { cluster, engine } = this.#parts;
+    const { configuration: { members }, id: self, role, term } = engine.node;
     // If the date jumped because the machine was suspended, every sample is now wrong.
     const hasJumped = Math.abs(this.#jumps.measure(date, now)) > PROBE_INTERVAL_MS;
     // The previous leader may have lowered its priority just before it left.
@@ -236,7 +240,6 @@ export class PeerProbes {
     if (isNewLeader) this.#ledTerm = term;
     if (isIdle && !hasJumped && !isNewLeader && this.#isQuiet(now)) return false;
     for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
-    const leader = O.toNullable(lead);
     for (const id of members) {
       if (id === self) continue;
       const promiseMs = this.#promiseMs(id);
@@ -247,12 +250,17 @@ export class PeerProbes {
       // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
       const isUrgent = (peer.sample === undefined || promiseMs === 0) &&
         now - cluster.heardAt(id) < PROBE_INTERVAL_MS;
-      const heartbeatWaitMs = id === leader ? 2 * tickMs : 0;
-      if (now >= peer.probeAt + heartbeatWaitMs || isUrgent || hasJumped || isNewLeader) {
+      if (now >= peer.probeAt + this.#heartbeatWaitMs(id) || isUrgent || hasJumped || isNewLeader) {
         void this.#probe(id, peer, now);
       }
     }
     return true;
+  }
+
+  /** A probe to the leader waits for the next heartbeat, whose response it can accompany. */
+  #heartbeatWaitMs(id: NodeId): number {
+    const { engine: { node: { lead } }, settings: { tickMs } } = this.#parts;
+    return O.isSome(lead) && lead.value === id ? 2 * tickMs : 0;
   }
 
   async #probe(id: NodeId, peer: ProbedPeer, sentAt: number): Promise<void> {
@@ -293,7 +301,13 @@ export class PeerProbes {
   #peer(id: NodeId): ProbedPeer {
     let peer = this.#peers.get(id);
     if (peer === undefined) {
-      const history = { trips: [], confirmedBytes: 0, reportedAt: -Infinity, previouslyApplied: 0 };
+      const history = {
+        trips: [],
+        confirmedBytes: 0,
+        reportedAt: -Infinity,
+        reconnectedAt: -Infinity,
+        previouslyApplied: 0,
+      };
       this.#peers.set(id, peer = { probeAt: -Infinity, outdated: 0, previousCommit: 0, keepsUp: true, ...history });
     }
     return peer;
