@@ -1,11 +1,18 @@
 // Mutants that revert the safeguards of discovery.
-import type { Simulation } from "../detector.ts";
+import type { Simulation, Tests } from "../detector.ts";
 import type { Mutant } from "../mutant.ts";
 
 const JOINS = "core/forming/joins.ts";
 const RIVALS = "core/forming/rivals.ts";
 
 const DEPLOYMENTS: Simulation = { by: "simulator", profile: "calm", deployments: true, limit: 60 };
+
+/** A simulated deployment takes many seeds to form a second cluster. */
+const TWO_CLUSTERS: Tests = {
+  by: "tests",
+  file: "tests/runtime/node/forming/discovery_test.ts",
+  filter: "discoverCluster",
+};
 
 export const DISCOVERY: readonly Mutant[] = [
   {
@@ -46,8 +53,8 @@ export const DISCOVERY: readonly Mutant[] = [
     find: "return isCertain &&",
     replace: "return false &&",
     description: "A sole founder that lost its volume serves an empty cluster beside the original.",
-    detector: DEPLOYMENTS,
-    expected: ["A cluster without writes gives way"],
+    detector: TWO_CLUSTERS,
+    expected: ["stops only the younger of two clusters"],
   },
   {
     name: "cluster-with-writes-gives-way",
@@ -56,8 +63,8 @@ export const DISCOVERY: readonly Mutant[] = [
     find: "isChange: () => true",
     replace: "isChange: () => false",
     description: "A second cluster stops although it has acknowledged writes.",
-    detector: DEPLOYMENTS,
-    expected: ["A cluster with writes never stops"],
+    detector: TWO_CLUSTERS,
+    expected: ["keeps two clusters with writes running"],
   },
   {
     name: "added-processes-never-look-again",
@@ -76,8 +83,8 @@ export const DISCOVERY: readonly Mutant[] = [
     find: "return journal.raise(",
     replace: "return void (",
     description: "Two clusters with writes serve side by side without an alarm.",
-    detector: DEPLOYMENTS,
-    expected: ["Two clusters raise the alarm"],
+    detector: TWO_CLUSTERS,
+    expected: ["keeps two clusters with writes running"],
   },
   {
     name: "distant-learner-is-never-promoted",
