@@ -350,6 +350,17 @@ export function formatOf({ clusterVersion = 0, members }: Status): "current" | "
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
+/** Calls `close` on the first SIGINT or SIGTERM before `until` aborts. */
+export function onFirstSignal(close: () => void, until: AbortSignal): void {
+  const unlisten = (): void => SIGNALS.forEach((name) => process.off(name, listener));
+  const listener = (): void => {
+    unlisten();
+    close();
+  };
+  for (const name of SIGNALS) process.on(name, listener);
+  until.addEventListener("abort", unlisten);
+}
+
 const CHECK_INTERVAL_MS = 1_000;
 
 /** A process reports an outage after this many election timeouts without a leader, and at least ten seconds. */
@@ -365,6 +376,8 @@ export class Member {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #isEphemeral: boolean;
+  /** Without one, every founder has answered before the cluster was created. */
+  readonly #hasOwnId: boolean;
   readonly #finishWork: () => Promise<void>;
   readonly #stopped: Promise<void>;
   #closing: Promise<void> | undefined;
@@ -377,6 +390,7 @@ export class Member {
     this.#clock = clock;
     this.#logger = logger;
     this.#isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
+    this.#hasOwnId = "id" in options && options.id !== undefined;
     this.#finishWork = finishWork;
     const stopping = new AbortController();
     this.#stopped = node.stopped.then((reason) => {
@@ -385,7 +399,7 @@ export class Member {
       if (failure !== undefined) throw new Problem(`Node ${node.id} stopped: ${failure}`);
     });
     this.#stopped.catch(() => {}); // awaiting it is optional, and the failure is logged
-    if (closeOnSignal) this.#closeOnSignal(stopping.signal);
+    if (closeOnSignal) onFirstSignal(() => void this.#close(), stopping.signal);
     void this.#watchForOutages(OUTAGE_TIMEOUTS * Math.max(1_000, electionMs), stopping.signal);
   }
 
@@ -417,16 +431,6 @@ export class Member {
     return this.#closing ??= this.#finishWork().then(() => this.#node.close());
   }
 
-  #closeOnSignal(stopping: AbortSignal): void {
-    const unlisten = (): void => SIGNALS.forEach((name) => process.off(name, listener));
-    const listener = (): void => {
-      unlisten();
-      void this.#close();
-    };
-    for (const name of SIGNALS) process.on(name, listener);
-    stopping.addEventListener("abort", unlisten);
-  }
-
   /** Logs each outage once, with its cause, and then its end. Stops a process that its cluster has excluded. */
   async #watchForOutages(limitMs: number, stopping: AbortSignal): Promise<void> {
     // Checks are counted, so that a process that was paused does not mistake the pause for an outage.
@@ -434,7 +438,7 @@ export class Member {
     let reportedRemedy: string | null = null;
     let changedMs = 0;
     const { configuration, id, last } = this.#node.status();
-    let founderCheckMs = last === 0 && configuration.voters.includes(id) && !this.#isEphemeral ? limitMs : Infinity;
+    let founderCheckMs = last === 0 && configuration.voters.includes(id) && this.#hasOwnId ? limitMs : Infinity;
     for (;;) {
       await wait(CHECK_INTERVAL_MS, this.#clock, stopping);
       if (stopping.aborted) return;
@@ -500,14 +504,18 @@ const EXCLUSIONS: Readonly<Record<Exclusion, string>> = {
 
 /** Why a process has no leader. */
 function explainOutage(
-  { forming, id, members }: Status,
+  { forming, id, members, removed = [] }: Status,
   refusals: readonly string[],
   isEphemeral: boolean,
 ): { readonly cause: string; readonly remedy: string } {
   // The addresses of ephemeral members pass to other processes, so refusals are normal among them.
   if (isEphemeral) {
-    const silent = members.filter(({ connected }) => !connected).map(({ id }) => id).join(", ") || "none";
-    const cause = forming?.state === "Rejoining" ? EXCLUSIONS.Removed : `Members that it cannot reach: ${silent}.`;
+    const silent = members.filter(({ connected }) => !connected).map(({ id }) => id).join(", ");
+    const cause = forming?.state === "Rejoining" || removed.includes(id)
+      ? "It has left or was removed, and waits for a leader to admit it again."
+      : silent === ""
+      ? "No leader has contacted it yet."
+      : `Members that it cannot reach: ${silent}.`;
     return { cause, remedy: `${LOST_MAJORITY}.` };
   }
   if (refusals.length > 0) {

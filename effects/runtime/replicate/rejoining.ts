@@ -6,7 +6,7 @@ import { NodeHandle } from "../node/api.ts";
 import { extendTimeout } from "../node/state/engine.ts";
 import { method, plainOptions } from "../own_fields.ts";
 import { reasonOf } from "../problem.ts";
-import type { ClusterMember, MemberOptions, Restart } from "./member.ts";
+import { type ClusterMember, type MemberOptions, onFirstSignal, type Restart } from "./member.ts";
 import { DEFAULT_TIMEOUT_MS, StoreError, type StoreRequestOptions } from "./store_request.ts";
 
 type Start<Handle> = (restart?: Restart) => Promise<Handle>;
@@ -90,7 +90,9 @@ export class Rejoining<Handle extends ClusterMember> {
       if (this.#current !== member && remainingMs() > 0) {
         return await this.request({ ...plainOptions(options, REQUEST_OPTIONS), timeoutMs: remainingMs() }, send);
       }
-      throw ended.aborted || signal?.aborted ? error : new StoreError("NoLeader", STILL_JOINING);
+      throw (ended.aborted && this.#current === member) || signal?.aborted
+        ? error
+        : new StoreError("NoLeader", STILL_JOINING);
     });
   }
 
@@ -106,6 +108,8 @@ export class Rejoining<Handle extends ClusterMember> {
       } catch (error) {
         if (!this.#isLeaving(this.#current)) throw error;
       }
+      // A member listens for signals only while its node runs.
+      if (this.#options.closeOnSignal) onFirstSignal(() => this.#closing.abort(), this.#ended.signal);
       await this.#current.close();
       try {
         signal.throwIfAborted();

@@ -1,6 +1,7 @@
 // Sole founders and processes that start over, on the real TCP transport with simulated sockets, disks and time.
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import process from "node:process";
 import * as raft from "../../../mod.ts";
 import { startRaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import type { RaftKvSettings } from "../../../effects/kv/serve/settings.ts";
@@ -212,4 +213,19 @@ Deno.test("ephemeralMember needs assigned ids, and a storage that can start over
   await assertRejects(() => raft.replicate(options, add, 0), raft.StartFailure, "Leave out id");
   const own = { ...options, id: undefined, storage: { open: options.storage.open } };
   await assertRejects(() => raft.replicate(own, add, 0), raft.StartFailure, "move its data aside");
+});
+
+longTest("closeOnSignal also closes a process that is between two nodes", async () => {
+  await using m = new Machines();
+  const start = (id: number, size: number, more = {}) =>
+    m.own(raft.runOnLeader({ ...m.options(id, size), id, ...more }, () => {}));
+  await m.clock.waitFor((await start(1, 1)).close());
+  const others = process.listeners("SIGTERM");
+  const second = await start(2, 3, { closeOnSignal: true });
+  await start(1, 3, { acceptJoins: false });
+  await m.until(() => m.logs.some(({ state }) => state === "Joining"));
+  const [listener] = process.listeners("SIGTERM").filter((one) => !others.includes(one));
+  listener("SIGTERM");
+  await m.clock.waitFor(second.stopped, 1_000);
+  assertEquals(process.listeners("SIGTERM"), others);
 });
