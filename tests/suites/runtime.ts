@@ -49,6 +49,7 @@ import "../runtime/node/forming/rollback_test.ts";
 import "../runtime/node/leadership/failover_test.ts";
 import "../runtime/node/leadership/incident_log_test.ts";
 import "../runtime/node/leadership/leadership_test.ts";
+import "../runtime/node/leadership/moves_test.ts";
 import "../runtime/node/leadership/promise_record_test.ts";
 import "../runtime/node/leadership/slow_leader_test.ts";
 import "../runtime/node/node_test.ts";

@@ -47,11 +47,12 @@ export class Moves {
     if (term === this.#term) return undefined;
     const [before, now] = [this.#term, this.#parts.clock.now()];
     this.#term = term;
-    const move = this.#expected.findLast(({ term, to, until }) =>
-      term === before && now < until && (O.isNone(to) || to.value === leader)
-    );
-    this.#unrecorded = move?.reason;
-    return move?.reason;
+    const current = this.#expected.filter((move) => move.term === before && now < move.until);
+    const move = current.findLast(({ to }) => O.isNone(to) || to.value === leader);
+    // A revoked lease only follows from an earlier attempt that timed out, whose reason says more.
+    const origin = move?.reason === "LeaseRevoked" ? current.findLast(({ reason }) => reason !== move.reason) : move;
+    this.#unrecorded = (origin ?? move)?.reason;
+    return this.#unrecorded;
   }
 
   /** Passes the reason through the reducer, and so into the recording. Call at the end of each turn. */

@@ -1,0 +1,24 @@
+import { assertEquals } from "@std/assert";
+import * as O from "fp-ts/lib/Option.js";
+import { Moves } from "../../../../effects/runtime/node/leadership/moves.ts";
+
+/** The reason for the election of node 2, `ms` after these transfers were announced. */
+function reasonAfter(ms: number, ...transfers: (readonly [to: number, reason: string])[]): string | undefined {
+  let now = 0;
+  const moves = new Moves({ clock: { now: () => now }, settings: { electionMs: 1_000 } } as never);
+  moves.elected(1, 5);
+  for (const [to, reason] of transfers) moves.expect({ term: 5, to: O.some(to), reason });
+  now = ms;
+  return moves.elected(2, 6);
+}
+
+Deno.test("an election has the reason of a recent transfer to its winner", () => {
+  assertEquals(reasonAfter(1_999, [2, "Requested"]), "Requested");
+  assertEquals(reasonAfter(2_000, [2, "Requested"]), undefined);
+  assertEquals(reasonAfter(0, [3, "Requested"]), undefined);
+});
+
+Deno.test("a revoked lease does not hide the reason of the transfer that revoked it", () => {
+  assertEquals(reasonAfter(0, [3, "SlowToMajority"], [2, "LeaseRevoked"]), "SlowToMajority");
+  assertEquals(reasonAfter(0, [2, "LeaseRevoked"]), "LeaseRevoked");
+});
