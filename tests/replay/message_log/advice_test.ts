@@ -154,3 +154,13 @@ Deno.test("a marked log whose fields have unknown names gets advice about the na
   ];
   assertStringIncludes(right(checkLog(lines)).skippedRules[0].remedy ?? "", "field names");
 });
+
+Deno.test("a refusal in the voter's older term answers its request, so a later response does not", () => {
+  const refused = (term: number, voterTerm: number): Lines =>
+    asMessages(ask(3, 2, term, [0, 0], false), { term: voterTerm });
+  const beat = asMessages(send(1, 2, 1, [1, 1], [], 1));
+  assertEquals(
+    right(checkLog([...MESSAGES.slice(0, 12), ...refused(2, 1), ...beat, ...beat, ...refused(3, 2)])).hints,
+    [],
+  );
+});

@@ -71,11 +71,12 @@ export function pairResponses(
     const exact = known.findLast((one) => one < at) ?? known.at(0);
     if (exact !== undefined) return { at: exact, index: endAt(exact), isBound: false };
     const open = pending.get(`${link} ${stage}`) ?? [];
+    // A voter that still has a leader refuses without adopting the term.
     const fitting = isOrdered
       ? open.filter((one) => {
         const { request } = rpcs[one];
         return request !== null && (answers ?? kindOf(request)) === kindOf(request) &&
-          (term === 0 || request.term === term || (!verdict && request.term < term));
+          (term === 0 || request.term === term || (!verdict && (request.term < term || answers === "vote")));
       })
       : [];
     const reported = index === null || offset === null ? null : Math.max(0, index.value + offset);
