@@ -194,14 +194,17 @@ function describeDiscovering({ unanswered }: CollectedReports): readonly string[
   return unanswered.filter(({ isDiscovering }) => isDiscovering).map(({ address, why }) => `At ${address}: ${why}`);
 }
 
-/** Ongoing findings first, then those with consequences, then the most recent. */
+/** Ongoing findings first, then alerts, then those with consequences, then the most recent. */
 function sortByImportance(findings: readonly Finding[]): readonly Finding[] {
-  const weight = ({ effects, to }: Finding): number => (to === null ? 2 : 0) + (effects.length > 0 ? 1 : 0);
+  const weight = ({ cause, effects, to }: Finding): number =>
+    (to === null ? 3 : 0) + (cause.type === "Alert" ? 2 : effects.length > 0 ? 1 : 0);
   return findings.toSorted((a, b) => weight(b) - weight(a) || b.from - a.from).slice(0, MAX_FINDINGS);
 }
 
 function describeScope(reports: readonly NodeReport[]): string {
-  const since = new Date(Math.max(...reports.map(({ since }) => since))).toISOString().slice(0, 19).replace("T", " ");
+  const starts = reports.map(({ since }) => new Date(since).toISOString().slice(0, 19).replace("T", " ")).sort();
+  const [since, latest] = [starts[0], starts.at(-1)];
+  const limit = latest === since ? "" : ` (all of them since ${latest})`;
   const ids = reports.map(({ id }) => id).join(", ");
   const removed = removedIn(reports);
   const current = reports.filter(({ id }) => !removed.includes(id));
@@ -212,7 +215,7 @@ function describeScope(reports: readonly NodeReport[]): string {
     ? "no leader is known"
     : `node ${leads} leads`;
   const source = reports.length === 1 ? `report of node ${ids}` : `reports of nodes ${ids}`;
-  return `Looked at the ${source} since ${since} UTC: stalls, slow writes, disks, connections, elections, ` +
+  return `Looked at the ${source} since ${since} UTC${limit}: stalls, slow writes, disks, connections, elections, ` +
     `restarts, clocks and failed requests. Now ${leader}.`;
 }
 

@@ -80,7 +80,7 @@ export function diagnose(collected: Evidence): readonly Finding[] {
       findings.push(
         toFinding(withExplanation(root, roots), [
           ...root.cause.type === "LeaderChanged" ? [] : summarizeElections(elections),
-          ...summarizeSymptoms(own, faults, evidence),
+          ...summarizeSymptoms(root, own, faults, evidence),
         ]),
       );
     } else unexplained.push(...own);
@@ -294,27 +294,33 @@ function summarizeElections(elections: readonly Election[]): readonly Consequenc
 }
 
 function summarizeSymptoms(
+  root: Incident,
   symptoms: readonly TimedCause[],
   faults: readonly TimedCause[],
   evidence: Evidence,
 ): readonly Consequence[] {
   const outages = faults.filter(({ cause }) => OUTAGES.includes(cause.type));
-  const unavailable = symptoms.filter((symptom) => lengthOf(symptom) >= evidence.timeoutMs).map(({ from, to }) => {
-    const at = to === Infinity ? evidence.end : (from + to) / 2;
-    const out = outages.filter((outage) =>
-      overlaps(outage, { from: at, to: at }) && longestDelayMs(outage) >= evidence.timeoutMs
-    );
-    const voters = votersAt(at, evidence);
-    const nodes = voters.filter((id) => out.some(({ cause }) => impairedNodes(cause).includes(id)));
-    return breaksQuorum(nodes, voters) ? nodes : undefined;
-  }).find((nodes) => nodes !== undefined);
+  // A stalled majority records no symptom, and the other nodes may have had no request to lose.
+  const stalls = root.cause.type === "StoodStill" ? root.parts : [];
+  const unavailable = [...symptoms, ...stalls].filter((symptom) => lengthOf(symptom) >= evidence.timeoutMs).map(
+    ({ from, to }) => {
+      const at = to === Infinity ? evidence.end : (from + to) / 2;
+      const out = outages.filter((outage) =>
+        overlaps(outage, { from: at, to: at }) && longestDelayMs(outage) >= evidence.timeoutMs
+      );
+      const voters = votersAt(at, evidence);
+      const nodes = voters.filter((id) => out.some(({ cause }) => impairedNodes(cause).includes(id)));
+      return breaksQuorum(nodes, voters) ? nodes : undefined;
+    },
+  ).find((nodes) => nodes !== undefined);
   const ms = maxOf(symptoms.filter(({ cause }) => cause.type === "WritesWaited"), longestDelayMs);
   const failures = symptoms.map(({ cause }) => cause).filter((cause) => cause.type === "FailedRequests");
   const total = (field: "refused" | "undecided"): number => failures.reduce((sum, one) => sum + one[field], 0);
 
   const effects: Consequence[] = [];
   if (unavailable !== undefined) effects.push({ type: "NoQuorum", unavailable });
-  if (ms > 0) effects.push({ type: "WritesWaited", ms });
+  // Beside a lost quorum, a short measured wait would understate how long nothing could commit.
+  if (ms > (unavailable === undefined ? 0 : evidence.timeoutMs)) effects.push({ type: "WritesWaited", ms });
   if (failures.length > 0) {
     effects.push({ type: "RequestsFailed", refused: total("refused"), undecided: total("undecided") });
   }
@@ -362,11 +368,12 @@ function joinSeries(groups: readonly (readonly TimedCause[])[], timeoutMs: numbe
     parts.every((part) => mayRecur(part.cause) && !part.isEndUnknown && lengthOf(part) < timeoutMs) &&
     parts.some((part) => part.cause.type === "Cut" || longestDelayMs(part) >= THRESHOLDS.longDelayMs);
   const short = groups.filter(isShort).map((parts) => ({ ...enclosingSpan(parts), parts }));
-  const series = groupNearby(short, THRESHOLDS.restartGapMs).map((near) => near.map(({ parts }) => parts));
-  return [
-    ...groups.filter((parts) => !isShort(parts)),
-    ...series.flatMap((near) => near.length >= MIN_SERIES ? [near.flat()] : near),
-  ];
+  const series = groupNearby(short, THRESHOLDS.restartGapMs).filter(({ length }) => length >= MIN_SERIES).map(
+    enclosingSpan,
+  );
+  // A series includes the longer outages within its time, or its count would be too low.
+  const joined = groupBy(groups, (parts) => series.find((span) => overlaps(span, parts[0])) ?? parts);
+  return Array.from(joined.values(), (near) => near.flat());
 }
 
 function mayRecur({ type }: Cause): boolean {

@@ -202,7 +202,8 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
       if (message !== undefined && empty === null) return report({ type: "LockedOut", ...link, reason: message });
       // Unless the peer's own report covers this time, a network fault cannot be distinguished from a dead process.
       if (
-        other === undefined || empty !== null || (entry.from <= other.since && entry.to < other.since + RECONNECT_MS)
+        other === undefined || empty !== null || mayBeStall(entry, own, entries) ||
+        (entry.from <= other.since && entry.to < other.since + RECONNECT_MS)
       ) {
         const isLast = !select(entries, "Unreachable").some((later) => later.peer === peer && later.from > entry.to);
         return report({
@@ -242,6 +243,22 @@ function isPassedOn(
   const timeoutMs = reports.find(({ id }) => id === by)?.timing?.electionMs ?? DEFAULT_TIMEOUT_MS;
   return !wins.some((win) => win.term === term) &&
     wins.some((win) => win.by === by && win.term === term - 1 && from - win.from < timeoutMs);
+}
+
+/**
+ * A short silence on an open connection is no proof of a network fault if either process stalled at the time. Nor is
+ * one that has only just begun, because a process records its stall afterwards.
+ */
+function mayBeStall(
+  silence: NodeObservation<"Unreachable">,
+  own: NodeReport | undefined,
+  entries: readonly NodeObservation[],
+): boolean {
+  const { by, connected, from, peer, to } = silence;
+  const maxMs = THRESHOLDS.recoveryTimeouts * (own?.timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
+  if (!connected || (to === Infinity ? silence.activeMs ?? Infinity : to - from) >= maxMs) return false;
+  const stalls = [...select(entries, "StoodStill"), ...select(entries, "Starved")];
+  return to === Infinity || stalls.some((stall) => (stall.by === by || stall.by === peer) && overlaps(stall, silence));
 }
 
 function slowLink({ by, peer, roundTripMs }: NodeObservation<"SlowPeer">): Cause {

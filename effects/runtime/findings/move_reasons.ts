@@ -37,7 +37,7 @@ export function quoteReason(reason: string): string {
 
 /** Says why `node` has become the leader. */
 export function describeMove(node: NodeId, reason: string): string {
-  return `Node ${node} replaced the previous leader for the recorded reason ${quoteReason(reason)}.`;
+  return `The previous leader was replaced by node ${node} for the recorded reason ${quoteReason(reason)}.`;
 }
 
 /** Whether a finding is only a note: a planned move that no client has suffered from. */

@@ -33,11 +33,14 @@ export function describeJob(job: JobStatus | undefined): readonly string[] {
 }
 
 export function adviseOnJob(job: JobStatus | undefined): readonly string[] {
-  const { lastAbort, lastFailure, state, stuck } = job ?? {};
+  const { lastFailure, state, stuck } = job ?? {};
   return [
     ...state === "failing" ? [`Read the job's stack trace in the log of node ${lastFailure?.node}.`] : [],
     ...state === "restarting"
-      ? [`Check node ${lastAbort?.node} for blocking work, CPU limits and network delays, or increase \`electionMs\`.`]
+      ? [
+        "Look for blocking work in the program, and for pauses and network delays on every voter: `raftfold doctor` " +
+        "lists them. If they cannot be avoided, increase `electionMs`.",
+      ]
       : [],
     ...stuck === undefined
       ? []

@@ -212,7 +212,7 @@ const LONG: typeof SHORT = {
       await world.cluster.waitFor(world.cluster.node(leader).transferLeadership(follower));
       await world.pass(20_000);
     },
-    "Leader L transferred leadership to node F at @\\. Node F was elected at @\\.",
+    "Leader L transferred leadership to node F at @\\. Node F was elected at @\\. .* by node F .*transfer was requested.*",
   ],
   "a leader that is still paused": [
     async (world, { leader }) => {

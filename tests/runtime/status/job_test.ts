@@ -116,7 +116,7 @@ longTest("an isolated leader reports its abort and its stuck run, but no overlap
     "absent",
     undefined,
     [id],
-    "the lease was not renewed in time",
+    "no majority of the voters confirmed the lease in time",
   ]);
   assertEquals(errors.filter((fields) => "overdueMs" in fields), []);
 });

@@ -131,7 +131,9 @@ export class JobRecord {
     if (signal.aborted) return null;
     if (!isFit(node)) return "the node's disk or state machine was not working";
     if (node.role !== "leader") return "the node lost the leadership";
-    return O.isSome(node.own.transfer) || isLeaseRevoked(node) ? null : "the lease was not renewed in time";
+    return O.isSome(node.own.transfer) || isLeaseRevoked(node)
+      ? null
+      : "no majority of the voters confirmed the lease in time";
   }
 
   /** The report for the peers, if this process has a job. */
@@ -183,7 +185,7 @@ export class JobRecord {
     const [failures, aborts] = [this.#combine(reports, "failures", date), this.#combine(reports, "aborts", date)];
     const current = this.#currentRun(reports);
     const trouble = failures.isRepeating ? "failing" : aborts.isRepeating ? "restarting" : undefined;
-    const stuck = [...reports].filter(([, { isStuck }]) => isStuck).map(([id]) => id);
+    const stuck = [...reports].filter(([, { isStuck }]) => isStuck).map(([id]) => id).sort((a, b) => a - b);
     return {
       ...current,
       state: trouble ?? current.state,

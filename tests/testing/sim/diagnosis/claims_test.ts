@@ -185,3 +185,26 @@ for (const [name, { causes, inject, ms }] of Object.entries(REPEATED)) {
     }
   });
 }
+
+longTest("a pause of both followers is a lost quorum, even if no request has waited", async () => {
+  const world = new FaultyCluster(3);
+  for (const id of [1, 2, 3]) await world.start(id);
+  const leader = await world.cluster.leader();
+  const [first, second] = [1, 2, 3].filter((id) => id !== leader.id);
+  await world.pass(2_000);
+  world.machine(first).gate.freeze();
+  await world.pause(second, 2_000);
+  world.machine(first).gate.thaw();
+  await world.pass(4_000);
+  const expected = `No quorum: nodes ${first} and ${second} unavailable`;
+  assertEquals(world.findings().map((text) => text.split(".")[0]), [expected, expected]);
+  await world.close();
+});
+
+longTest("a process that reports before it has noticed its own pause is not called disconnected", async () => {
+  const world = await FaultyCluster.started(3);
+  await world.pause((await world.cluster.follower()).id, 2_000);
+  const causes = diagnoseCollected(answersOf(world)).map(({ cause }) => cause.type);
+  assertEquals(causes, ["Unheard"]);
+  await world.close();
+});
