@@ -54,6 +54,8 @@ export interface Setbacks {
   readonly at: number;
   readonly reason: string;
   readonly ranMs: number;
+  /** Whether the job had recovered from all earlier setbacks during that run. */
+  readonly hadRecovered?: boolean;
 }
 
 /** What a process reports to its peers about its own runs. Times are Unix milliseconds on its clock. */
@@ -66,7 +68,10 @@ export interface JobReport {
   readonly aborts?: Setbacks;
 }
 
-const Setbacks: t.Type<Setbacks> = t.type({ count: t.number, at: t.number, reason: t.string, ranMs: t.number });
+const Setbacks: t.Type<Setbacks> = t.intersection([
+  t.type({ count: t.number, at: t.number, reason: t.string, ranMs: t.number }),
+  t.partial({ hadRecovered: t.boolean }),
+]);
 
 export const JobReport: t.Type<JobReport> = t.partial({
   run: t.type({ term: t.number, since: t.number }),

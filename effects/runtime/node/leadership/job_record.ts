@@ -44,6 +44,7 @@ interface Run {
 }
 
 type Setback = Omit<Setbacks, "count">;
+type SetbackKind = "failures" | "aborts";
 
 export class JobRecord {
   /** Undefined unless this process has a job. */
@@ -82,7 +83,7 @@ export class JobRecord {
 
   /** Ends the run with an error, unless it has ended already. */
   failed(error: unknown): void {
-    if (this.#addSetback(this.#failures, summarizeError(error)) && this.counters) this.counters.jobFailures++;
+    if (this.#addSetback("failures", summarizeError(error)) && this.counters) this.counters.jobFailures++;
   }
 
   /** Call in the turn in which the lease aborts the run, because the node's state then shows the reason. */
@@ -90,7 +91,7 @@ export class JobRecord {
     this.#checkOverrun();
     const reason = this.#whyAborted();
     if (reason === null) this.ended();
-    else if (this.#addSetback(this.#aborts, reason) && this.counters) this.counters.jobAborts++;
+    else if (this.#addSetback("aborts", reason) && this.counters) this.counters.jobAborts++;
   }
 
   /** Ends the run as planned, unless it has ended already. */
@@ -107,11 +108,14 @@ export class JobRecord {
     return this.#run?.endedAt === undefined ? this.#run : undefined;
   }
 
-  #addSetback(setbacks: Setback[], reason: string): boolean {
+  #addSetback(kind: SetbackKind, reason: string): boolean {
     const [run, at] = [this.#activeRun, this.#parts.clock.now()];
     if (run === undefined) return false;
     run.endedAt = at;
-    setbacks.push({ at, reason, ranMs: Math.round(at - run.startedAt) });
+    const { recoveryMs } = this.#combine(this.#reports(), kind, instantOf(this.#parts.clock).date);
+    const setbacks = kind === "failures" ? this.#failures : this.#aborts;
+    const ranMs = Math.round(at - run.startedAt);
+    setbacks.push({ at, reason, ranMs, hadRecovered: ranMs >= recoveryMs });
     while (at - setbacks[0].at > RECENT_MS) setbacks.shift();
     return true;
   }
@@ -174,14 +178,9 @@ export class JobRecord {
 
   /** Undefined unless some member is known to have a job. */
   status(): JobStatus | undefined {
-    const { clock, engine: { node }, probes } = this.#parts;
-    const reports = new Map<NodeId, JobReport>();
-    for (const id of [node.id, ...node.configuration.members.filter((id) => id !== node.id)]) {
-      const report = id === node.id ? this.report() : probes.reportOf(id)?.job;
-      if (report !== undefined) reports.set(id, report);
-    }
+    const reports = this.#reports();
     if (reports.size === 0) return undefined;
-    const { date } = instantOf(clock);
+    const { date } = instantOf(this.#parts.clock);
     const [failures, aborts] = [this.#combine(reports, "failures", date), this.#combine(reports, "aborts", date)];
     const current = this.#currentRun(reports);
     const trouble = failures.isRepeating ? "failing" : aborts.isRepeating ? "restarting" : undefined;
@@ -195,6 +194,16 @@ export class JobRecord {
       ...aborts.last && { lastAbort: aborts.last },
       ...stuck.length > 0 && { stuck },
     };
+  }
+
+  #reports(): ReadonlyMap<NodeId, JobReport> {
+    const { engine: { node }, probes } = this.#parts;
+    const reports = new Map<NodeId, JobReport>();
+    for (const id of [node.id, ...node.configuration.members.filter((id) => id !== node.id)]) {
+      const report = id === node.id ? this.report() : probes.reportOf(id)?.job;
+      if (report !== undefined) reports.set(id, report);
+    }
+    return reports;
   }
 
   #currentRun(reports: ReadonlyMap<NodeId, JobReport>): Pick<JobStatus, "reason" | "run" | "state"> {
@@ -217,19 +226,25 @@ export class JobRecord {
 
   #combine(
     reports: ReadonlyMap<NodeId, JobReport>,
-    kind: "failures" | "aborts",
+    kind: SetbackKind,
     date: number,
-  ): { readonly count: number; readonly isRepeating: boolean; readonly last?: JobStatus["lastFailure"] } {
+  ): {
+    readonly count: number;
+    readonly isRepeating: boolean;
+    readonly recoveryMs: number;
+    readonly last?: JobStatus["lastFailure"];
+  } {
     // The last report of a member that is down stays, so it has to expire here.
     const all = [...reports]
       .flatMap(([node, { [kind]: own }]) => own ? [{ ...own, node, at: this.#onOwnClock(node, own.at) }] : [])
       .filter(({ at }) => date - at <= RETENTION_MS)
       .sort((a, b) => b.at - a.at);
-    if (all.length === 0) return { count: 0, isRepeating: false };
+    if (all.length === 0) return { count: 0, isRepeating: false, recoveryMs: 0 };
     const count = all.reduce((sum, { at, count }) => date - at <= RECENT_MS ? sum + count : sum, 0);
-    const [{ at, node, ranMs, reason }] = all;
-    const isRepeating = count >= MIN_REPEATS && date - at < Math.max(MIN_RECOVERY_MS, 2 * ranMs);
-    return { count, isRepeating, last: { node, at, reason } };
+    const [{ at, hadRecovered, node, ranMs, reason }] = all;
+    const recoveryMs = Math.max(MIN_RECOVERY_MS, 2 * ranMs);
+    const isRepeating = count >= MIN_REPEATS && !hadRecovered && date - at < recoveryMs;
+    return { count, isRepeating, recoveryMs, last: { node, at, reason } };
   }
 
   #onOwnClock(id: NodeId, date: number): number {
