@@ -40,7 +40,7 @@ import {
   TOKEN_VARIABLE,
 } from "./client_token.ts";
 import type { DoctorOptions } from "./options.ts";
-import { isPlannedMove } from "../../runtime/findings/move_reasons.ts";
+import { isRoutineMove } from "../../runtime/findings/move_reasons.ts";
 
 /** The command's I/O, replaceable in tests. */
 export interface DoctorParts extends Omit<ReportTransport, "ask"> {
@@ -76,7 +76,8 @@ export function doctor(
       const findings = diagnoseCollected(answers);
       const overview = summarizeIfPossible(answers);
       output.out((json ? asJson : asText)(findings, answers, overview));
-      const isFine = describeProblems(findings.filter((one) => !isPlannedMove(one)), answers, overview).length === 0;
+      // Without the overview, which lists a missing member at once, even during a staggered start.
+      const isFine = describeProblems(findings.filter((one) => !isRoutineMove(one)), answers).length === 0;
       return meetsJobRequirement(options, overview, output) && isFine ? 0 : 1;
     }),
   );
@@ -131,7 +132,7 @@ function asJson(findings: readonly Finding[], answers: CollectedReports, overvie
     findings: findings.map((finding) => ({
       text: describeFinding(finding),
       ...finding,
-      ...isPlannedMove(finding) && { isNote: true },
+      ...isRoutineMove(finding) && { isNote: true },
     })),
     problems: overview?.problems,
     job: overview?.job,
@@ -149,8 +150,8 @@ function asJson(findings: readonly Finding[], answers: CollectedReports, overvie
 
 function asText(findings: readonly Finding[], answers: CollectedReports, overview?: ClusterStatus): string {
   const { reports, unanswered } = answers;
-  const shown = sortByImportance(findings.filter((one) => !isPlannedMove(one)));
-  const notes = sortByImportance(findings.filter(isPlannedMove));
+  const shown = sortByImportance(findings.filter((one) => !isRoutineMove(one)));
+  const notes = sortByImportance(findings.filter(isRoutineMove));
   const more = findings.length - shown.length - notes.length;
   const problems = describeProblems(shown, answers, overview);
   const [job, alarm] = [overview?.job, overview && jobAlarm(overview)];

@@ -8,7 +8,7 @@ import type { Election, Evidence, TimedCause } from "./evidence.ts";
 import { mergeLinks, sorted, splitLinks } from "./links.ts";
 import { coveredMs, enclosingSpan, groupNearby, lengthOf, maxOf, overlaps, type Span, spanFrom } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
-import { isPlannedMove } from "../findings/move_reasons.ts";
+import { INDEPENDENT_REASONS, isPlannedMove } from "../findings/move_reasons.ts";
 
 type CauseTypes = readonly Cause["type"][];
 
@@ -239,15 +239,19 @@ function causeOfSymptom(symptom: TimedCause, roots: readonly Incident[], evidenc
 }
 
 function causeOfElection(election: Election, roots: readonly Incident[], evidence: Evidence): Incident | undefined {
-  const { at, before, node } = election;
+  const { at, before, moveReason, node } = election;
   // A leader that shuts down transfers leadership just before it exits.
   const span = { from: at, to: at + evidence.timeoutMs };
   const victims = (root: Incident): readonly NodeId[] =>
     root.episodes.filter((part) => precedes(part, span, evidence)).flatMap(({ cause }) => impairedNodes(cause));
-  const transfer = roots.find((root) =>
+  const transfers = roots.filter((root) =>
     root.cause.type === "HandedOver" && root.cause.to === node &&
     overlaps(root, { from: at, to: at }, evidence.timeoutMs)
   );
+  const transfer = closestTo(at, transfers);
+  // A move right after an election completes that election, and so shares its cause.
+  const isSecondStep = evidence.elections.some((other) => other.at < at && at - other.at < evidence.timeoutMs);
+  if (INDEPENDENT_REASONS.some((reason) => reason === moveReason) && !isSecondStep) return transfer;
   const present = roots.filter((root) =>
     root.cause.type in SIDE_EFFECTS && root.cause.type !== "HandedOver" &&
     (isSignificant(root, evidence) || root.activeMs >= evidence.timeoutMs / 2) && victims(root).length > 0

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { capital, nodesInWords } from "../words.ts";
 import type { Cause, Consequence, Finding, Ways } from "./finding.ts";
-import { describeMove } from "./move_reasons.ts";
+import { describeMove, quoteReason } from "./move_reasons.ts";
 
 /** Larger times are Unix times; smaller ones count from the first step. */
 const MIN_UNIX_TIME_MS = 1e11;
@@ -19,8 +19,15 @@ export function describeFinding(finding: Finding): string {
   const isElection = ({ type }: Consequence): boolean => type === "Elected" || type === "ElectedOften";
   const sentence = (parts: readonly Consequence[]): readonly string[] =>
     parts.length === 0 ? [] : [`${capital(parts.map(describeConsequence).join("; "))}.`];
+  const symptoms = sentence(effects.filter((effect) => !isElection(effect)));
+  const [election, ...others] = effects.filter(isElection);
+  // A transfer, its election and its reason are one event.
+  if (cause.type === "HandedOver" && election?.type === "Elected" && election.moveReason && others.length === 0) {
+    const reason = `for the recorded reason ${quoteReason(election.moveReason)}.`;
+    return [...symptoms, describeFault(finding).replace(/\.$/, ""), reason].join(" ");
+  }
   return [
-    ...sentence(effects.filter((effect) => !isElection(effect))),
+    ...symptoms,
     describeFault(finding),
     ...causeOfSymptom(cause),
     ...sentence(effects.filter(isElection)),

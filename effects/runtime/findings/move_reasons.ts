@@ -1,6 +1,7 @@
 // The reasons for a move of leadership, in words.
 import type { NodeId } from "../../../core/entry.ts";
 import type { MoveReason, PlannedReason } from "../../../core/leadership/reasons.ts";
+import { THRESHOLDS } from "../diagnosis/thresholds.ts";
 import type { Finding } from "./finding.ts";
 
 const WHY_PLANNED: Readonly<Record<PlannedReason, string>> = {
@@ -40,10 +41,25 @@ export function describeMove(node: NodeId, reason: string): string {
   return `The previous leader was replaced by node ${node} for the recorded reason ${quoteReason(reason)}.`;
 }
 
+const JOB_REASONS: readonly MoveReason[] = ["JobFailed", "JobStuck"];
+
+/** The reasons that a stall or a network fault does not lead to. */
+export const INDEPENDENT_REASONS: readonly MoveReason[] = [...JOB_REASONS, "HigherPriority", "DiskFull", "Damaged"];
+
 /** Whether a finding is only a note: a planned move that no client has suffered from. */
-export function isPlannedMove({ cause, effects }: Finding): boolean {
+export function isPlannedMove(finding: Finding): boolean {
+  return isHarmlessMove(finding, Object.keys(WHY_PLANNED));
+}
+
+/** Like `isPlannedMove`, but includes the moves that the job causes, for screens that show the job separately. */
+export function isRoutineMove(finding: Finding): boolean {
+  return isHarmlessMove(finding, [...Object.keys(WHY_PLANNED), ...JOB_REASONS]);
+}
+
+function isHarmlessMove({ cause, effects }: Finding, reasons: readonly string[]): boolean {
   if (cause.type !== "HandedOver" && cause.type !== "LeaderChanged") return false;
-  const parts = cause.type === "LeaderChanged" ? [cause, ...effects] : effects;
-  return parts.length > 0 &&
-    parts.every((part) => "moveReason" in part && Object.hasOwn(WHY_PLANNED, part.moveReason ?? ""));
+  // Every move delays writes briefly.
+  const notable = effects.filter((effect) => effect.type !== "WritesWaited" || effect.ms >= THRESHOLDS.longDelayMs);
+  const parts = cause.type === "LeaderChanged" ? [cause, ...notable] : notable;
+  return parts.length > 0 && parts.every((part) => "moveReason" in part && reasons.includes(part.moveReason ?? ""));
 }

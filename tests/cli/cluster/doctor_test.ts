@@ -211,10 +211,42 @@ Deno.test("doctor treats a planned move as a note, unless clients suffered from 
   };
   const planned = await after("HigherPriority");
   assertMatch(planned.said, /^No problem was found\.\nNote: Leader 2 transferred .*has a higher priority/);
-  const [failed, unknown] = [await after("JobFailed"), await after("OfALaterRelease")];
-  assertMatch(failed.said, /^Leader 2 transferred .*its job has failed/);
+  const [failed, unknown] = [await after("DiskFull"), await after("OfALaterRelease")];
+  assertMatch(failed.said, /^Leader 2 transferred .*its disk is nearly full/);
   assertStringIncludes(unknown.said, '"OfALaterRelease"');
   const slow = await after("Requested", { type: "Stalled", longestMs: 2_000, from: at - 2_000, to: at });
   assertNotMatch(slow.said, /Cause unknown/);
   assertEquals([planned.code, failed.code, unknown.code, slow.code], [0, 1, 1, 1]);
+});
+
+/** A transfer from node 2 to node 1, as its winner observes it. */
+function moved(moveReason: string, at: number, term = 2): NodeReport["observations"][number] {
+  return { type: "Elected", leader: 1, term, before: 2, handedOver: true, from: at, to: at, moveReason };
+}
+
+Deno.test("planned moves and those of the job change no exit code, even in quick succession", async () => {
+  const at = NOON - 60_000;
+  const wait = { type: "Stalled", longestMs: 210, from: at - 210, to: at } as const;
+  for (const reason of ["JobFailed", "JobStuck", "Requested"]) {
+    const observations = [wait, moved(reason, at), moved(reason, at + 900, 4)];
+    const { code, said } = await run({ "node-1": report(1, { observations }), "node-2": report(2) });
+    assertEquals(code, 0, said);
+    assertMatch(
+      said,
+      /^Note: Leader 2 transferred leadership to node 1 at 11:59:00.9 for the recorded reason "[^"]+"\.$/m,
+    );
+  }
+});
+
+Deno.test("a move is attributed to a coinciding fault only if its reason allows that", async () => {
+  const at = NOON - 60_000;
+  const slow = { type: "SlowPeer", peer: 3, roundTripMs: 400, from: at - 200, to: at + 600 } as const;
+  for (const reason of ["DiskFull", "HigherPriority", "JobFailed", "SlowToMajority"]) {
+    const { said } = await run({
+      "node-1": report(1, { observations: [moved(reason, at)] }),
+      "node-2": report(2, { observations: [slow] }),
+    });
+    assertStringIncludes(said, "recorded reason");
+    assertEquals(/were slow.*recorded reason/.test(said), reason === "SlowToMajority", said);
+  }
 });

@@ -111,7 +111,7 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
       await world.start(leader);
       await world.pass(2_000);
     },
-    ".*Leader L transferred leadership to node F at @\\..*",
+    ".*Leader L transferred leadership to node F at @ for the recorded reason .*",
     "Node L crashed and was down from @ to @ \\([23].\\d s\\)\\.",
   ],
   "a throttled leader": [
@@ -212,7 +212,7 @@ const LONG: typeof SHORT = {
       await world.cluster.waitFor(world.cluster.node(leader).transferLeadership(follower));
       await world.pass(20_000);
     },
-    "Leader L transferred leadership to node F at @\\. Node F was elected at @\\. .* by node F .*transfer was requested.*",
+    "Leader L transferred leadership to node F at @ for the recorded reason .a transfer was requested.*",
   ],
   "a leader that is still paused": [
     async (world, { leader }) => {

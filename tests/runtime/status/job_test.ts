@@ -1,8 +1,12 @@
 // What `status()`, the commands, the metrics and the log say about the job.
-import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertLess, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { doctorCommand, statusCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { type LogFields, type MemberOptions, replicate, seededRandom, type StoreJob } from "../../../effects/mod.ts";
 import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
+import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evidence.ts";
+import { isRoutineMove } from "../../../effects/runtime/findings/move_reasons.ts";
+import { adviseOnJob } from "../../../effects/runtime/status/describe_job.ts";
 import { Machine } from "../../../effects/testing/sim/host/machine.ts";
 import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
@@ -106,6 +110,34 @@ longTest("a pause beyond the lease is logged as an error, and repeated ones show
   ]);
 });
 
+longTest("one abort after a recovery is no alarm, and the advice does not blame the latest node", async () => {
+  const { assertAll, clock, job, leader, machines } = await started(() => () => {});
+  const pause = async (): Promise<void> => {
+    const { gate } = machines[leader() - 1];
+    gate.freeze();
+    await clock.advance(4_000);
+    gate.thaw();
+    await clock.advance(3_000);
+  };
+  for (let i = 0; i < 3; i++) await pause();
+  await clock.advance(30_000);
+  await pause();
+  assertAll("running", 0, 4);
+  await pause();
+  assertAll("restarting", 0, 5);
+  assertNotMatch(adviseOnJob(job(1))[0], /node \d/);
+});
+
+longTest("a job that keeps failing on three nodes yields only notes, also when the journals overflow", async () => {
+  const { clock, stores } = await started(() => () => Promise.reject(new Error("Out of paper.")));
+  for (const ms of [10_000, 300_000]) {
+    await clock.advance(ms);
+    const findings = diagnoseReports(stores.map(({ node }) => reportOf(node)));
+    assertLess(3, findings.length);
+    assertEquals(findings.filter((one) => !isRoutineMove(one)), []);
+  }
+});
+
 longTest("an isolated leader reports its abort and its stuck run, but no overlap", async () => {
   const { clock, errors, isolate, job, leader } = await started(() => () => new Promise(() => {}));
   const id = leader();
@@ -142,7 +174,7 @@ longTest("a job that times out while it waits for a rollout has not failed", asy
 });
 
 longTest("a failing job is in the headlines and the metrics, but changes no probe or default exit code", async () => {
-  await using served = await servedJob(1); // With more processes, `doctor` also reports the leadership transfers.
+  await using served = await servedJob(1);
   const nodes = [served.addresses[0]];
   const assertScreens = async (headline: RegExp, requiredCode: number): Promise<void> => {
     for (const command of [statusCommand, doctorCommand]) {
@@ -160,9 +192,12 @@ longTest("a failing job is in the headlines and the metrics, but changes no prob
   assertMatch(await get("/metrics"), /job_state\{state="failing"\} 1.*\nraftfold_job_failures_total \d/s);
 });
 
-longTest("doctor names a voter that has never been seen, within seconds of the start", async () => {
-  await using served = await servedJob(3, 2);
-  const output = new CapturedOutput();
-  assertEquals(await doctorCommand.run({ nodes: [served.addresses[0]] }, output), 1);
-  assertMatch(output.lines[0], /^Node 3 is unreachable/);
-});
+longTest(
+  "doctor names a voter that has never been seen at once, but exits with 0 during a staggered start",
+  async () => {
+    await using served = await servedJob(3, 2);
+    const output = new CapturedOutput();
+    assertEquals(await doctorCommand.run({ nodes: [served.addresses[0]] }, output), 0, output.lines[0]);
+    assertMatch(output.lines[0], /^Node 3 is unreachable/);
+  },
+);
