@@ -2,11 +2,11 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
-import type { Socket } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { after } from "../clock/clock.ts";
-import type { HostAndPort } from "../transport/address.ts";
+import { formatAddress, type HostAndPort } from "../transport/address.ts";
 import { problem } from "./http_problem.ts";
 import { isStreamed, problemReply } from "./reply.ts";
 
@@ -27,6 +27,8 @@ export interface ListenOptions extends HostAndPort {
   /** Certificate and private key as PEM, for HTTPS. */
   readonly cert?: string;
   readonly key?: string;
+  /** The reads of request bodies that are in progress. */
+  readonly uploads?: ReadonlySet<Promise<unknown>>;
   /** Produces the response when the handler throws. */
   readonly onError: (error: unknown) => Response;
 }
@@ -35,9 +37,12 @@ const CLOSING = problem(503, "Unhealthy", "Cannot serve requests: the server is 
 
 /**
  * The faster listener in Deno. It cannot close a connection once its shutdown has begun, so a final shutdown begins only
- * when no response is streaming.
+ * when no request body or response is streaming.
  */
-export function serveInDeno(options: ListenOptions, handler: (request: Request) => Promise<Response>): HttpListener {
+export function serveInDeno(
+  { uploads = new Set(), ...options }: ListenOptions,
+  handler: (request: Request) => Promise<Response>,
+): HttpListener {
   const [aborting, streaming] = [new AbortController(), new Set<Promise<unknown>>()];
   let isWaiting = false;
   const server = Deno.serve({ ...options, onListen: () => {}, signal: aborting.signal }, async (request, info) => {
@@ -53,7 +58,7 @@ export function serveInDeno(options: ListenOptions, handler: (request: Request) 
     finished: server.finished,
     async shutdown(isFinal = false) {
       isWaiting = isFinal;
-      while (isFinal && streaming.size > 0) await Promise.all(streaming);
+      while (isFinal && streaming.size + uploads.size > 0) await Promise.all([...streaming, ...uploads]);
       isWaiting = false;
       await (aborting.signal.aborted ? server.finished : server.shutdown());
     },
@@ -107,6 +112,23 @@ export function serveInNode(
       finished.then(cancel, cancel);
     },
   };
+}
+
+/**
+ * Prefers `node:http`, which is slower but can close every connection of a stalled client. For a host name, it needs
+ * Deno's permission for the resolved address too.
+ */
+export function serveInNodeIfPermitted(
+  options: ListenOptions,
+  handler: (request: Request) => Promise<Response>,
+): HttpListener {
+  if (!("Deno" in globalThis) || isIP(options.hostname) !== 0) return serveInNode(options, handler);
+  // Resolves the name to the address that `Deno.serve` would bind.
+  const probe = Deno.listen({ hostname: options.hostname, port: options.port });
+  const resolved = { ...options, hostname: probe.addr.hostname };
+  probe.close();
+  const { state } = Deno.permissions.querySync({ name: "net", host: formatAddress(resolved) });
+  return state === "granted" ? serveInNode(resolved, handler) : serveInDeno(options, handler);
 }
 
 async function handleRequest(

@@ -45,6 +45,7 @@ export function serveHttp(
   const { clock, listen, logger, serveWith = "Deno" in globalThis ? serveInDeno : serveInNode, tls } = parts;
   const settings = {
     ...at,
+    uploads: parts.service.admission.uploads,
     onError: (error: unknown) => {
       logger.log("error", "An HTTP request failed outside its handler.", { error: String(error) });
       return problemReply(INTERNAL_ERROR);

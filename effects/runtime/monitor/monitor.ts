@@ -5,14 +5,13 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { isIP } from "node:net";
 import { type Clock, systemClock } from "../clock/clock.ts";
 import { expiryAlarm } from "../diagnosis/observation.ts";
 import { allowedHosts, announcedAddresses, withConfiguredHost } from "../http/announced_addresses.ts";
 import { type ClientSecurity, loadSecurity } from "../http/client_security.ts";
 import { withPreconditions } from "../http/conditions.ts";
 import { REQUEST_LIMITS } from "../http/limits.ts";
-import { serveInNode } from "../http/listeners.ts";
+import { serveInNodeIfPermitted } from "../http/listeners.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { type OptionNames, plainOptions } from "../own_fields.ts";
@@ -108,10 +107,6 @@ export class Monitor {
   async serve(node: MonitoredNode): Promise<Either<StartFailure, () => Promise<void>>> {
     const { advertise, hosts, listen, origins } = this.#options;
     const { readToken, tls, token, validity, watch } = this.#security;
-    // Speed hardly matters here, and only `node:http` can close every connection of a stalled client. For a host
-    // name, however, it needs Deno's permission for the resolved address too.
-    const at = parseAddress(listen);
-    const serveWith = E.isRight(at) && isIP(at.right.hostname) !== 0 ? serveInNode : undefined;
     const server = nodeServer(
       {
         ...{ listen, node, origins, readToken, tls, token },
@@ -122,7 +117,7 @@ export class Monitor {
         metrics: () => [...this.#histograms.metrics(), expiryGauge("client", validity()?.to)],
       },
       ROUTES,
-      serveWith,
+      serveInNodeIfPermitted,
     );
     if (E.isLeft(server)) return cannotServe(server.left);
     const address = await server.right.listening;
