@@ -5,7 +5,6 @@ import { createServer as createSecureServer } from "node:https";
 import { isIP, type Socket } from "node:net";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { after } from "../clock/clock.ts";
 import { formatAddress, type HostAndPort } from "../transport/address.ts";
 import { problem } from "./http_problem.ts";
 import { isStreamed, problemReply } from "./reply.ts";
@@ -108,7 +107,11 @@ export function serveInNode(
         else listening.then(close, resolve); // closing before the bind completes would not prevent it
       }),
     abandon() {
-      const cancel = after(LINGER_MS, () => sockets.forEach((socket) => socket.destroy()));
+      // An ordinary timer would outlive `close`, which fails a program's tests in Deno as a leak.
+      const timeout = AbortSignal.timeout(LINGER_MS);
+      const destroy = (): void => sockets.forEach((socket) => socket.destroy());
+      const cancel = (): void => timeout.removeEventListener("abort", destroy);
+      timeout.addEventListener("abort", destroy);
       finished.then(cancel, cancel);
     },
   };
