@@ -25,6 +25,8 @@ table("a link's quickest, median and slowest round trip, and whether it has reco
   ["just enough", [apart(1_900)], [5, 5, 7, false]],
   ["in flight", [tripsOf([1, 2, 3, null], START - 180)], [1, 2, 3, false]],
   ["in flight and late", [tripsOf([1, 2, 3, null], START - 181)], [2, 3, 181, false]],
+  ["in flight behind slower ones", [tripsOf([900, 800, null], START - 181)], [800, 800, 900, false]],
+  ["all in flight", [tripsOf([null, null, null], START - 181)], [2_000, 1_181, 2_000, false]],
   ["in time again", [tripsOf([400, 400, 180])], [180, 400, 400, true]],
   ["still late", [tripsOf([400, 1, 181])], [1, 181, 400, false]],
   ["failed", [tripsOf([1, 1, Infinity])], [1, 1, 2_000, false]],
