@@ -23,6 +23,8 @@ export interface Standing {
   readonly nextSuspensionMs: number;
   /** No second run starts beside a stuck one. */
   readonly isJobStuck: boolean;
+  /** A stuck run suspends the configured priority until the run returns or the priority is set again. */
+  readonly isSuspendedByRun: boolean;
   readonly wasOutrun: boolean;
   /** When this leader was last seen in a transfer. */
   readonly transferringAt: number;
@@ -35,15 +37,17 @@ export function initialStanding(configuredPriority: number): Standing {
     suspensionEndsAt: Infinity,
     nextSuspensionMs: MIN_SUSPENSION_MS,
     isJobStuck: false,
+    isSuspendedByRun: false,
     wasOutrun: false,
     transferringAt: -Infinity,
   };
 }
 
 /** The priority that the node claims, unless it has recently stalled. */
-export function priorityOf({ configuredPriority, isJobStuck, jobBonus, suspensionEndsAt }: Standing): number {
-  if (isJobStuck) return 0;
-  return Math.min(jobBonus + (suspensionEndsAt < Infinity ? 0 : configuredPriority), Number.MAX_SAFE_INTEGER);
+export function priorityOf(standing: Standing): number {
+  const { configuredPriority, isJobStuck, isSuspendedByRun, jobBonus, suspensionEndsAt } = standing;
+  const isSuspended = isSuspendedByRun || suspensionEndsAt < Infinity;
+  return Math.min((isJobStuck ? 0 : jobBonus) + (isSuspended ? 0 : configuredPriority), Number.MAX_SAFE_INTEGER);
 }
 
 /** Whether this node must pass leadership on whenever it has it. */
@@ -59,11 +63,11 @@ export function reviewStanding(before: Standing, event: LeadershipEvent, view: V
 function learn(standing: Standing, event: LeadershipEvent, now: number): Standing {
   switch (event.type) {
     case "PrioritySet":
-      return { ...standing, configuredPriority: event.priority, suspensionEndsAt: Infinity };
+      return { ...standing, configuredPriority: event.priority, isSuspendedByRun: false, suspensionEndsAt: Infinity };
     case "JobAdded":
       return { ...standing, jobBonus: event.bonus };
     case "RunStuck":
-      return { ...standing, isJobStuck: event.isStuck };
+      return { ...standing, isJobStuck: event.isStuck, isSuspendedByRun: event.isStuck };
     case "RunEnded": {
       const ms = event.ms >= MIN_SUSPENSION_MS ? MIN_SUSPENSION_MS : standing.nextSuspensionMs;
       if (!event.hasFailed) return { ...standing, nextSuspensionMs: ms };

@@ -30,6 +30,7 @@ table("a node's fitness", fitness, [
 
 const ended = (ms: number, hasFailed: boolean): LeadershipEvent => ({ type: "RunEnded", ms, hasFailed });
 const FAILED = ended(0, true);
+const SET: LeadershipEvent = { type: "PrioritySet", priority: 2 };
 const [JOB, STUCK, TICK, RESTART, OUTRUN] = [
   { type: "JobAdded", bonus: 100 },
   { type: "RunStuck", isStuck: true },
@@ -54,8 +55,11 @@ table("a node's priority, and the minutes until it changes", priorityAndMinutes,
   ["another", [FAILED, ended(59_999, true)], [0, 2]],
   ["after a long run", [FAILED, ended(60_000, false), FAILED], [0, 1]],
   ["many", Array(6).fill(FAILED), [0, 16]],
-  ["set again", [FAILED, { type: "PrioritySet", priority: 2 }], [2, Infinity]],
+  ["set again", [FAILED, SET], [2, Infinity]],
   ["stuck", [JOB, STUCK], [0, Infinity]],
+  ["set while stuck", [JOB, STUCK, SET], [2, Infinity]],
+  ["set before it is stuck", [JOB, SET, STUCK], [0, Infinity]],
+  ["stuck again", [JOB, STUCK, SET, { ...STUCK, isStuck: false }, STUCK], [0, Infinity]],
   ["returned", [JOB, STUCK, { ...STUCK, isStuck: false }], [107, Infinity]],
 ]);
 
