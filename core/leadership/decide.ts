@@ -10,9 +10,16 @@ import type { WhyTransfer } from "../node.ts";
 import { type Challenge, ignoreLeader, isPending, NO_CHALLENGE, tickChallenge } from "./challenge.ts";
 import { type Fitness, fitnessOf } from "./fitness.ts";
 import { PROBE_INTERVAL_MS } from "./links.ts";
-import { isCalm } from "./reach.ts";
+import { isCalm, reportOf } from "./reach.ts";
 import type { MoveReason } from "./reasons.ts";
-import { initialStanding, mustNotLead, priorityOf, reviewStanding, type Standing } from "./standing.ts";
+import {
+  initialStanding,
+  JOB_PRIORITY_BONUS,
+  mustNotLead,
+  priorityOf,
+  reviewStanding,
+  type Standing,
+} from "./standing.ts";
 import type { Decided, LeadershipEvent, View } from "./view.ts";
 import { NO_HISTORY, probeIntervalOf, tickWork, unfitForWork, type WorkHistory } from "./work.ts";
 
@@ -61,7 +68,12 @@ export function whyIgnored({ challenge: { ignored } }: LeadershipState, message:
 }
 
 /** The reason behind a transfer that the reducer has started. The reducer sees only a condition and a priority. */
-export function reasonBehind({ stalled, standing }: LeadershipState, why: WhyTransfer, view: View): MoveReason {
+export function reasonBehind(
+  { stalled, standing }: LeadershipState,
+  why: WhyTransfer,
+  to: NodeId,
+  view: View,
+): MoveReason {
   if (why === "LeaseRevoked") return why;
   if (why === "LeaderImpaired") {
     if (stalled !== null) return stalled === "disk" ? "DiskStalled" : "StateMachineStalled";
@@ -69,6 +81,8 @@ export function reasonBehind({ stalled, standing }: LeadershipState, why: WhyTra
   }
   if (standing.isJobStuck) return "JobStuck";
   if (standing.suspensionEndsAt < Infinity) return "JobFailed";
+  const { hasLeaderWork, priority = 0 } = reportOf(view, to) ?? {};
+  if (hasLeaderWork && priority >= JOB_PRIORITY_BONUS && !view.work.isPresent) return "JobAbsent";
   return view.isOnProbation ? "RecentStall" : why;
 }
 

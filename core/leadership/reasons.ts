@@ -4,7 +4,14 @@
 export type Defect = "SlowToMajority" | "MissesMember" | "AppliesLate" | "WorkInterrupted";
 
 /** The moves that need no attention. */
-export type PlannedReason = "Requested" | "Shutdown" | "Removal" | "Deploy" | "HigherPriority" | "TieBreaker";
+export type PlannedReason =
+  | "Requested"
+  | "Shutdown"
+  | "Removal"
+  | "Deploy"
+  | "HigherPriority"
+  | "JobAbsent"
+  | "TieBreaker";
 
 export type MoveReason =
   | Defect

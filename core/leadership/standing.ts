@@ -11,6 +11,12 @@ import type { Decided, LeadershipEvent, Office, View } from "./view.ts";
  */
 const [MIN_SUSPENSION_MS, MAX_SUSPENSION_MS] = [60_000, 16 * 60_000];
 
+/**
+ * A store's processes may or may not have the job, during a rollout or for good. Priorities make leadership follow the
+ * job, even if the leader runs a release of raftfold that knows nothing of it.
+ */
+export const JOB_PRIORITY_BONUS = 1_000_000_000;
+
 /** A transfer blocks writes, so a leader that serves an application pauses this long between attempts. */
 const RESIGN_PAUSE_MS = 1_000;
 

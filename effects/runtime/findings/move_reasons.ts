@@ -9,7 +9,8 @@ const WHY_PLANNED: Readonly<Record<PlannedReason, string>> = {
   Shutdown: "it is shutting down",
   Removal: "it is being removed from the cluster",
   Deploy: "it is an ephemeral member that is leaving, or that waits for a rollout",
-  HigherPriority: "its successor has a higher priority, or has the job that it lacks",
+  HigherPriority: "its successor has a higher priority",
+  JobAbsent: "its successor has the job that it lacks",
   TieBreaker: "it is a tie-breaker",
 };
 
@@ -44,7 +45,13 @@ export function describeMove(node: NodeId, reason: string): string {
 const JOB_REASONS: readonly MoveReason[] = ["JobFailed", "JobStuck"];
 
 /** The reasons that a stall or a network fault does not lead to. */
-export const INDEPENDENT_REASONS: readonly MoveReason[] = [...JOB_REASONS, "HigherPriority", "DiskFull", "Damaged"];
+export const INDEPENDENT_REASONS: readonly MoveReason[] = [
+  ...JOB_REASONS,
+  "HigherPriority",
+  "JobAbsent",
+  "DiskFull",
+  "Damaged",
+];
 
 /** Whether a finding is only a note: a planned move that no client has suffered from. */
 export function isPlannedMove(finding: Finding): boolean {

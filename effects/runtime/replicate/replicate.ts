@@ -1,5 +1,6 @@
 // Replicates a `(state, action) => state` reducer, without codec or snapshot code.
 import * as E from "fp-ts/lib/Either.js";
+import { JOB_PRIORITY_BONUS } from "../../../core/leadership/standing.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { method, plainOptions } from "../own_fields.ts";
 import { attemptNow } from "../problem.ts";
@@ -53,12 +54,6 @@ export type StoreJob<State, Action> = (
   fence: number,
   store: ReplicatedStore<State, Action>,
 ) => unknown;
-
-/**
- * A store's processes may or may not have the job, during a rollout or for good. Priorities make leadership follow the
- * job, even if the leader runs a release of raftfold that knows nothing of it.
- */
-const JOB_PRIORITY_BONUS = 1_000_000_000;
 
 /**
  * Replicates a reducer's state across your processes and stores it on disk.

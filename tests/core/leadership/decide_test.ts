@@ -90,8 +90,9 @@ Deno.test("a leader with a stuck job pauses for a second between transfers", () 
   assertEquals(run.timesOf("Resign"), [1_000]);
 });
 
+const WITH_JOB = { priority: 1_000_000_000, hasLeaderWork: true };
 const reason = ([why, scene, ...events]: [WhyTransfer, Scene, ...LeadershipEvent[]]): string =>
-  reasonBehind(after([...events, TICK], scene).state, why, viewOf(scene));
+  reasonBehind(after([...events, TICK], scene).state, why, 2, viewOf(scene));
 
 table("the reason behind a transfer that the reducer starts", reason, [
   ["a revoked lease", ["LeaseRevoked", {}, FAILED], "LeaseRevoked"],
@@ -104,6 +105,10 @@ table("the reason behind a transfer that the reducer starts", reason, [
   ["a full disk", ["LeaderImpaired", { condition: { isDiskFull: true } }], "DiskFull"],
   ["corruption", ["LeaderImpaired", {}], "Damaged"],
   ["a priority", ["HigherPriority", {}], "HigherPriority"],
+  ["only the successor has the job", ["HigherPriority", { 2: WITH_JOB }], "JobAbsent"],
+  ["both have it", ["HigherPriority", { 2: WITH_JOB, work: { isPresent: true } }, JOB], "HigherPriority"],
+  ["work without a bonus", ["HigherPriority", { 2: { ...WITH_JOB, priority: 999_999_999 } }], "HigherPriority"],
+  ["a large priority without work", ["HigherPriority", { 2: { ...WITH_JOB, hasLeaderWork: false } }], "HigherPriority"],
   ["lost by a failure", ["HigherPriority", {}, FAILED], "JobFailed"],
   ["lost by a stuck run", ["HigherPriority", {}, STUCK], "JobStuck"],
   ["lost by a stall", ["HigherPriority", { isOnProbation: true }], "RecentStall"],

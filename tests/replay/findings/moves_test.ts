@@ -11,7 +11,7 @@ const test = testsThatNeed("read", "write");
 /** The reason, what causes the move away from node 1, how long it takes, and what else `explain` must say. */
 const MOVES: readonly (readonly [string, (cluster: RecordedCluster) => unknown, number, RegExp])[] = [
   [
-    "its successor has a higher priority, or has the job that it lacks",
+    "its successor has a higher priority",
     (one) => one.node(2).setLeaderPriority(1),
     6_000,
     /^No problem[^]*^Note: /m,

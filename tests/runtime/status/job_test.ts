@@ -64,6 +64,15 @@ Deno.test("every node knows where and since when a job runs, and an early return
   }
 });
 
+longTest("a move to the only process with the job is not attributed to a priority", async () => {
+  const { clock, run, stores } = await started((id) => id === 3 ? () => {} : undefined);
+  await clock.advance(3_000);
+  right(await run(stores[2].node.transferLeadership(1)));
+  await clock.advance(8_000);
+  const last = reportOf(stores[2].node).observations.findLast((one) => one.type === "Elected");
+  assertEquals([last?.leader, last?.moveReason], [3, "JobAbsent"]);
+});
+
 longTest("one failure is logged with its stack and causes, and is no alarm", async () => {
   let runs = 0;
   const { assertAll, errors, job } = await started(() =>

@@ -145,7 +145,7 @@ export class Leadership {
     if (O.isNone(attempt)) return;
     const { reason } = attempt.value;
     logger.log(reason === "LeaderImpaired" ? "warn" : "info", "Transferring leadership", { to, reason });
-    announce(reasonBehind(this.#state, reason, this.#view()));
+    announce(reasonBehind(this.#state, reason, to, this.#view()));
   }
 
   /** Reports what the repair of the log has removed. Call before the first peer message is stepped. */
