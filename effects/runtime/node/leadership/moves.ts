@@ -12,14 +12,21 @@ interface MovesParts extends NodeContext {
   readonly rpc: PeerClient;
 }
 
-/** After this many election timeouts a move has failed, and a later election has another cause. */
+type Expected = Move & { readonly until: number };
+
+/** A move that has not ended the term after this many election timeouts has failed. A later election has another cause. */
 const VALID_TIMEOUTS = { transfer: 2, election: 6 };
+
+/** On a busy machine, the election that a move has started can take this many election timeouts. */
+const CAMPAIGN_TIMEOUTS = 6;
 
 export class Moves {
   readonly #parts: MovesParts;
-  #expected: readonly (Move & { readonly until: number })[] = [];
+  #expected: readonly Expected[] = [];
   /** The term of the last known leader. */
   #term = 0;
+  /** When this node first saw a later term, while that term has no known leader. */
+  #termEndedAt: number | undefined;
   #unrecorded: string | undefined;
 
   constructor(parts: MovesParts) {
@@ -28,9 +35,8 @@ export class Moves {
 
   expect(move: Move): void {
     const { clock, settings: { electionMs } } = this.#parts;
-    const now = clock.now();
-    const until = now + VALID_TIMEOUTS[O.isSome(move.to) ? "transfer" : "election"] * electionMs;
-    this.#expected = [...this.#expected.filter((other) => now < other.until), { ...move, until }];
+    const until = clock.now() + VALID_TIMEOUTS[O.isSome(move.to) ? "transfer" : "election"] * electionMs;
+    this.#expected = [...this.#unexpired(), { ...move, until }];
   }
 
   /** Tells the members too, because this node may stop, and its journal would be gone. */
@@ -42,12 +48,17 @@ export class Moves {
     }
   }
 
+  /** Call whenever no leader of `term` is known. */
+  leaderless(term: number): void {
+    if (term > this.#term) this.#termEndedAt ??= this.#parts.clock.now();
+  }
+
   /** Call whenever a leader is known. Returns the reason if it has replaced the previous one by an expected move. */
   elected(leader: NodeId, term: number): string | undefined {
     if (term === this.#term) return undefined;
-    const [before, now] = [this.#term, this.#parts.clock.now()];
+    const current = this.#unexpired().filter((move) => move.term === this.#term);
     this.#term = term;
-    const current = this.#expected.filter((move) => move.term === before && now < move.until);
+    this.#termEndedAt = undefined;
     const move = current.findLast(({ to }) => O.isNone(to) || to.value === leader);
     // A revoked lease only follows from an earlier attempt that timed out, whose reason says more.
     const origin = move?.reason === "LeaseRevoked" ? current.findLast(({ reason }) => reason !== move.reason) : move;
@@ -60,5 +71,13 @@ export class Moves {
     const [{ engine }, moveReason] = [this.#parts, this.#unrecorded];
     this.#unrecorded = undefined;
     if (moveReason !== undefined) engine.step({ type: "OwnStatus", ...engine.node.election.status, moveReason });
+  }
+
+  #unexpired(): readonly Expected[] {
+    const { clock, settings: { electionMs } } = this.#parts;
+    const now = clock.now();
+    const endedAt = this.#termEndedAt ?? now;
+    const at = now - endedAt < CAMPAIGN_TIMEOUTS * electionMs ? endedAt : now;
+    return this.#expected.filter(({ until }) => at < until);
   }
 }

@@ -87,6 +87,7 @@ export class SelfWatch {
   roleChanged({ lead, reason, term, to }: RoleChanged): void {
     const { engine: { node }, journal, moves } = this.#parts;
     const before = this.#leader;
+    if (O.isNone(lead)) moves.leaderless(term);
     const moveReason = O.isSome(lead) ? moves.elected(lead.value, term) : undefined;
     if (reason.type === "TransferRequested") this.#successorOf = { id: reason.by, term };
     if (to === "leader") {

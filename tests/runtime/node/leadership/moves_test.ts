@@ -22,3 +22,19 @@ Deno.test("a revoked lease does not hide the reason of the transfer that revoked
   assertEquals(reasonAfter(0, [3, "SlowToMajority"], [2, "LeaseRevoked"]), "SlowToMajority");
   assertEquals(reasonAfter(0, [2, "LeaseRevoked"]), "LeaseRevoked");
 });
+
+Deno.test("a transfer that ends the term in time keeps its reason during a slow election", () => {
+  function reason(term: number, leaderlessAt: number, electedAt: number): string | undefined {
+    let now = 0;
+    const moves = new Moves({ clock: { now: () => now }, settings: { electionMs: 1_000 } } as never);
+    moves.leaderless(5);
+    moves.elected(1, 5);
+    moves.expect({ term: 5, to: O.some(2), reason: "HigherPriority" });
+    for (now of [leaderlessAt, electedAt]) moves.leaderless(term);
+    return moves.elected(2, 6);
+  }
+  assertEquals(reason(6, 1_999, 7_998), "HigherPriority");
+  assertEquals(reason(6, 1_999, 7_999), undefined);
+  assertEquals(reason(6, 2_000, 2_100), undefined);
+  assertEquals(reason(5, 100, 2_100), undefined);
+});
