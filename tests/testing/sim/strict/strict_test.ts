@@ -37,6 +37,12 @@ for (const [name, incident] of Object.entries(INCIDENTS)) {
   });
 }
 
+longTest("a preferred node that restarts quickly every few seconds does not get the job back", async () => {
+  const plan = strictPlan(506);
+  assertEquals([plan.scenario.faults[0].type, plan.scenario.preferred], ["flapping", "faulty"]);
+  assertEquals((await runStrict(plan)).failure?.sentence, undefined);
+});
+
 const SEEDS = {
   122: "a leader without work is replaced if a member's link to it is clogged",
   188: "a new member that a quorum would need is promoted only once it has the entries after its snapshot",
