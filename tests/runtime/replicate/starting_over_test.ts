@@ -5,6 +5,7 @@ import process from "node:process";
 import * as raft from "../../../mod.ts";
 import { startRaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import type { RaftKvSettings } from "../../../effects/kv/serve/settings.ts";
+import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
 import { type ResettableStorage, SET_ASIDE } from "../../../effects/runtime/storage/set_aside.ts";
 import { right } from "../../either.ts";
@@ -228,4 +229,17 @@ longTest("closeOnSignal also closes a process that is between two nodes", async 
   listener("SIGTERM");
   await m.clock.waitFor(second.stopped, 1_000);
   assertEquals(process.listeners("SIGTERM"), others);
+});
+
+longTest("an ephemeral leader that leaves records the deploy as the reason for the move", async () => {
+  await using machines = new Machines();
+  const stores = await machines.clock.waitFor(
+    Promise.all([1, 2, 3].map((n) => raft.replicate({ ...machines.options(n, 3), ephemeralMember: true }, add, 0))),
+  );
+  for (const store of stores) await machines.own(Promise.resolve(store));
+  await machines.clock.advance(5_000);
+  const followers = stores.filter(({ isLeader }) => !isLeader);
+  await machines.clock.waitFor(stores.find(({ isLeader }) => isLeader)!.close());
+  const { observations } = reportOf(followers.find(({ isLeader }) => isLeader)!.node);
+  assertEquals(observations.findLast((one) => one.type === "Elected")?.moveReason, "Deploy");
 });
