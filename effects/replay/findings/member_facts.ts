@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf, type Span } from "../../runtime/diagnosis/span.ts";
-import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
 import { beginsEmpty } from "../timeline/clusters.ts";

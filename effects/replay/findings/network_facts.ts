@@ -12,7 +12,7 @@ import {
   type Span,
   subtract,
 } from "../../runtime/diagnosis/span.ts";
-import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import type { Ways } from "../../runtime/findings/finding.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, overlaps, type Span } from "../../runtime/diagnosis/span.ts";
-import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import { describeMessage, describeObjection } from "../common/describe.ts";
 import { lastSignOfLife, SHUTDOWN_MS, type Uptime } from "../timeline/index/runs.ts";

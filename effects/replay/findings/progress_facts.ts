@@ -1,7 +1,7 @@
 // Extracts facts about the progress of the log from recordings: slow writes, backlogs and lagging members.
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf } from "../../runtime/diagnosis/span.ts";
-import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { roleAfter, stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
 

@@ -7,7 +7,7 @@ import { groupBy } from "../group_by.ts";
 import type { Election, Evidence, TimedCause } from "./evidence.ts";
 import { mergeLinks, sorted, splitLinks } from "./links.ts";
 import { coveredMs, enclosingSpan, groupNearby, lengthOf, maxOf, overlaps, type Span, spanFrom } from "./span.ts";
-import { THRESHOLDS } from "./thresholds.ts";
+import { THRESHOLDS } from "../findings/thresholds.ts";
 import { INDEPENDENT_REASONS, isPlannedMove } from "../findings/move_reasons.ts";
 
 type CauseTypes = readonly Cause["type"][];

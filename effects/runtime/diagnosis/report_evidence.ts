@@ -8,7 +8,7 @@ import { type Evidence, fact, type TimedCause } from "./evidence.ts";
 import { type NodeReport, removedIn, tieBreakersIn } from "./node_report.ts";
 import { localCause, type Noticed, type Observation } from "./observation.ts";
 import { enclosingSpan, intersect, lengthOf, maxOf, overlaps, spanFrom } from "./span.ts";
-import { THRESHOLDS } from "./thresholds.ts";
+import { THRESHOLDS } from "../findings/thresholds.ts";
 
 /** Why a member sent no report: its port refused the connection, it accepted but did not reply, connecting timed out, or
  * a node without an id answered. */

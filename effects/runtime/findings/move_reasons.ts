@@ -1,7 +1,7 @@
 // The reasons for a move of leadership, in words.
 import type { NodeId } from "../../../core/entry.ts";
 import type { MoveReason, PlannedReason } from "../../../core/leadership/reasons.ts";
-import { THRESHOLDS } from "../diagnosis/thresholds.ts";
+import { THRESHOLDS } from "./thresholds.ts";
 import type { Finding } from "./finding.ts";
 
 const WHY_PLANNED: Readonly<Record<PlannedReason, string>> = {

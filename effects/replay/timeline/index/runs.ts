@@ -1,7 +1,7 @@
 // Who was up: the runs of each node, how they ended, and when they stalled.
 import type { NodeId } from "../../../../core/entry.ts";
 import { lengthOf, type Span } from "../../../runtime/diagnosis/span.ts";
-import { THRESHOLDS } from "../../../runtime/diagnosis/thresholds.ts";
+import { THRESHOLDS } from "../../../runtime/findings/thresholds.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
 import {

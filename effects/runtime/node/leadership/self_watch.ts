@@ -7,7 +7,7 @@ import type { Leader } from "../../../../core/node.ts";
 import type { RoleChanged } from "../../../../core/outbox.ts";
 import type { Instant } from "../../clock/clock.ts";
 import { expiryAlarm, type Unwitnessed } from "../../diagnosis/observation.ts";
-import { THRESHOLDS } from "../../diagnosis/thresholds.ts";
+import { THRESHOLDS } from "../../findings/thresholds.ts";
 import { decodeRefusal } from "../../transport/refusal.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import { leaderOf } from "../state/engine.ts";

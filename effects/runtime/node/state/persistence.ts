@@ -5,7 +5,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Persisted } from "../../../../core/message.ts";
 import type { Persist } from "../../../../core/outbox.ts";
-import { THRESHOLDS } from "../../diagnosis/thresholds.ts";
+import { THRESHOLDS } from "../../findings/thresholds.ts";
 import { reasonOf } from "../../problem.ts";
 import type { Engine, NodeContext } from "./engine.ts";
 import type { PauseDetector } from "./ticker.ts";
