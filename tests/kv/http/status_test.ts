@@ -79,7 +79,8 @@ serverTest("/diagnosis returns findings and raw observations", async ({ ask, nod
   node.journal.add({ type: "StoodStill", leader: true }, 4_000);
   const { findings, id, observations } = await (await ask("GET", "/diagnosis")).json();
   assertEquals([id, findings.length, observations.length], [1, 1, 1]);
-  assertMatch(findings[0].text, /^Leader 1 stalled from .* \(4\.0 s\)\.$/);
+  // There are two voters, so the stall of one cost the quorum.
+  assertMatch(findings[0].text, /^No quorum: node 1 unavailable\. Leader 1 stalled from .* \(4\.0 s\)\.$/);
 });
 
 serverTest("/health and /ready are 503 while the disk hangs", async ({ ask, node }) => {
