@@ -3,6 +3,7 @@
  * field by field, and shrunk. The expected results are computed from the cluster's own steps, without the replay code.
  */
 import { assert, assertEquals, assertExists, assertLessOrEqual } from "@std/assert";
+import { cpSync } from "node:fs";
 import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
 import type { Message, Node, Outbox } from "../../../core/mod.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
@@ -229,9 +230,8 @@ async function inRecordings(body: (folder: string) => Promise<void>): Promise<vo
 async function patchedCore(name: string, folder: string): Promise<string> {
   const mutant = MUTANTS.find((mutant) => mutant.name === name);
   assertExists(mutant);
-  await Deno.mkdir(`${folder}/core`, { recursive: true });
-  for (const file of Deno.readDirSync(`${ROOT}/core`)) {
-    const path = `core/${file.name}`;
+  cpSync(`${ROOT}/core`, `${folder}/core`, { recursive: true });
+  for (const path of new Set(patchesOf(mutant).map(({ file }) => file))) {
     const patches = patchesOf(mutant).filter((patch) => patch.file === path);
     const text = await Deno.readTextFile(`${ROOT}/${path}`);
     const patched = patches.reduce((text, { find, replace }) => applied(text, path, find, replace), text);
