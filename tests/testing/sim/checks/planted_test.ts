@@ -26,7 +26,8 @@ const FOUND_BY: Readonly<Record<Bug, readonly string[]>> = {
 
 async function firstFailure(app: ReturnType<typeof counterApp>, runs = RUNS): Promise<Failure | null> {
   for (let seed = 1; seed <= runs; seed++) {
-    const plan = makePlan(seed, { faults: PROFILES.crash, seconds: 15 });
+    // Several bugs show only in snapshots, which a short log makes common.
+    const plan = { ...makePlan(seed, { faults: PROFILES.crash, seconds: 15 }), compaction: { entries: 20, keep: 5 } };
     const { failure } = await runPlan(app, plan, { workload: clientWorkload });
     if (failure !== null) return failure;
   }
