@@ -1,11 +1,13 @@
 // Sole founders and processes that start over, on the real TCP transport with simulated sockets, disks and time.
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { spy } from "@std/testing/mock";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
 import * as raft from "../../../mod.ts";
 import { startRaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import type { RaftKvSettings } from "../../../effects/kv/serve/settings.ts";
 import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
+import { PeerNetwork } from "../../../effects/runtime/node/peers/peer_network.ts";
 import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
 import { type ResettableStorage, SET_ASIDE } from "../../../effects/runtime/storage/set_aside.ts";
 import { right } from "../../either.ts";
@@ -242,4 +244,25 @@ longTest("an ephemeral leader that leaves records the deploy as the reason for t
   await machines.clock.waitFor(stores.find(({ isLeader }) => isLeader)!.close());
   const { observations } = reportOf(followers.find(({ isLeader }) => isLeader)!.node);
   assertEquals(observations.findLast((one) => one.type === "Elected")?.moveReason, "Deploy");
+});
+
+longTest("a node drops what it knows about a former ephemeral member, and keeps the rest", async () => {
+  using tracking = spy(PeerNetwork.prototype, "track");
+  await using m = new Machines();
+  const founder = await m.own(raft.replicate(m.options(1), add, 0));
+  const maps = tracking.calls.flatMap(({ args }) => args);
+  const entriesOf = (id: number): number => maps.filter((map) => map.has(id)).length;
+  const join = async (n: number): Promise<Handle> => {
+    const store = await m.own(raft.replicate({ ...m.options(n), ephemeralMember: true }, add, 0));
+    await m.until(() => founder.node.status().configuration.voters.includes(n));
+    await m.clock.advance(3_000);
+    return store;
+  };
+  const [leaver] = [await join(2), await join(3)];
+  const kept = entriesOf(3);
+  assert(entriesOf(2) > 0 && kept > 0, `entries: ${entriesOf(2)} and ${kept}`);
+  await m.clock.waitFor(leaver.close());
+  await m.clock.advance(61_000);
+  await join(4);
+  assertEquals([entriesOf(2), entriesOf(3)], [0, kept]);
 });

@@ -71,6 +71,7 @@ export class Leadership {
 
   constructor(parts: LeadershipParts) {
     this.#parts = parts;
+    parts.network.track(this.#speedTests);
     this.#isTieBreaker = parts.settings.appVersion === TIE_BREAKER_APP_VERSION;
     this.#state = initialLeadership(parts.settings.leaderPriority, this.#isTieBreaker);
   }

@@ -12,7 +12,6 @@ import { decodeRefusal } from "../../transport/refusal.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import { leaderOf } from "../state/engine.ts";
 import { LinkWatch, type LinkWatchParts } from "../peers/link_watch.ts";
-import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { WriteQueue } from "../requests/write_queue.ts";
 import type { PauseDetector } from "../state/ticker.ts";
 import type { Delays } from "./delays.ts";
@@ -20,7 +19,6 @@ import type { Moves } from "./moves.ts";
 
 interface SelfWatchParts extends LinkWatchParts {
   readonly applier: ApplyProgress;
-  readonly network: PeerNetwork;
   readonly delays: Delays;
   readonly moves: Moves;
   readonly pauses: PauseDetector;
@@ -68,6 +66,7 @@ export class SelfWatch {
 
   constructor(parts: SelfWatchParts) {
     this.#parts = parts;
+    parts.network.track(this.#memberSince, this.#sessions, this.#heard);
     this.#links = new LinkWatch(parts);
     this.#began =
       this.#listensSince =

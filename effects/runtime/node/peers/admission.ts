@@ -225,6 +225,7 @@ export class ClusterGuard {
 
   constructor(parts: ClusterGuardParts) {
     this.#parts = parts;
+    parts.network.track(this.#contacts, this.#refusedTokens);
     this.local = new LocalState(parts);
   }
 
@@ -372,7 +373,7 @@ export class ClusterGuard {
     const { clock, system } = this.#parts;
     for (const [id, { heardAt, peer, refusal }] of this.#contacts) {
       const isGone = isFormerMember(system.cluster, id) && clock.now() - heardAt > FORMER_CONTACT_MS;
-      if (isGone && refusal === null && peer.profile?.ephemeralExpect) this.#contacts.delete(id);
+      if (isGone && refusal === null && peer.profile?.ephemeralExpect) this.#parts.network.purge(id);
     }
     this.#reviewAll();
   }

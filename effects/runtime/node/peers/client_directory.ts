@@ -31,6 +31,7 @@ export class ClientDirectory {
 
   constructor(parts: ClientDirectoryParts) {
     this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
+    parts.network.track(this.#addresses, this.#sent);
   }
 
   /** Returns a node's `clients` status field, or an empty object if its addresses are unknown. */

@@ -5,11 +5,13 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { ClusterGuard } from "./admission.ts";
 import type { NodeContext } from "../state/engine.ts";
+import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerProbes } from "./peer_probes.ts";
 import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
 
 export interface LinkWatchParts extends NodeContext {
   readonly cluster: ClusterGuard;
+  readonly network: PeerNetwork;
   readonly probes: PeerProbes;
   readonly rpc: PeerClient;
 }
@@ -43,6 +45,7 @@ export class LinkWatch {
 
   constructor(parts: LinkWatchParts) {
     this.#parts = parts;
+    parts.network.track(this.#links);
   }
 
   /** Call on every tick, unless the node is at rest. This process has run without a pause since `awakeSince`. */

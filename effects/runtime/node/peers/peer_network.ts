@@ -54,6 +54,7 @@ export class PeerNetwork {
   readonly #moved = new Map<NodeId, Moved>();
   readonly #lastAppends = new Map<NodeId, LastAppend>();
   readonly #sentBytes = new Map<NodeId, number>();
+  readonly #tracked: Map<NodeId, unknown>[] = [];
   readonly #resendMs: number;
   /** Null until the transport is open. */
   transport: OpenTransport | null = null;
@@ -66,6 +67,7 @@ export class PeerNetwork {
   constructor(id: NodeId, system: SystemState, clock: Clock, resendMs: number) {
     this.#resendMs = resendMs;
     this.#id = id;
+    this.track(this.#announced, this.#lastAppends, this.#sentBytes);
     this.#system = system;
     this.#clock = clock;
     this.timing = new FlushTiming(clock, this.rounds, (peers) => this.transport?.flush(peers));
@@ -114,6 +116,16 @@ export class PeerNetwork {
   forget(id: NodeId): void {
     this.#announced.delete(id);
     this.#lastAppends.delete(id);
+  }
+
+  /** Registers per-peer maps for `purge`. Every deploy of ephemeral members brings new ids, so they would grow forever. */
+  track(...maps: Map<NodeId, unknown>[]): void {
+    this.#tracked.push(...maps);
+  }
+
+  /** Deletes a former ephemeral member from every tracked map. */
+  purge(id: NodeId): void {
+    for (const map of this.#tracked) map.delete(id);
   }
 
   /** Passes the current members and their addresses to the transport. */

@@ -76,6 +76,7 @@ export class PeerProbes {
 
   constructor(parts: PeerProbesParts) {
     this.#parts = parts;
+    parts.network.track(this.#inbound);
     const { engine, settings: { electionMs, tickMs } } = parts;
     this.timing = timingOf(tickMs, electionMs, engine.node.options.promiseMs ?? 0);
   }
