@@ -207,7 +207,8 @@ function mayRemove(state: Running, view: View, { id }: MemberView): boolean {
   if (!leads(view) || view.isChangingMembers) return false;
   if (state.stage.type === "Leaving" && successors(state, view).length > 0) return false;
   const remaining = votersOf(view).filter((voter) => voter.id !== id);
-  return 2 * remaining.filter((voter) => isLive(state, voter)).length > remaining.length;
+  // A crash closes the connection long before the silence shows.
+  return 2 * remaining.filter((voter) => voter.isConnected && isLive(state, voter)).length > remaining.length;
 }
 
 /** The `expect` of the newest ephemeral voter, so that a deploy can change it. */

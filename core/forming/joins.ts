@@ -39,6 +39,11 @@ function verify(state: Running, view: View, request: JoinRequest): FormingStep {
       "the cluster is being upgraded from its first release; remove the members that are down",
     );
   }
+  // As a member, the node would be refused by every peer.
+  if (request.version !== undefined && request.version < view.minVersion) {
+    const versions = `cluster version ${request.version}, but the cluster requires ${view.minVersion}`;
+    return object(state, request, `this node supports ${versions}. Upgrade the node`);
+  }
   // A stale answer can lead a node to the wrong cluster. It does not also lead that cluster back to the node.
   const shared = sharedName(state, view);
   const listsEveryNode = shared !== undefined && !view.members.some((member) => member.address === shared);

@@ -121,6 +121,8 @@ export interface View extends Place {
   readonly highestId: NodeId;
   readonly roster: Roster;
   readonly minAppVersion: number;
+  /** The cluster version that a peer must support. */
+  readonly minVersion: number;
   /** What the cluster version allows. */
   readonly supports: { readonly joins: boolean; readonly ephemeralMembers: boolean };
 }

@@ -150,6 +150,7 @@ table("leaving", [
   ["the leader removes a leaver", inNode(asks(B)), "Answer Remove", "id: 2"],
   ["a follower only notes it", inNode(asks(C), FOLLOWER), "Answer", "leavers ="],
   ["not if the rest lacks a live majority", inNode(asks(B), fleet({}, {}, DOWN)), "Answer"],
+  ["or has just lost it in a crash", inNode(asks(B), fleet({}, {}, { isConnected: false })), "Answer"],
   ["not itself", inNode(asks(A)), "Answer"],
   ["not a stranger", inNode(asks(D)), "Answer"],
   ["not before its own transfer", inNode(asks(B), {}, leaving()), "Answer"],

@@ -92,6 +92,7 @@ export function view(more: Partial<View> = {}): View {
     incarnations: new Map(all.map(({ address, id }) => [id, `at ${address}`])),
     removed: { ids: new Set(), upTo: 0 },
     roster: { from: 1, voters: [1, 2, 3], members: [1, 2, 3], highestId: 3 },
+    minVersion: 0,
     supports: { joins: true, ephemeralMembers: true },
     ...more,
   };

@@ -193,6 +193,17 @@ table("adding and replacing", [
     inNode(JOIN, { supports: { joins: false, ephemeralMembers: false } }),
     `${HOLDS} ${OBJECTS}`,
   ],
+  [
+    "an older release is not added",
+    inNode(probed({ address: D, version: 6 }), { minVersion: 7 }),
+    `${HOLDS} ${OBJECTS}`,
+    "Upgrade the node",
+  ],
+  [
+    "unless the cluster still has its version",
+    inNode(probed({ address: D, version: 6 }), { minVersion: 6 }),
+    `${HOLDS} Verify`,
+  ],
   ["a shared name must lead to the node", inNode(JOIN, {}, seeds(SHARED)), `${HOLDS} ${OBJECTS}`],
   ["it does", inNode(JOIN, {}, FOUND), `${HOLDS} Verify`],
   ["it need not if the node has a name", inNode(probed({ address: "me:70" }), {}, seeds(SHARED)), `${HOLDS} Verify`],

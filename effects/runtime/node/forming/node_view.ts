@@ -178,6 +178,10 @@ export class NodeView implements View {
     return Math.max(upTo, ...ids, ...this.founders.keys(), ...this.#parts.system.addresses.keys());
   }
 
+  get minVersion(): number {
+    return this.#parts.cluster.local.view.minVersion;
+  }
+
   get minAppVersion(): number {
     return this.#parts.cluster.local.view.minAppVersion;
   }

@@ -228,6 +228,7 @@ export function viewOf(world: World, i: number): View {
     highestId,
     roster: { from: id, voters, members: members.map(({ id }) => id), highestId },
     minAppVersion: 0,
+    minVersion: 0,
     supports: { joins: true, ephemeralMembers: true },
   };
 }
