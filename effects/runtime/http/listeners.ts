@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
-import { isIP, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { formatAddress, type HostAndPort } from "../transport/address.ts";
@@ -125,8 +125,9 @@ export function serveInNodeIfPermitted(
   options: ListenOptions,
   handler: (request: Request) => Promise<Response>,
 ): HttpListener {
-  if (!("Deno" in globalThis) || isIP(options.hostname) !== 0) return serveInNode(options, handler);
-  // Resolves the name to the address that `Deno.serve` would bind.
+  if (!("Deno" in globalThis)) return serveInNode(options, handler);
+  // Resolves the name to the address that `Deno.serve` would bind. It also throws if the permission is missing, which
+  // `node:http` would report as an uncaught error.
   const probe = Deno.listen({ hostname: options.hostname, port: options.port });
   const resolved = { ...options, hostname: probe.addr.hostname };
   probe.close();
