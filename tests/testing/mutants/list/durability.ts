@@ -78,7 +78,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "family < 3; family++",
     description: "Snapshots omit the expiry times of keys, so keys never expire on a restored node.",
     detector: SNAPSHOTS,
-    expected: ["Equal Replicas", "Same as One Machine"],
+    expected: ["Equal Replicas", "Same as One Machine", "Integrity checks pass"],
   },
   {
     name: "sessions-not-in-the-snapshot",
