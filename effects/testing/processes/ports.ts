@@ -9,6 +9,9 @@ import type { Address } from "../../runtime/storage/storage.ts";
 const FIRST_PORT = 10_000;
 const PORT_COUNT = 11_000;
 
+/** The one port in that range to which `fetch` and browsers refuse to connect. */
+const BLOCKED_PORT = 10_080;
+
 /** Loopback addresses that this module gives to nobody else, in any process, until they are released. */
 export interface Reservation {
   readonly addresses: readonly Address[];
@@ -20,6 +23,7 @@ export function reserveAddresses(count: number, random: Pick<Random, "next"> = s
   const locks: Deno.TcpListener[] = [];
   while (locks.length < count) {
     const port = FIRST_PORT + Math.floor(random.next() * PORT_COUNT);
+    if (port === BLOCKED_PORT) continue;
     // Lock first, because probing a reserved port could keep its node from starting.
     const lock = tryListen(port + PORT_COUNT);
     if (lock === null) continue;

@@ -195,3 +195,10 @@ async function isListening(address: string): Promise<boolean> {
   await client.right.close();
   return true;
 }
+
+testsThatNeed("net")("the port that fetch refuses is never reserved", () => {
+  let draws = 0;
+  const { addresses, release } = reserveAddresses(1, { next: () => (80.5 + draws++) / 11_000 });
+  release();
+  assert(Number(addresses[0].split(":")[1]) > 10_080, addresses[0]);
+});
