@@ -50,7 +50,7 @@ const QUICK = ["fixed timeout", "counts refusals"];
 
 describe("a home-made Raft", () => {
   it("gets no finding without a bug", () => {
-    for (let seed = 0; seed < times(30, 1); seed++) assertEquals(firstFinding("", seed), "", `seed ${seed}`);
+    for (let seed = 0; seed < times(30, 2); seed++) assertEquals(firstFinding("", seed), "", `seed ${seed}`);
   });
 
   it("gets a hint if it ignores leaderCommit, but only if its test fails", { ignore: !isThorough }, () => {
