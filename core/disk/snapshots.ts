@@ -6,7 +6,7 @@ import { isAmple, MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts
 /** A snapshot file up to this share of the reserve is too small to block writes. */
 const SMALL_FILE_SHARE = 0.0625;
 
-/** A stream that begins on a nearly full volume may go on until this share of the free space is left. */
+/** A stream that begins on a nearly full volume may continue until this share of the free space is left. */
 const STREAM_SHARE = 0.5;
 
 /** What a durable state machine needs to restore a snapshot whose file is deleted as it is read, per byte of the file. */

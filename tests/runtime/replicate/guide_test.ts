@@ -141,7 +141,7 @@ longTest("the reload recipe keeps its store, and runs the new reducer and work",
   assertEquals(process.errors, "");
 });
 
-longTest("the unit test recipe works while the global timers stand still, and keeps no state", async () => {
+longTest("the unit test recipe works while the global timers are frozen, and keeps no state", async () => {
   const tests = `
     const { replicate } = await import("${ROOT}mod.ts");
     Object.assign(globalThis, { setTimeout() {}, setInterval() {}, setImmediate() {} });

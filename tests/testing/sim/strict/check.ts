@@ -25,7 +25,7 @@ const LEASE_ROUND_TRIP = 0.16;
 export class StrictCheck<C, R, Q, A> extends ServiceCheck<C, R, Q, A> {
   /** The node with the highest priority. */
   preferred: NodeId | null = null;
-  /** Set while the run has to go on for another check. */
+  /** Set while the run must continue for another check. */
   isWaiting = false;
   readonly #world: ClientContext<C, R, Q, A>["world"];
   readonly #terms: ServiceTerms;
