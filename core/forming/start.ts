@@ -3,8 +3,9 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import type { NodeId } from "../entry.ts";
 import type { Action, FormingStep, MoveAside } from "./action.ts";
-import { hasGrown, isSame } from "./addresses.ts";
+import { type Address, type Founders, hasGrown, isSame } from "./addresses.ts";
 import type { Misplaced, Opened, Started } from "./observation.ts";
 import { type Config, type GaveWay, idle, isSoleFounder, type Place, type Running, type Stage } from "./state.ts";
 
@@ -13,6 +14,12 @@ import { type Config, type GaveWay, idle, isSoleFounder, type Place, type Runnin
  * and only the members that joined it later can reveal that the cluster exists. They dial it twice in this time.
  */
 export const LISTEN_MS = 300;
+
+/** How soon a member must dial a peer again. Any member at a sole founder's address would start as it if emptied. */
+export function maxRedialMs(founders: Founders, peer: NodeId, address: Address | undefined): number {
+  const [[founder, founderAddress]] = founders;
+  return founders.size === 1 && (peer === founder || address === founderAddress) ? LISTEN_MS / 2 : Infinity;
+}
 
 export function started(config: Config, { isRepeated, place }: Started): Action {
   const { address, claim, isProgram, mayWait } = config;

@@ -7,11 +7,17 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES, type NodeId, type Proposal } from "../../../core/entry.ts";
+import { maxRedialMs } from "../../../core/forming/start.ts";
 import type { IgnoreReason, InstallSnapshot, MessageIgnored, PeerMessage } from "../../../core/message.ts";
 import { dateOf } from "../clock/clock.ts";
 import { decodeEnvelope } from "../session/envelope.ts";
 import type { SnapshotReceiver } from "../storage/storage.ts";
-import { type ConnectionWatcher, WATCH_CONNECTIONS, type WatchingHandler } from "../transport/connection_watcher.ts";
+import {
+  type ConnectionWatcher,
+  MAX_REDIAL_MS,
+  WATCH_CONNECTIONS,
+  type WatchingHandler,
+} from "../transport/connection_watcher.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
 import type { ClusterGuard } from "./peers/admission.ts";
 import type { ApplyProgress } from "./replica/apply.ts";
@@ -73,6 +79,11 @@ export class Inbound implements WatchingHandler {
 
   [WATCH_CONNECTIONS](): ConnectionWatcher | undefined {
     return this.#parts.connections.watch();
+  }
+
+  [MAX_REDIAL_MS](peer: NodeId): number {
+    const { identity, system } = this.#parts;
+    return maxRedialMs(identity.members, peer, system.addresses.get(peer));
   }
 
   admit(identity: PeerIdentity): Either<string, void> {

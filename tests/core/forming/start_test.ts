@@ -2,8 +2,9 @@ import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { isStatic, numbered, withContacts } from "../../../core/forming/addresses.ts";
 import type { Observation } from "../../../core/forming/observation.ts";
+import { maxRedialMs } from "../../../core/forming/start.ts";
 import { type Config, type GaveWay, idle, type Place } from "../../../core/forming/state.ts";
-import { A, B, C, D, type Input, opened, placeOf, PROGRAM, running } from "./fixtures.ts";
+import { A, B, C, D, type Input, listOf, opened, placeOf, PROGRAM, running } from "./fixtures.ts";
 import { table } from "./table.ts";
 
 const THREE = { claim: O.some(placeOf(1, A, B, C)) };
@@ -114,4 +115,9 @@ Deno.test("forming: addresses", () => {
     "n11:1",
   ]]);
   assertEquals(withContacts([..."abcdefgh"], ["h", "i"]), [..."bcdefghi"]);
+});
+
+Deno.test("forming: only a sole founder and its successor at that address are redialed quickly", () => {
+  const delays = [maxRedialMs(listOf(A), 1, B), maxRedialMs(listOf(A), 4, A), maxRedialMs(listOf(A), 2, B)];
+  assertEquals([...delays, maxRedialMs(listOf(A, B), 1, A)], [150, 150, Infinity, Infinity]);
 });

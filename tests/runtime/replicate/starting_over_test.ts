@@ -76,12 +76,10 @@ const ENTRY_POINTS: Readonly<Record<string, (options: Options) => Promise<Handle
     return { node, close: () => node.close() };
   },
   // Only a founder that uses discovery accepts the others.
-  async serve({ address, clock, cluster: peers, electionMs, heartbeatMs, logger, random, storage, transport }) {
-    const placement = { peers, expect: 1 };
+  async serve({ address, clock, cluster: peers, logger, random, storage, transport, ...timing }) {
     const settings = {
-      placement,
-      electionMs,
-      heartbeatMs,
+      ...timing,
+      placement: { peers, expect: 1 },
       listen: address,
       advertise: address,
       ...KV,
@@ -100,10 +98,11 @@ const KV: Partial<RaftKvSettings> = {
 
 for (const [name, start] of Object.entries(ENTRY_POINTS)) {
   longTest(`an emptied sole founder of ${name} never leads a second cluster`, async () => {
-    for (const [id, electionMs] of [[1, 1_000], [1, 40], [undefined, 40]] as const) {
+    const cases = [[1, 1_000, true], [1, 40, true], [1, 40, false], [undefined, 40, true]] as const;
+    for (const [id, electionMs, fastFailover] of cases) {
       await using m = new Machines();
-      const launch = (n: number) =>
-        m.own(start({ ...m.options(n), id: n === 1 ? id : undefined, electionMs, heartbeatMs: electionMs / 4 }));
+      const timing = { electionMs, fastFailover, heartbeatMs: electionMs / 4 };
+      const launch = (n: number) => m.own(start({ ...m.options(n), id: n === 1 ? id : undefined, ...timing }));
       const [first, second] = [await launch(1), await launch(2), await launch(3)];
       const voters = (): string => second.node.status().configuration.voters.join();
       await m.until(() => voters() === "1,2,3");

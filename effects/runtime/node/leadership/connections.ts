@@ -1,7 +1,6 @@
 // Tracks the connections of a node whose transport reports them, so that the reducer can hold an election without
 // waiting for its timer (`core/early_election.ts`). A node on another transport, or without `fastFailover`, reports nothing.
 import type { NodeId } from "../../../../core/entry.ts";
-import { LISTEN_MS } from "../../../../core/forming/start.ts";
 import type { ConnectionWatcher } from "../../transport/connection_watcher.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { NodeContext } from "../state/engine.ts";
@@ -49,13 +48,6 @@ export class Connections implements ConnectionWatcher {
     this.#areWatched = true;
     this.#storedCommit = engine.node.commit;
     return this;
-  }
-
-  /** Whichever member has a sole founder's address would start as that founder if it lost its data. */
-  maxRedialMs(peer: NodeId): number {
-    const { identity: { members }, system: { addresses } } = this.#parts;
-    const [[founder, address]] = members;
-    return members.size === 1 && (peer === founder || addresses.get(peer) === address) ? LISTEN_MS / 2 : Infinity;
   }
 
   /** Call after each handshake. Does at once what would otherwise wait for the next tick. */

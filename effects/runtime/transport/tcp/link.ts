@@ -6,6 +6,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Cancel } from "../../clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
+import { redialMs } from "../connection_watcher.ts";
 import type { Count, LinkState } from "../peer_state.ts";
 import type { WhyUnsent } from "../transport.ts";
 import { Backoff, DialedConnection, type DialFailure } from "./dialed_connection.ts";
@@ -158,12 +159,11 @@ export class Link implements LinkState {
 
   #failed({ refused, reason }: DialFailure): void {
     const { id } = this;
-    const { log, limits, watcher } = this.#context;
+    const { log, limits } = this.#context;
     this.refusal = refused ? reason : undefined;
     const message = refused ? "The handshake with a peer was refused." : "Cannot connect to a peer.";
     log.log("warn", message, { peer: id, address: this.#target, reason });
-    const maxMs = refused ? limits.refusedBackoffMs : limits.longestBackoffMs;
-    this.#connectLater(Math.min(maxMs, watcher?.maxRedialMs(id) ?? Infinity));
+    this.#connectLater(refused ? limits.refusedBackoffMs : limits.longestBackoffMs);
   }
 
   #lost(service: MessageSender, reason: string): void {
@@ -181,8 +181,9 @@ export class Link implements LinkState {
   }
 
   #connectLater(maxMs: number): void {
+    const { handler, local: { clock } } = this.#context;
     this.#dial = O.none;
-    this.#retry = O.some(this.#context.local.clock.after(this.#backoff.next(maxMs), () => this.#connect()));
+    this.#retry = O.some(clock.after(this.#backoff.next(redialMs(handler, this.id, maxMs)), () => this.#connect()));
   }
 
   #cancelRetry(): void {

@@ -15,7 +15,12 @@ import {
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import type { Storage } from "../../../runtime/storage/storage.ts";
-import { WATCH_CONNECTIONS, type WatchingHandler } from "../../../runtime/transport/connection_watcher.ts";
+import {
+  MAX_REDIAL_MS,
+  redialMs,
+  WATCH_CONNECTIONS,
+  type WatchingHandler,
+} from "../../../runtime/transport/connection_watcher.ts";
 import { decodeRefusal } from "../../../runtime/transport/refusal.ts";
 import type { OpenTransport, Transport } from "../../../runtime/transport/transport.ts";
 import type { Observer } from "../observe/observer.ts";
@@ -197,8 +202,9 @@ function gatedHandler(
   return {
     [WATCH_CONNECTIONS]: () => {
       const watcher = handler[WATCH_CONNECTIONS]?.();
-      return watcher && { closed: (peer) => alive(() => watcher.closed(peer)), maxRedialMs: () => Infinity };
+      return watcher && { closed: (peer) => alive(() => watcher.closed(peer)) };
     },
+    [MAX_REDIAL_MS]: (peer) => redialMs(handler, peer, Infinity),
     admit: (peer) => {
       if (isDead()) return E.left("The node is down.");
       const admitted = handler.admit(peer);
