@@ -123,6 +123,15 @@ export function joinerOf({ hasId, incarnation, successor }: ProbeAnswer): Incarn
 }
 
 /**
+ * Whether `name` stands for the `others` that answer there too, so that a sole founder cannot go by it. If the founder is
+ * configured with that name, only a stale answer leads from it to a process with a name of its own.
+ */
+export function standsForOthers(name: Address, others: readonly Answered[], configured: Address | null): boolean {
+  const hasNoOwnName = (address?: Address | null): boolean => !!address && (address === name || isStatic(address));
+  return others.some(({ answer }) => configured !== name || hasNoOwnName(answer.address));
+}
+
+/**
  * Whether the cluster that answered in `sightings` is the one that `peers` means: it claims most of the listed
  * addresses or the configured address `own`, or all its founders are listed.
  */

@@ -17,7 +17,7 @@ import {
 } from "./addresses.ts";
 import { expectOf, joinRequest, type Placement, propose } from "./founding.ts";
 import type { Observation, Round, SearchBegan } from "./observation.ts";
-import { type Answered, answered, isListedCluster, type ProbeAnswer } from "./probe.ts";
+import { type Answered, answered, isListedCluster, type ProbeAnswer, standsForOthers } from "./probe.ts";
 import { type Config, idle, type Place, type Searching } from "./state.ts";
 
 const ROUND_MS = 250;
@@ -190,7 +190,11 @@ function ownAddress(
     if (!isStatic(address) || underName === undefined || self.some(({ name }) => name === address)) return address;
   }
   if (underName === undefined) return null;
-  const isAlone = answers.every((one) => one.name !== shared || self.includes(one));
+  const isAlone = !standsForOthers(
+    shared,
+    answers.filter((one) => one.name === shared && !self.includes(one)),
+    address,
+  );
   // The name outlasts a sole founder's IP address, unless the founder is about to be replaced under that name.
   return isAlone && expectOf(config, sharedName) === 1 && !config.isEphemeral ? shared : underName.address;
 }

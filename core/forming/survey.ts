@@ -5,7 +5,7 @@ import type { Action, FormingStep } from "./action.ts";
 import { type Address, isStatic } from "./addresses.ts";
 import { ownRequest } from "./ephemeral.ts";
 import type { View } from "./observation.ts";
-import { type Answered, joinerOf, type Probe } from "./probe.ts";
+import { type Answered, joinerOf, type Probe, standsForOthers } from "./probe.ts";
 import { countDown, type Running } from "./state.ts";
 import { idOf, isUsed, memberOf, ownAddress, sharedName } from "./view.ts";
 
@@ -58,9 +58,11 @@ function probesOf(state: Running, view: View): readonly Probe[] {
   const missing = seeds.length > 0 || !state.isComplete ? members.filter(({ isConnected }) => !isConnected) : [];
   const listed = [...others, ...missing.map(({ address }) => address)];
   const from = ownAddress(state, view);
+  // The shared name may be that of a sole founder, which has returned empty at an IP address that nobody dials.
+  const visited = missing.length > 0 || state.rivals.size > 0 ? listed : listed.filter((name) => name !== shared);
   // A visit is never returned, or two deployments that a stale name has brought together would never forget each other.
   return [...new Set([...listed, ...leads.keys()])].map((name) =>
-    listed.includes(name) && name !== shared && O.isSome(from) && O.isSome(view.clusterId)
+    visited.includes(name) && O.isSome(from) && O.isSome(view.clusterId)
       ? { name, payload: { from: from.value, to: name, founders } }
       : { name }
   );
@@ -84,8 +86,11 @@ function newAddress(state: Running, view: View, name: Address, answers: readonly
   if (name !== sharedName(state, view)) {
     return current === undefined && state.stage.type === "Rejoining" ? own.at(0)?.name : undefined;
   }
-  const isOutdated = current === name ? own.length < answers.length : O.isNone(state.config.address) &&
-    (current === undefined || (isStatic(current) && !own.some(({ address }) => address === current)));
+  const configured = O.toNullable(state.config.address);
+  const isOutdated = current === name
+    ? standsForOthers(name, answers.filter((one) => !own.includes(one)), configured)
+    : configured === null &&
+      (current === undefined || (isStatic(current) && !own.some(({ address }) => address === current)));
   return isOutdated ? own.at(0)?.address : undefined;
 }
 

@@ -258,6 +258,11 @@ const INCOMPLETE = { isComplete: false };
 const UNMET = { ...ONE_DOWN, incarnations: listOf("a", "b") };
 const selfAt = (address: string, name = SHARED) => node(address, { incarnation: `at ${A}` }, name);
 const CALM = tick(10_000);
+const OTHER: Rival = { address: D, ageMs: 0, remainingMs: 10_000, standing: O.none };
+const besideFounder = (address: string | null) =>
+  inNode(surveyed(selfAt(A), empty(B, { address }, SHARED)), members({ address: SHARED }), {
+    config: { seeds: [SHARED], address: O.some(SHARED) },
+  });
 
 table("the survey", [
   ["a healthy list is not probed", inNode(CALM, {}, seeds(A, B, C)), ""],
@@ -270,6 +275,14 @@ table("the survey", [
   ],
   ["less is not", inNode(tick(999), ONE_DOWN, seeds(A)), ""],
   ["a missing member is visited", inNode(tick(1_000), ONE_DOWN, seeds(A)), "Survey", `from: ${A}`],
+  ["a shared name is not", inNode(CALM, {}, seeds(SHARED)), "Survey", `{name: ${SHARED}}`],
+  ["unless a member is missing", inNode(CALM, ONE_DOWN, seeds(SHARED)), "Survey Survey", `to: ${SHARED}`],
+  [
+    "or another cluster has answered",
+    inNode(tick(1_000), {}, { ...seeds(SHARED), rivals: new Map([["theirs", OTHER]]) }),
+    "RaiseAlarm Survey",
+    `to: ${SHARED}`,
+  ],
   ["without discovery only if it was never met", inNode(CALM, UNMET, INCOMPLETE), "Survey"],
   [
     "and otherwise not",
@@ -324,6 +337,10 @@ table("the survey", [
     inNode(surveyed(selfAt(A), empty(B, {}, SHARED)), members({ address: SHARED }), seeds(SHARED)),
     "Announce",
   ],
+  ["a configured name stays beside a process with its own", besideFounder("b:70"), ""],
+  ["or one that does not know its address yet", besideFounder(null), ""],
+  ["not beside one that goes by its IP address", besideFounder(B), "Announce"],
+  ["or by the same name", besideFounder(SHARED), "Announce"],
   ["a node without an address takes one", inNode(surveyed(selfAt(D)), { id: 4 }, seeds(SHARED)), "Announce"],
   [
     "from a list only when it rejoins",

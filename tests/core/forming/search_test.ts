@@ -243,6 +243,12 @@ table("the own address", [
   ["unless the name does not either", search({ ...NAME, address: O.some(D) }, round(self(E))), WAITS, `address = ${D}`],
   ["a sole founder goes by the name", search(ONE, round(self(SHARED), empty(D))), WAITS, `address = ${SHARED}`],
   ["not beside another node", search(ONE, round(self(SHARED), under(B))), WAITS, `address = ${A}`],
+  [
+    "unless it is configured with the name, and the other has its own",
+    search({ ...ONE, address: O.some(SHARED) }, round(self(SHARED), under(B, { address: "b:70" }))),
+    WAITS,
+    `address = ${SHARED}`,
+  ],
   ["not if it is ephemeral", search({ ...ONE, isEphemeral: true }, round(self(SHARED))), WAITS, `address = ${A}`],
   [
     "a name that cannot be resolved is one address",

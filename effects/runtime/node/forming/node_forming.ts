@@ -176,7 +176,7 @@ export class NodeForming implements HandshakeObserver {
       case "Survey": {
         const { probe, probe: { name, payload } } = action;
         // A request must not wait behind an earlier survey of an address that never answers.
-        return this.#once(`survey ${name} ${payload !== undefined}`, async () => {
+        return this.#once(`survey ${name} ${payload !== undefined && "incarnation" in payload}`, async () => {
           this.observe({ type: "Surveyed", name, sightings: await this.#probe([probe]) });
         });
       }

@@ -88,8 +88,6 @@ class IncidentRun {
   readonly #damaged = new Set<Pod>();
   /** The old copies that have stopped once, and so know that they are old. */
   readonly #knownOld = new Set<Pod>();
-  /** The members that a waiting process has asked the operator to remove. */
-  readonly #toRemove = new Set<number>();
   /** For each pod, a copy of its volume from before its last start. */
   readonly #copies = new Map<Pod, MemoryDisk>();
   /** The ids that the operator has assigned. */
@@ -248,10 +246,6 @@ class IncidentRun {
       options.logger.log(level, message, fields);
       if (process.isDead) return;
       if (level === "error" && Number(fields?.acknowledged) > 0) this.#second.hasReported = true;
-      // If a stale answer shows a second process under the only name, the founder goes by its IP address from then on.
-      // Nobody can tell whether such a member has moved or was lost.
-      const lost = /\d:7001 is the address of .*RAFT MEMBER REMOVE (\d+)/.exec(message);
-      if (lost && this.#plan.hasNames && options.expect === 1) this.#toRemove.add(Number(lost[1]));
     };
     this.#noteUninformed();
     if (pod.isOldCopy) this.#unawareUntil = this.#world.clock.now() + NOTICE_MS;
@@ -340,12 +334,13 @@ class IncidentRun {
     return this.#damaged.has(pod) || (this.#deployment.mayFork(pod) && pod.member === null);
   }
 
-  /** `serve` keeps running when its peers refuse it, and `doctor` shows their advice. */
+  /** `serve` keeps running when it is refused or was removed, and `doctor` advises an empty directory. */
   #isRefused({ node }: Pod): boolean {
     return this.#plan.program === "RaftKV" && node !== null &&
       node.journal.observations().some((seen) =>
-        seen.type === "Unreachable" && seen.to === null &&
-        /LostData|RolledBack|lost its data|older than it was/.test(seen.refusal ?? "")
+        seen.to === null && (seen.type === "Removed" ||
+          (seen.type === "Unreachable" &&
+            /LostData|RolledBack|lost its data|older than it was/.test(seen.refusal ?? "")))
       );
   }
 
@@ -359,7 +354,6 @@ class IncidentRun {
       const isRefused = (pod: Pod) => elapsedMs > 2 * NOTICE_MS && this.#mayNeedOperator(pod) && this.#isRefused(pod);
       const advised = deployment.pods.filter((pod) => this.#advised.has(pod) || isRefused(pod));
       if (advised.length > 0) await this.#empty(advised);
-      else if (this.#toRemove.size > 0) await this.#removeLost();
       else if (second.length > 0 && this.#second.isWritten && Math.min(elapsedMs, ...uptimes) > ALARM_MS) {
         // A write with an unknown outcome also keeps a cluster from giving way.
         for (const { member } of second) world.clusters.get(member!.clusterId)!.hasWrites = true;
@@ -394,13 +388,6 @@ class IncidentRun {
       if (this.#isManual) await this.#addUnderNewId(pod);
       else deployment.start(pod);
     }
-  }
-
-  async #removeLost(): Promise<void> {
-    const { pods } = this.#deployment;
-    const remove = [...this.#toRemove].filter((id) => !pods.some(({ member }) => member?.id === id));
-    this.#toRemove.clear();
-    await pods.find(({ node }) => node !== null)?.node?.changeMembers({ remove });
   }
 
   async #addUnderNewId(pod: Pod): Promise<void> {
