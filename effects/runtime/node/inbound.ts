@@ -31,7 +31,6 @@ import type { LeaderWork } from "./leadership/leader_work.ts";
 import type { Leadership } from "./leadership/leadership.ts";
 import type { Moves } from "./leadership/moves.ts";
 import type { Membership } from "./forming/membership.ts";
-import { startsOf } from "./state/metadata.ts";
 import { isForwarded, type PeerNetwork } from "./peers/peer_network.ts";
 import type { PeerProbes } from "./peers/peer_probes.ts";
 import { decodeRequest, encodeResponse, type PeerRequest, type ProbeResponse, SeenRequests } from "./peers/peer_rpc.ts";
@@ -91,7 +90,7 @@ export class Inbound implements WatchingHandler {
     const { address, id, session = "" } = identity;
     const peer = cluster.admit(identity);
     if (E.isLeft(peer)) return peer;
-    selfWatch.connected(id, session, startsOf(peer.right));
+    selfWatch.connected(id, session, peer.right.starts);
     clients.connected(id);
     probes.connected(id);
     network.connected(id);

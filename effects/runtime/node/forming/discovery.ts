@@ -5,6 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Action } from "../../../../core/forming/action.ts";
 import { isStatic } from "../../../../core/forming/addresses.ts";
+import { knownPeer } from "../../../../core/forming/handshake.ts";
 import type { Observation } from "../../../../core/forming/observation.ts";
 import type { Probe, Sighting } from "../../../../core/forming/probe.ts";
 import { type Config, type Forming, idle } from "../../../../core/forming/state.ts";
@@ -22,7 +23,7 @@ import type { OpenTransport, Transport, TransportHandler } from "../../transport
 import { FEATURE_VERSIONS, SUPPORTED_VERSION } from "../state/cluster_record.ts";
 import { answerProbe, probeAll } from "./discovery_probe.ts";
 import { StartFailure } from "../contract/failures.ts";
-import { clusterOf, knownPeer, loadMetadata, type NodeMetadata, saveMetadata, withStored } from "../state/metadata.ts";
+import { clusterOf, loadMetadata, type NodeMetadata, saveMetadata, withStored } from "../state/metadata.ts";
 import { OVERDUE_MS } from "./node_forming.ts";
 import { placeOf } from "./start_over.ts";
 

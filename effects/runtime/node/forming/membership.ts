@@ -1,5 +1,5 @@
-// Executes membership changes on the leader (§6, thesis §4.2.1). New voters start as learners and are promoted once
-// they have caught up. Several changes at once use joint consensus.
+// Executes membership changes on the leader (§6, thesis §4.2.1). New voters start as learners, and
+// `core/forming/voters.ts` decides when they are promoted. Several changes at once use joint consensus.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -8,8 +8,14 @@ import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { type ConfigurationIds, isJoint, isVoter, NO_MEMBERS, positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { JoinRequest } from "../../../../core/forming/observation.ts";
+import {
+  hasCaughtUp,
+  keepsLiveQuorum,
+  mayPromote,
+  noteCommit,
+  type RecentCommits,
+} from "../../../../core/forming/voters.ts";
 import type { Leader } from "../../../../core/node.ts";
-import { majority } from "../../../../core/quorum.ts";
 import { wait } from "../../clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import { parseAddress, parseReachable } from "../../transport/address.ts";
@@ -31,12 +37,6 @@ interface MembershipParts<Reply> extends NodeContext {
   readonly requests: Requests;
 }
 
-/**
- * A learner is promoted once it lags by at most this many entries or this much time (thesis §4.2.1). Under load, a distant
- * learner always lacks the entries of one round trip. The time exceeds the timeout of the readiness check.
- */
-const MAX_PROMOTION_LAG = { entries: 64, ms: 1_000 };
-
 /** The leader's side of membership changes. */
 export class Membership<Reply> {
   readonly #parts: MembershipParts<Reply>;
@@ -44,8 +44,7 @@ export class Membership<Reply> {
   #running = 0;
   /** Whether a change is queued or in the log. The reducer does not know of queued ones. */
   #isProposing = false;
-  /** This leader's recent commit indexes, oldest first. */
-  #commitsForPromotion: readonly { readonly at: number; readonly index: number }[] = [];
+  #recentCommits: RecentCommits = [];
 
   constructor(parts: MembershipParts<Reply>) {
     this.#parts = parts;
@@ -75,9 +74,7 @@ export class Membership<Reply> {
   /** Call on every tick. Promotes the promised learners that have caught up. */
   async promoteLearners(at: number): Promise<void> {
     const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
-    this.#commitsForPromotion = node.role !== "leader" || node.configuration.learners.length === 0
-      ? []
-      : [...this.#commitsForPromotion.filter((old) => at - old.at <= MAX_PROMOTION_LAG.ms), { at, index: node.commit }];
+    this.#recentCommits = noteCommit(this.#recentCommits, node, at);
     if (promised.size === 0 || this.#running > 0 || node.role !== "leader") return;
     const promote = [...promised].filter((id) => this.#mayPromote(node, id, { promote: [id] }));
     if (promote.length > 0) await this.change({ promote }, {});
@@ -97,7 +94,11 @@ export class Membership<Reply> {
     const { clock, cluster, engine } = this.#parts;
     const since = clock.now();
     const isLive = (id: NodeId): boolean => id === engine.node.id || cluster.heardAt(id) > since;
-    const isSafe = (): boolean => changes.force === true || keepsLiveQuorum(engine.node.configuration, changes, isLive);
+    const isSafe = (): boolean => {
+      const { configuration } = engine.node;
+      return changes.force === true ||
+        keepsLiveQuorum(configuration.voters, configurationAfter(configuration, changes).voters, isLive);
+    };
     return await this.#replicate(this.#final(changes), { addresses: new Map([...add, ...learners]) }, left, isSafe);
   }
 
@@ -114,7 +115,8 @@ export class Membership<Reply> {
     if (isVoter(node.configuration, id) || at === undefined) return E.right(undefined);
     if (
       isLearner &&
-      (!isPromise || system.cluster.promised.has(id) || (node.role === "leader" && this.#hasCaughtUp(node, id)))
+      (!isPromise || system.cluster.promised.has(id) ||
+        (node.role === "leader" && hasCaughtUp(node, this.#recentCommits, id)))
     ) {
       return E.right(undefined);
     }
@@ -243,52 +245,19 @@ export class Membership<Reply> {
   }
 
   #mayPromote(leader: Leader, id: NodeId, changes: MemberChanges): boolean {
-    return this.#hasCaughtUp(leader, id) && (changes.force === true || !this.#wouldStallQuorum(leader, id, changes));
-  }
-
-  /**
-   * Whether a learner is still loading its snapshot or lacks the entries since, and would have to stand in for an
-   * unhealthy voter after `changes`. It accepts entries only until its backlog is full, and writes would then stop.
-   */
-  #wouldStallQuorum(
-    { commit, configuration, election, log, own }: Leader,
-    id: NodeId,
-    changes: MemberChanges,
-  ): boolean {
-    const { voters } = configurationAfter(configuration, changes);
-    // A voter that receives nothing may still send, so it must also have acknowledged a recent entry.
-    const lags = (member: NodeId): boolean =>
-      own.progress[positionOf(configuration, member)].match < (this.#commitsForPromotion.at(0)?.index ?? commit);
-    const isUnhealthy = (voter: NodeId): boolean =>
-      election.peers.some(({ healthy, peer }) => peer === voter && !healthy) || lags(voter);
-    const unhealthy = voters.filter((voter) => isVoter(configuration, voter) && isUnhealthy(voter)).length;
-    const isLoading = (this.#parts.probes.reportOf(id)?.applied ?? Infinity) < log.snapshot.index;
-    return (isLoading || lags(id)) && unhealthy > 0 && voters.length - 1 - unhealthy < majority(voters.length);
-  }
-
-  /** A learner must have acknowledged something: with a short log, an absent one would also be within the lag limit. */
-  #hasCaughtUp({ commit, configuration, own }: Leader, id: NodeId): boolean {
-    const position = positionOf(configuration, id);
-    if (position < 0) return false;
-    const { match } = own.progress[position];
-    return match > 0 &&
-      match >= Math.min(commit - MAX_PROMOTION_LAG.entries, this.#commitsForPromotion.at(0)?.index ?? commit);
+    const { voters } = configurationAfter(leader.configuration, changes);
+    const promotion = {
+      id,
+      applied: this.#parts.probes.reportOf(id)?.applied,
+      voters,
+      isForced: changes.force === true,
+    };
+    return mayPromote(leader, this.#recentCommits, promotion);
   }
 }
 
 // ---- Validation ----
-// Pure functions for membership changes (§6): encoding, validation and the live-quorum check.
-
-/** Whether a majority of the voters that remain after `changes` is live. Changes that keep the voters always pass. */
-export function keepsLiveQuorum(
-  current: ConfigurationIds,
-  changes: MemberChanges,
-  isLive: (id: NodeId) => boolean,
-): boolean {
-  const { voters } = configurationAfter(current, changes);
-  const isUnchanged = voters.length === current.voters.length && voters.every((id) => current.voters.includes(id));
-  return isUnchanged || 2 * voters.filter(isLive).length > voters.length;
-}
+// Checks the arguments of a membership change, and explains a rejection.
 
 /** Adds a message to an `InvalidChange` rejection. A remote leader sends only the reason code. */
 export function explainRejection(error: ProposeError, current: ConfigurationIds, changes: MemberChanges): ProposeError {

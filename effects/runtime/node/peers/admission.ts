@@ -1,14 +1,25 @@
-// Pure admission policy. Raft assumes that all nodes share one history and that none forgets a vote or an acknowledged
-// entry (§5.2). Wiped disks, old copies and partial restores break those assumptions, so such peers are refused.
+// The shell of admission (`core/forming/admission.ts`) in a running node: admits peers, exchanges profiles with them, and
+// on the leader proposes updates of the cluster record (`cluster_record.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { isJoint, positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
+import {
+  admit,
+  adoptedLineage,
+  hasCluster,
+  type LocalView,
+  reportedRemoval,
+  reportsOldCopy,
+  rolledBack,
+  strangerOf,
+} from "../../../../core/forming/admission.ts";
+import type { Profile } from "../../../../core/forming/handshake.ts";
 import type { NodeEvent } from "../../../../core/forming/observation.ts";
 import { randomName } from "../../random/random.ts";
-import { encodeRefusal, type Refusal } from "../../transport/refusal.ts";
+import { encodeRefusal } from "../../transport/refusal.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
 import {
   FEATURE_VERSIONS,
@@ -27,14 +38,9 @@ import { stopReason } from "../contract/failures.ts";
 import {
   decodePeer,
   encodeMetadata,
-  type KnownPeer,
-  knownPeer,
   type NodeMetadata,
   type Peer,
-  type Profile,
   saveMetadata,
-  startsOf,
-  versionOf,
   withPeer,
   withRecord,
 } from "../state/metadata.ts";
@@ -42,135 +48,6 @@ import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient } from "./peer_rpc.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { Status } from "../contract/raft_node.ts";
-
-/** The local state that admission depends on. */
-export interface LocalView {
-  readonly id: NodeId;
-  readonly metadata: NodeMetadata;
-  /** The members in the applied configuration. */
-  readonly members: readonly NodeId[];
-  readonly applied: number;
-  /** Whether this node has never had a log entry or a snapshot. */
-  readonly isEmpty: boolean;
-  /** The cluster version that a peer must support. */
-  readonly minVersion: number;
-  /** The application version that a peer must run. */
-  readonly minAppVersion: number;
-}
-
-/** The outcome of {@linkcode admit}. */
-export interface Admission {
-  readonly refusal: Refusal | null;
-  /** The metadata to store, whether or not the peer is admitted. */
-  readonly metadata: NodeMetadata;
-}
-
-const REPLACE_PEER_ADVICE = "Remove it from the cluster, then add it under a new id with an empty data directory.";
-
-function rolledBack(node: NodeId): Refusal {
-  const message = `The data of node ${node} is older than it was: an old copy of its data directory was restored, or ` +
-    `its disk lost synced writes. ${REPLACE_PEER_ADVICE}`;
-  return { code: "RolledBack", node, message };
-}
-
-/** Decides whether this node may exchange messages with `peer`. */
-export function admit(local: LocalView, peer: Peer): Admission {
-  const { metadata } = local;
-  const { id, incarnation, profile, session = "" } = peer;
-  const refusal = (metadata.rolledBack ? rolledBack(local.id) : null) ?? checkHistory(local, peer) ??
-    checkVersions(local, peer);
-  if (refusal !== null) return { refusal, metadata };
-
-  const stored = metadata.peers.get(id);
-  const recordedAt = profile?.isRecorded ? profile.applied : 0;
-  // A member that was removed and added again while this node lagged proves it with a newer cluster record.
-  if (stored && stored.incarnation !== incarnation && recordedAt <= Math.max(stored.asOf, local.applied)) {
-    const message = `Node ${id} has lost its data, or a second node uses its id. ${REPLACE_PEER_ADVICE}`;
-    return { refusal: { code: "LostData", node: id, message }, metadata };
-  }
-  const known = stored?.incarnation === incarnation ? stored : knownPeer(incarnation, local.applied);
-  const remember = (changes: Partial<KnownPeer>): NodeMetadata =>
-    stored || local.members.includes(id) ? withPeer(metadata, id, { ...known, ...changes }) : metadata;
-  if (isRolledBack(known, peer)) return { refusal: rolledBack(id), metadata: remember({ rolledBack: true }) };
-  const process = {
-    session,
-    starts: startsOf(peer),
-    startToken: profile?.startTokens[0] ?? "",
-    version: versionOf(peer),
-    appVersion: profile?.appVersion ?? 0,
-  };
-  const remembered = remember({ ...process, asOf: Math.max(known.asOf, recordedAt), rolledBack: false });
-  const { foundedAt = Infinity } = profile ?? {};
-  return { refusal: null, metadata: foundedAt < (metadata.foundedAt ?? 0) ? { ...remembered, foundedAt } : remembered };
-}
-
-/** Whether a peer's handshake, even a refused one, shows that a cluster exists. */
-function hasCluster({ last = 0, profile }: Peer): boolean {
-  return profile ? profile.applied > 0 || (!profile.isEmpty && profile.lineage.id !== null) : last > 0;
-}
-
-/** An empty node has no history to protect, so it takes the lineage of the peer that is about to supply its log. */
-export function adoptLineage(local: LocalView, peer: Peer): NodeMetadata {
-  const { metadata } = local;
-  const { profile } = peer;
-  if (!local.isEmpty || profile === undefined || profile.isEmpty) return metadata;
-  if (metadata.lineage.id !== null && checkHistory(local, peer) === null) return metadata;
-  return { ...metadata, lineage: profile.lineage, identifiedAt: profile.identifiedAt };
-}
-
-type History = Pick<Profile, "lineage" | "identifiedAt" | "applied">;
-
-function checkHistory({ applied, id, metadata }: LocalView, { id: peer, profile }: Peer): Refusal | null {
-  if (profile === undefined || profile.isEmpty) return null;
-  const own = { ...metadata, applied };
-  if (isCompatibleHistory(own, profile) && isCompatibleHistory(profile, own)) return null;
-  const [ours, theirs] = [own, profile].map(({ lineage }) => lineage.id ?? "not assigned yet");
-  return {
-    code: "OtherHistory",
-    node: peer,
-    message: `Node ${peer} (cluster id ${theirs}) and node ${id} (cluster id ${ours}) have different histories: they ` +
-      "were bootstrapped, restored or recovered separately. Keep the cluster with the right data, and add the other " +
-      "nodes to it under new ids with empty data directories.",
-  };
-}
-
-/** Whether `b` can belong to the history of `a`. It may lack the cluster id only if it has not applied that far. */
-function isCompatibleHistory(a: History, b: History): boolean {
-  if (a.lineage.origin !== b.lineage.origin) return false;
-  if (a.lineage.id === null) return true;
-  return b.lineage.id === null ? b.applied < a.identifiedAt : b.lineage.id === a.lineage.id;
-}
-
-function checkVersions({ minAppVersion, minVersion }: LocalView, peer: Peer): Refusal | null {
-  const outdated = (what: string, actual: number, required: number): Refusal | null =>
-    actual >= required ? null : {
-      code: "Outdated",
-      node: peer.id,
-      message: `Node ${peer.id} supports ${what} ${actual}, but the cluster requires ${required}. Upgrade the node.`,
-    };
-  // A custom transport may report neither version.
-  return outdated("cluster version", peer.minor === undefined ? Infinity : versionOf(peer), minVersion) ??
-    outdated("application version", peer.profile?.appVersion ?? Infinity, minAppVersion);
-}
-
-/** Whether the peer's data directory cannot descend from the one that was seen before. */
-function isRolledBack(known: KnownPeer, peer: Peer): boolean {
-  const { last = Infinity, profile, session } = peer;
-  if (profile?.rolledBack) return true;
-  const starts = startsOf(peer);
-  // `last` dates from the start of the process, so it says nothing about entries that the same process acknowledged.
-  if (starts === 0 || known.session === "" || session === known.session) return false;
-  if (last < known.durableIndex) return true;
-  // After a downgrade, the older version resumes its own start count.
-  if (profile === undefined && known.startToken !== "") return known.rolledBack;
-  if (starts <= known.starts) return true;
-  const token = profile?.startTokens[starts - known.starts];
-  return token === undefined || known.startToken === "" ? known.rolledBack : token !== known.startToken;
-}
-
-// ---- Admitting peers ----
-// Executes the cluster policies in a running node: admits peers, exchanges profiles with them, and on
-// the leader proposes updates of the cluster record (`cluster_record.ts`).
 
 /** How long a request to join holds back higher versions. It spans several rounds of probes. */
 const JOINER_HOLD_MS = 10_000;
@@ -257,7 +134,7 @@ export class ClusterGuard {
     const { identity, settings: { appVersion } } = this.#parts;
     if (id === identity.id) return { version: SUPPORTED_VERSION, appVersion };
     const peer = this.#contacts.get(id)?.peer;
-    return peer && { version: versionOf(peer), appVersion: peer.profile?.appVersion ?? 0 };
+    return peer && { version: peer.version, appVersion: peer.profile?.appVersion ?? 0 };
   }
 
   /** Whether a peer has connected with at least this minor version of the handshake. */
@@ -441,7 +318,7 @@ export class ClusterGuard {
   #learnAndDecide(peer: Peer): string | null {
     this.#observe(peer);
     const before = this.local.metadata.lineage;
-    this.local.save(adoptLineage(this.local.view, peer));
+    this.local.save({ ...this.local.metadata, ...O.toUndefined(adoptedLineage(this.local.view, peer)) });
     if (this.local.metadata.lineage !== before) {
       // An empty node cannot recognize its cluster, so an earlier report may have come from another one.
       this.local.removedAt = 0;
@@ -454,7 +331,7 @@ export class ClusterGuard {
 
   #observe(peer: Peer): void {
     const { isRemoved: wasRemoved, metadata } = this.local;
-    const isOldCopy = !metadata.rolledBack && peer.profile?.refusedToken === metadata.startTokens[0];
+    const isOldCopy = !metadata.rolledBack && reportsOldCopy(this.local.view, peer);
     if (isOldCopy) {
       this.local.save({ ...metadata, rolledBack: true });
       this.#reviewAll();
@@ -464,32 +341,28 @@ export class ClusterGuard {
     if (isOldCopy || this.local.isRemoved !== wasRemoved) this.observer?.observe({ type: "Tick", elapsedMs: 0 });
   }
 
-  /** Learns from a peer that has applied at least as much whether this node was removed. */
   #noteRemoval(peer: Peer): void {
-    const { name, view } = this.local;
-    const { profile } = peer;
-    if (profile === undefined || (profile.cluster ?? name) !== name) return;
-    // A node of another history knows nothing about this one's members. It may be a recovered copy of one of them.
-    if (profile.applied < Math.max(view.applied, this.local.removedAt) || checkHistory(view, peer) !== null) return;
-    if (profile.recipientRemoved && !this.local.isRemoved && !this.observer?.ephemeralExpect) {
+    const isRemoved = O.toUndefined(reportedRemoval(this.local.view, peer, this.local.removedAt));
+    if (isRemoved === undefined) return;
+    if (isRemoved && !this.local.isRemoved && !this.observer?.ephemeralExpect) {
       const message = "This node's id was removed from the cluster. It serves no requests until it is added again.";
       this.#parts.settings.logger.log("warn", message, { reportedBy: peer.id });
     }
-    this.local.removedAt = profile.recipientRemoved ? profile.applied : 0;
-    if (profile.recipientRemoved) this.local.removalReporters.add(peer.id);
+    this.local.removedAt = isRemoved ? peer.profile?.applied ?? 0 : 0;
+    if (isRemoved) this.local.removalReporters.add(peer.id);
     else this.local.removalReporters.clear();
   }
 
   #noteStranger(peer: Peer): void {
-    const [{ address, profile }, { name, view }] = [peer, this.local];
-    if (O.isNone(address) || profile === undefined || checkHistory(view, peer) === null) return;
-    const clusterId = (profile.cluster ?? name) === name && !view.isEmpty ? profile.lineage.id : null;
-    this.observer?.observe({ type: "MetStranger", address: address.value, clusterId: O.fromNullable(clusterId) });
+    const [{ address }, stranger] = [peer, strangerOf(this.local.view, peer)];
+    if (O.isNone(address) || O.isNone(stranger)) return;
+    this.observer?.observe({ type: "MetStranger", address: address.value, ...stranger.value });
   }
 
   #decide(peer: Peer): string | null {
     const { id, profile } = peer;
-    const { metadata, refusal } = admit(this.local.view, peer);
+    const admission = admit(this.local.view, peer);
+    const [metadata, refusal] = [{ ...this.local.metadata, ...admission.learned }, O.toNullable(admission.refusal)];
     const isNew = metadata.peers.get(id)?.incarnation !== this.local.metadata.peers.get(id)?.incarnation;
     if (isNew) this.#unsynced.add(id);
     this.local.save(metadata, () => isNew && this.#unsynced.delete(id));
@@ -526,7 +399,7 @@ export class ClusterGuard {
   async #sendProfile(contact: Contact, summary: string): Promise<void> {
     const { network, rpc } = this.#parts;
     const { id } = contact.peer;
-    if (!supports(versionOf(contact.peer), "record") || !network.isConnected(id)) return;
+    if (!supports(contact.peer.version, "record") || !network.isConnected(id)) return;
     contact.sentProfile = summary;
     const response = await rpc.ask(id, { type: "Profile", profile: this.profile(id) });
     if (O.isNone(response) || E.isLeft(response.value)) contact.sentProfile = "";
@@ -600,6 +473,7 @@ export class LocalState {
     const { applier, engine: { node } } = this.#parts;
     return {
       id: node.id,
+      name: this.name,
       metadata: this.#metadata,
       members: node.configuration.members,
       applied: applier.index,
@@ -627,7 +501,10 @@ export class LocalState {
   /** The profile to send to node `to`. */
   profile(to: NodeId, refusedToken: string | null = null): Profile {
     const { settings: { appVersion }, system: { cluster } } = this.#parts;
-    const { applied, isEmpty, metadata: { identifiedAt, lineage, rolledBack, starts, startTokens } } = this.view;
+    const [{ applied, isEmpty }, { identifiedAt, lineage, rolledBack, starts, startTokens }] = [
+      this.view,
+      this.#metadata,
+    ];
     return {
       ...{ appVersion, applied, identifiedAt, isEmpty, lineage, refusedToken, rolledBack, starts, startTokens },
       version: SUPPORTED_VERSION,

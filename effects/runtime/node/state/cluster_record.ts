@@ -5,6 +5,7 @@ import * as t from "io-ts";
 import type { Change, ConfChange } from "../../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
+import type { Lineage } from "../../../../core/forming/handshake.ts";
 import type { Removed } from "../../../../core/forming/observation.ts";
 import { wasMember } from "../../../../core/forming/view.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
@@ -101,16 +102,6 @@ export function supports(version: number | undefined, feature: Feature): boolean
 export const TIE_BREAKER_APP_VERSION = Number.MAX_SAFE_INTEGER;
 
 // ---- The record ----
-
-/** Identifies one history of a log. Indexes and terms are comparable only within a lineage. */
-export interface Lineage {
-  /** The random cluster id, or null until the first leader has committed one. */
-  readonly id: string | null;
-  /** Identifies the backup or recovery that the history starts from. Empty if it starts from an empty log. */
-  readonly origin: string;
-  /** The first term after the latest restore or recovery, or 0 if there was none. */
-  readonly epoch: number;
-}
 
 /** The record as of one log index. */
 export interface ClusterRecord {

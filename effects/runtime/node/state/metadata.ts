@@ -6,6 +6,13 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { createHash } from "node:crypto";
 import type { NodeId } from "../../../../core/entry.ts";
+import {
+  type Handshake,
+  type KnownPeer,
+  knownPeer,
+  type Profile,
+  type Remembered,
+} from "../../../../core/forming/handshake.ts";
 import type { GaveWay, Stored } from "../../../../core/forming/state.ts";
 import { Problem } from "../../problem.ts";
 import { type Random, randomName } from "../../random/random.ts";
@@ -19,51 +26,24 @@ import {
   FEATURE_VERSIONS,
   legacyStartCount,
   LINEAGE,
-  type Lineage,
   NATURAL,
   parseJson,
   readLegacyMetadata,
   supports,
 } from "./cluster_record.ts";
 
-/** What a node last saw of a member's data directory. */
-export interface KnownPeer {
-  readonly incarnation: Incarnation;
-  /** A log index at which the member had this incarnation. Replaying earlier records must not replace it. */
-  readonly asOf: number;
-  /** The session name of the last admitted process, or empty if there was none. */
-  readonly session: string;
-  /** The start count of that process. */
-  readonly starts: number;
-  /** The start token of that process. Empty for versions without start tokens. */
-  readonly startToken: string;
-  /** The cluster version that the process supported, or 0 if there was none. */
-  readonly version: number;
-  /** The application version of that process. */
-  readonly appVersion: number;
-  /** The highest index known to be committed and durable on the member. */
-  readonly durableIndex: number;
-  /** Whether the member was refused for a rollback and has not been admitted since. */
-  readonly rolledBack: boolean;
-}
-
 /** The metadata of one data directory. */
-export interface NodeMetadata {
+export interface NodeMetadata extends Remembered {
   /** The incarnation announced during discovery, before the node has an id. */
   readonly incarnation: Incarnation | null;
   /** The cluster name for handshakes, if an older version changed it during a recovery. */
   readonly name: string | null;
-  readonly lineage: Lineage;
-  /** Every node of this lineage that has applied this index knows the cluster id. */
-  readonly identifiedAt: number;
   /** The highest cluster version applied so far. */
   readonly version: number;
   /** The highest application version applied so far. */
   readonly appVersion: number;
   /** Whether a peer answered for an existing cluster while this node's log was empty. */
   readonly sawCluster: boolean;
-  /** Whether this data directory is known to have lost acknowledged writes. */
-  readonly rolledBack: boolean;
   /**
    * The index of the last snapshot that the node took from a peer, or 0 if its state has been confirmed since (see
    * `integrity.ts`). Undefined if an older release has run, which did not record that.
@@ -71,8 +51,6 @@ export interface NodeMetadata {
   readonly copiedAt?: number;
   /** How often the node has started. */
   readonly starts: number;
-  /** One random token per recent start, newest first. An old copy of the directory lacks the later ones. */
-  readonly startTokens: readonly string[];
   /** The numbers of the recent starts that followed a crash. */
   readonly crashes: readonly number[];
   /** The time of the last graceful shutdown, in Unix milliseconds. */
@@ -81,9 +59,6 @@ export interface NodeMetadata {
   readonly electionMs: number;
   /** The number of a start during which no leader can rely on a promise of this node. Later starts make it meaningless. */
   readonly unpromisedStart?: number;
-  readonly peers: ReadonlyMap<NodeId, KnownPeer>;
-  /** The earliest first start of any member, in Unix milliseconds. Absent in data of older releases, which is older. */
-  readonly foundedAt?: number;
   /**
    * Set once the cluster `clusterId` has given way to another one. The node does not start in that cluster again. The
    * field `superseded` of older releases is ignored, because they also stopped clusters that held writes.
@@ -139,21 +114,6 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
     ]),
   }),
 ]);
-
-/** A member of which only the incarnation is known. */
-export function knownPeer(incarnation: Incarnation, asOf: number): KnownPeer {
-  return {
-    incarnation,
-    asOf,
-    session: "",
-    starts: 0,
-    startToken: "",
-    version: 0,
-    appVersion: 0,
-    durableIndex: 0,
-    rolledBack: false,
-  };
-}
 
 /** Reads the metadata, or derives it for a directory that is new or was written by an older version. */
 export function loadMetadata(found: Pick<Found, "hardState" | "identity" | "peers">): NodeMetadata {
@@ -252,39 +212,8 @@ export function withRecord(metadata: NodeMetadata, record: ClusterRecord, applie
 // The profile: the state that a node reports to a peer in each handshake, and again when it changes. It travels as JSON,
 // so transports need not understand it and later versions can add fields.
 
-/** A node's report about itself. Fields without a comment mirror `NodeMetadata`. */
-export interface Profile {
-  /** The highest cluster version that the node supports. */
-  readonly version: number;
-  /** The application version that the node runs. */
-  readonly appVersion: number;
-  readonly lineage: Lineage;
-  readonly identifiedAt: number;
-  /** The index of the last applied entry. */
-  readonly applied: number;
-  /** Whether the node has never had a log entry or a snapshot. */
-  readonly isEmpty: boolean;
-  /** Whether the node's cluster record lists the node's current incarnation. */
-  readonly isRecorded: boolean;
-  readonly rolledBack: boolean;
-  readonly starts: number;
-  readonly startTokens: readonly string[];
-  /** The recipient's start token, if the node has refused that process for a rollback. */
-  readonly refusedToken: string | null;
-  /** Whether the node's cluster record lists the recipient as removed. */
-  readonly recipientRemoved: boolean;
-  /** Older releases do not send it. */
-  readonly foundedAt?: number;
-  /** The cluster name, which differs from the recipient's only in a refusal. Older releases do not send it. */
-  readonly cluster?: string;
-  /** The `expect` of an ephemeral member. Other nodes do not send it. */
-  readonly ephemeralExpect?: number;
-}
-
-/** A peer's handshake in decoded form. Older versions send no profile. */
-export interface Peer extends Omit<PeerIdentity, "profile"> {
-  readonly profile?: Profile;
-}
+/** A peer's handshake in decoded form. */
+export type Peer = Omit<PeerIdentity, "profile"> & Handshake;
 
 const PROFILE: t.Type<Profile, unknown> = t.intersection([
   t.type({
@@ -309,19 +238,12 @@ const VERSION_BY_MINOR = [BASE_VERSION, FEATURE_VERSIONS.logTime, FEATURE_VERSIO
 
 /** Decodes a peer's profile. Returns undefined if it is malformed. */
 export function decodePeer({ profile: json, ...peer }: PeerIdentity): Peer | undefined {
-  if (json === undefined || !supports(versionOf(peer), "record")) return peer;
+  const version = VERSION_BY_MINOR[peer.minor ?? 0] ?? FEATURE_VERSIONS.record;
+  if (json === undefined || !supports(version, "record")) {
+    return { ...peer, version, starts: legacyStartCount(peer.session ?? "") };
+  }
   const profile = parseJson(PROFILE, json);
-  return profile && { ...peer, profile };
-}
-
-/** The highest cluster version that a peer supports. */
-export function versionOf({ minor = 0, profile }: Peer): number {
-  return profile?.version ?? VERSION_BY_MINOR[minor] ?? FEATURE_VERSIONS.record;
-}
-
-/** How often a peer has started, or 0 if it does not report that. */
-export function startsOf({ profile, session = "" }: Peer): number {
-  return profile?.starts ?? legacyStartCount(session);
+  return profile && { ...peer, profile, version: profile.version, starts: profile.starts };
 }
 
 // ---- Identity ----

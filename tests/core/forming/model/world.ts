@@ -2,6 +2,8 @@
 //
 // Raft is reduced to one rule: a connected majority elects a leader, which commits and replicates at once.
 import * as O from "fp-ts/lib/Option.js";
+import { admit, type LocalView } from "../../../../core/forming/admission.ts";
+import { type Handshake, knownPeer } from "../../../../core/forming/handshake.ts";
 import type { View } from "../../../../core/forming/observation.ts";
 import type { Config, Forming, Place, Stored } from "../../../../core/forming/state.ts";
 import type { Probe } from "../../../../core/forming/probe.ts";
@@ -156,14 +158,40 @@ export function isFormer({ highestId, members }: Log, id: number): boolean {
   return id <= highestId && !members.some((member) => member.id === id);
 }
 
-/** Why a node with the disk `own` refuses `peer`, as the runtime's admission does. */
-export function refusal(own: Disk, peer: Disk): "Name" | "History" | "WrongData" | undefined {
+/** Why a node with the disk `own` refuses `peer`. The transport checks the names, and the real `admit` the rest. */
+export function refusal(own: Disk, peer: Disk): "Name" | "Other" | "WrongData" | undefined {
   if (nameOf(own.place!) !== nameOf(peer.place!) || own.place!.id === peer.place!.id) return "Name";
-  if (own.log && peer.log && own.log.cluster !== peer.log.cluster) return "History";
-  const known = memberIn(own, peer)?.incarnation;
-  return peer.copy === "noticed" || (known && (known !== peer.incarnation || (peer.copy && own.log)))
-    ? "WrongData"
-    : undefined;
+  const refused = O.toUndefined(admit(sidesOf(own).local, sidesOf(peer).handshake).refusal);
+  return refused && (refused.code !== "OtherHistory" && refused.node === peer.place!.id ? "WrongData" : "Other");
+}
+
+const SIDES = new WeakMap<Disk, { readonly local: LocalView; readonly handshake: Handshake }>();
+
+/** A node with a log knows each member's second start. A copy repeats that start, and any other disk is at its third. */
+function sidesOf(disk: Disk): { readonly local: LocalView; readonly handshake: Handshake } {
+  if (SIDES.has(disk)) return SIDES.get(disk)!;
+  const { copy, incarnation, log, place } = disk;
+  const [id, name, members, starts] = [place!.id, nameOf(place!), membersOf(disk), copy ? 2 : 3];
+  const peers = new Map(
+    members.flatMap(({ id, incarnation }) =>
+      incarnation ? [[id, { ...knownPeer(incarnation, 0), ...log && { session: "second", starts: 2 } }]] : []
+    ),
+  );
+  const lineage = { id: log ? `${log.cluster}` : null, origin: "", epoch: 0 };
+  const metadata = { lineage, identifiedAt: 1, rolledBack: copy === "noticed", startTokens: [], peers };
+  const [applied, isEmpty] = [log ? 1 + log.index : 0, !log];
+  const isRecorded = !isEmpty && peers.get(id)?.incarnation === incarnation;
+  const profile = {
+    ...{ ...metadata, applied, isEmpty, isRecorded, starts, cluster: name },
+    ...{ version: 0, appVersion: 0, refusedToken: null, recipientRemoved: false },
+  };
+  const versions = { minVersion: 0, minAppVersion: 0 };
+  const sides = {
+    local: { id, name, metadata, members: members.map(({ id }) => id), applied, isEmpty, ...versions },
+    handshake: { id, incarnation, session: "latest", version: 0, starts, profile },
+  };
+  SIDES.set(disk, sides);
+  return sides;
 }
 
 export function areConnected(world: World, a: number, b: number): boolean {

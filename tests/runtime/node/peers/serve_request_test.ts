@@ -5,7 +5,7 @@ import * as t from "io-ts";
 import { proposal } from "../../../../core/entry.ts";
 import { SUPPORTED_VERSION } from "../../../../effects/runtime/node/state/cluster_record.ts";
 import { jsonCodec } from "../../../../effects/runtime/node/contract/json_codec.ts";
-import type { Profile } from "../../../../effects/runtime/node/state/metadata.ts";
+import type { Profile } from "../../../../core/forming/handshake.ts";
 import { decodeResponse, encodeRequest } from "../../../../effects/runtime/node/peers/peer_rpc.ts";
 import { systemRandom } from "../../../../effects/runtime/random/random.ts";
 import { encodeEnvelope } from "../../../../effects/runtime/session/envelope.ts";

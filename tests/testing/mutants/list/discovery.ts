@@ -89,9 +89,9 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "distant-learner-is-never-promoted",
     area: "shell",
-    file: "effects/runtime/node/forming/membership.ts",
-    find: "MAX_PROMOTION_LAG.entries, this.#commitsForPromotion.at(0)?.index ?? commit",
-    replace: "MAX_PROMOTION_LAG.entries, commit",
+    file: "core/forming/voters.ts",
+    find: "MAX_PROMOTION_LAG.entries || !lags(leader, commits, id)",
+    replace: "MAX_PROMOTION_LAG.entries",
     description: "Under load, a distant learner never comes within a fixed number of entries.",
     detector: DEPLOYMENTS,
     expected: ["A learner that keeps up is promoted"],

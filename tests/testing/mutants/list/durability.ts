@@ -93,7 +93,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "wiped-disk-votes-again",
     area: "shell",
-    file: "effects/runtime/node/peers/admission.ts",
+    file: "core/forming/admission.ts",
     find: "if (stored && stored.incarnation !== incarnation &&",
     replace: "if (stored && id < 0 &&",
     description: "A node that has lost its disk rejoins under its old ID and votes again.",

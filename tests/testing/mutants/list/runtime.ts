@@ -24,8 +24,8 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "joins-another-history",
     area: "shell",
-    file: "effects/runtime/node/peers/admission.ts",
-    find: " ?? checkHistory(local, peer)",
+    file: "core/forming/admission.ts",
+    find: "    O.alt(() => checkHistory(local, peer)),\n",
     replace: "",
     description: "Peers are admitted whatever their cluster ID, so the survivor of a recovery follows the old cluster.",
     detector: only({ recoveries: 6, scaleIns: 6, partitions: 10 }),
@@ -34,8 +34,8 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "empty-nodes-bootstrap-again",
     area: "shell",
-    file: "effects/runtime/node/peers/admission.ts",
-    find: " ?? checkHistory(local, peer)",
+    file: "core/forming/admission.ts",
+    find: "    O.alt(() => checkHistory(local, peer)),\n",
     replace: "",
     also: [{
       file: "effects/runtime/node/peers/admission.ts",
@@ -50,15 +50,15 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "rollback-forgotten-on-restart",
     area: "shell",
-    file: "effects/runtime/node/peers/admission.ts",
-    find: "(metadata.rolledBack ? rolledBack(local.id) : null) ?? ",
-    replace: "",
+    file: "core/forming/admission.ts",
+    find: "metadata.rolledBack ? O.some(rolledBack(local.id)) : O.none,",
+    replace: "O.none,",
     also: [{
-      file: "effects/runtime/node/peers/admission.ts",
+      file: "core/forming/admission.ts",
       find: "  if (profile?.rolledBack) return true;\n",
       replace: "",
     }, {
-      file: "effects/runtime/node/peers/admission.ts",
+      file: "core/forming/admission.ts",
       find: "if (last < known.durableIndex) return true;",
       replace: "if (starts > known.starts) return false;",
     }],
@@ -70,8 +70,8 @@ export const RUNTIME: readonly Mutant[] = [
     name: "removal-loses-the-quorum",
     area: "shell",
     file: "effects/runtime/node/forming/membership.ts",
-    find: "changes.force === true || keepsLiveQuorum",
-    replace: "true || keepsLiveQuorum",
+    find: "return changes.force === true ||",
+    replace: "return true ||",
     description: "Live voters can be removed while another voter is down.",
     detector: only({ unsafeRemovals: 8 }),
     expected: ["Membership changes keep a live quorum"],

@@ -1,0 +1,168 @@
+// Whether a node may exchange messages with a peer, and what a handshake reveals about the node itself.
+//
+// Raft assumes that all nodes share one history and that none forgets a vote or an acknowledged entry (§5.2). Wiped
+// disks, old copies and partial restores break those assumptions, so such peers are refused. These rules have no state
+// besides what is stored, and the shell reports their findings to `stepForming`.
+import { pipe } from "fp-ts/lib/function.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { NodeId } from "../entry.ts";
+import { type Handshake, type KnownPeer, knownPeer, type Profile, type Remembered } from "./handshake.ts";
+
+/** The local state that admission depends on. */
+export interface LocalView {
+  readonly id: NodeId;
+  /** The cluster name. */
+  readonly name: string;
+  readonly metadata: Remembered;
+  /** The members in the applied configuration. */
+  readonly members: readonly NodeId[];
+  readonly applied: number;
+  /** Whether this node has never had a log entry or a snapshot. */
+  readonly isEmpty: boolean;
+  /** The cluster version that a peer must support. */
+  readonly minVersion: number;
+  /** The application version that a peer must run. */
+  readonly minAppVersion: number;
+}
+
+export interface Refusal {
+  readonly code: "OtherHistory" | "Outdated" | "LostData" | "RolledBack";
+  /** The node that has the problem, which may be either end. */
+  readonly node: NodeId;
+  readonly message: string;
+}
+
+export interface Admission {
+  readonly refusal: Option<Refusal>;
+  /** The fields to store, whether or not the peer is admitted. */
+  readonly learned: Partial<Remembered>;
+}
+
+const REPLACE_PEER_ADVICE = "Remove it from the cluster, then add it under a new id with an empty data directory.";
+
+export function rolledBack(node: NodeId): Refusal {
+  const message = `The data of node ${node} is older than it was: an old copy of its data directory was restored, or ` +
+    `its disk lost synced writes. ${REPLACE_PEER_ADVICE}`;
+  return { code: "RolledBack", node, message };
+}
+
+export function admit(local: LocalView, peer: Handshake): Admission {
+  const { metadata } = local;
+  const { id, incarnation, profile, session = "", starts, version } = peer;
+  const refusal = pipe(
+    metadata.rolledBack ? O.some(rolledBack(local.id)) : O.none,
+    O.alt(() => checkHistory(local, peer)),
+    O.alt(() => checkVersions(local, peer)),
+  );
+  if (O.isSome(refusal)) return { refusal, learned: {} };
+
+  const stored = metadata.peers.get(id);
+  const recordedAt = profile?.isRecorded ? profile.applied : 0;
+  // A member that was removed and added again while this node lagged proves it with a newer cluster record.
+  if (stored && stored.incarnation !== incarnation && recordedAt <= Math.max(stored.asOf, local.applied)) {
+    const message = `Node ${id} has lost its data, or a second node uses its id. ${REPLACE_PEER_ADVICE}`;
+    return { refusal: O.some({ code: "LostData", node: id, message }), learned: {} };
+  }
+  const known = stored?.incarnation === incarnation ? stored : knownPeer(incarnation, local.applied);
+  const remember = (changes: Partial<KnownPeer>): Partial<Remembered> =>
+    stored || local.members.includes(id) ? { peers: new Map(metadata.peers).set(id, { ...known, ...changes }) } : {};
+  if (isRolledBack(known, peer)) return { refusal: O.some(rolledBack(id)), learned: remember({ rolledBack: true }) };
+  const { appVersion = 0, foundedAt = Infinity, startTokens: [startToken = ""] = [] } = profile ?? {};
+  const asOf = Math.max(known.asOf, recordedAt);
+  const learned = remember({ session, starts, startToken, version, appVersion, asOf, rolledBack: false });
+  return { refusal: O.none, learned: foundedAt < (metadata.foundedAt ?? 0) ? { ...learned, foundedAt } : learned };
+}
+
+type History = Pick<Profile, "lineage" | "identifiedAt" | "applied">;
+
+function checkHistory({ applied, id, metadata }: LocalView, { id: peer, profile }: Handshake): Option<Refusal> {
+  if (profile === undefined || profile.isEmpty) return O.none;
+  const own = { ...metadata, applied };
+  if (isCompatibleHistory(own, profile) && isCompatibleHistory(profile, own)) return O.none;
+  const [ours, theirs] = [own, profile].map(({ lineage }) => lineage.id ?? "not assigned yet");
+  return O.some({
+    code: "OtherHistory",
+    node: peer,
+    message: `Node ${peer} (cluster id ${theirs}) and node ${id} (cluster id ${ours}) have different histories: they ` +
+      "were bootstrapped, restored or recovered separately. Keep the cluster with the right data, and add the other " +
+      "nodes to it under new ids with empty data directories.",
+  });
+}
+
+/** Whether `b` can belong to the history of `a`. It may lack the cluster id only if it has not applied that far. */
+function isCompatibleHistory(a: History, b: History): boolean {
+  if (a.lineage.origin !== b.lineage.origin) return false;
+  if (a.lineage.id === null) return true;
+  return b.lineage.id === null ? b.applied < a.identifiedAt : b.lineage.id === a.lineage.id;
+}
+
+function checkVersions({ minAppVersion, minVersion }: LocalView, peer: Handshake): Option<Refusal> {
+  const outdated = (what: string, actual: number, required: number): Option<Refusal> =>
+    actual >= required ? O.none : O.some({
+      code: "Outdated",
+      node: peer.id,
+      message: `Node ${peer.id} supports ${what} ${actual}, but the cluster requires ${required}. Upgrade the node.`,
+    });
+  // A custom transport may report neither version.
+  return pipe(
+    outdated("cluster version", peer.minor === undefined ? Infinity : peer.version, minVersion),
+    O.alt(() => outdated("application version", peer.profile?.appVersion ?? Infinity, minAppVersion)),
+  );
+}
+
+/** Whether the peer's data directory cannot descend from the one that was seen before. */
+function isRolledBack(known: KnownPeer, { last = Infinity, profile, session, starts }: Handshake): boolean {
+  if (profile?.rolledBack) return true;
+  // `last` dates from the start of the process, so it says nothing about entries that the same process acknowledged.
+  if (starts === 0 || known.session === "" || session === known.session) return false;
+  if (last < known.durableIndex) return true;
+  // After a downgrade, the older version resumes its own start count.
+  if (profile === undefined && known.startToken !== "") return known.rolledBack;
+  if (starts <= known.starts) return true;
+  const token = profile?.startTokens[starts - known.starts];
+  return token === undefined || known.startToken === "" ? known.rolledBack : token !== known.startToken;
+}
+
+// ---- What any handshake reveals, even a refused one ----
+
+export function hasCluster({ last = 0, profile }: Handshake): boolean {
+  return profile ? profile.applied > 0 || (!profile.isEmpty && profile.lineage.id !== null) : last > 0;
+}
+
+/** Whether the peer has refused this very process as an old copy. */
+export function reportsOldCopy({ metadata }: LocalView, { profile }: Handshake): boolean {
+  return profile?.refusedToken === metadata.startTokens[0];
+}
+
+/**
+ * Whether this node was removed, if the peer can know that. It must have applied as much as this node, and as the peer
+ * whose report at `removedAt` stands.
+ */
+export function reportedRemoval(local: LocalView, peer: Handshake, removedAt: number): Option<boolean> {
+  const { profile } = peer;
+  if (profile === undefined || profile.applied < Math.max(local.applied, removedAt)) return O.none;
+  // A node of another history knows nothing about this one's members. It may be a recovered copy of one of them.
+  return isNamesake(local, profile) && O.isNone(checkHistory(local, peer)) ? O.some(profile.recipientRemoved) : O.none;
+}
+
+/** Some if the peer has another history. Its cluster's id is given if that cluster is a rival of this node's. */
+export function strangerOf(local: LocalView, peer: Handshake): Option<{ readonly clusterId: Option<string> }> {
+  const { profile } = peer;
+  if (profile === undefined || O.isNone(checkHistory(local, peer))) return O.none;
+  return O.some({
+    clusterId: isNamesake(local, profile) && !local.isEmpty ? O.fromNullable(profile.lineage.id) : O.none,
+  });
+}
+
+/** An empty node has no history to protect, so it takes the lineage of the peer that is about to supply its log. */
+export function adoptedLineage(local: LocalView, peer: Handshake): Option<Partial<Remembered>> {
+  const { profile } = peer;
+  if (!local.isEmpty || profile === undefined || profile.isEmpty) return O.none;
+  if (local.metadata.lineage.id !== null && O.isNone(checkHistory(local, peer))) return O.none;
+  return O.some({ lineage: profile.lineage, identifiedAt: profile.identifiedAt });
+}
+
+function isNamesake({ name }: LocalView, { cluster = name }: Profile): boolean {
+  return cluster === name;
+}

@@ -1,0 +1,109 @@
+// What two nodes report to each other in a handshake, and what they store about it. `admission.ts` decides on it.
+import type { NodeId } from "../entry.ts";
+import type { Incarnation } from "./addresses.ts";
+
+/** Identifies one history of a log. Indexes and terms are comparable only within a lineage. */
+export interface Lineage {
+  /** The random cluster id, or null until the first leader has committed one. */
+  readonly id: string | null;
+  /** Identifies the backup or recovery that the history starts from. Empty if it starts from an empty log. */
+  readonly origin: string;
+  /** The first term after the latest restore or recovery, or 0 if there was none. */
+  readonly epoch: number;
+}
+
+/** A node's report about itself. Fields without a comment mirror its stored metadata. */
+export interface Profile {
+  /** The highest cluster version that the node supports. */
+  readonly version: number;
+  /** The application version that the node runs. */
+  readonly appVersion: number;
+  readonly lineage: Lineage;
+  readonly identifiedAt: number;
+  /** The index of the last applied entry. */
+  readonly applied: number;
+  /** Whether the node has never had a log entry or a snapshot. */
+  readonly isEmpty: boolean;
+  /** Whether the node's cluster record lists the node's current incarnation. */
+  readonly isRecorded: boolean;
+  readonly rolledBack: boolean;
+  readonly starts: number;
+  readonly startTokens: readonly string[];
+  /** The recipient's start token, if the node has refused that process for a rollback. */
+  readonly refusedToken: string | null;
+  /** Whether the node's cluster record lists the recipient as removed. */
+  readonly recipientRemoved: boolean;
+  /** Older releases do not send it. */
+  readonly foundedAt?: number;
+  /** The cluster name, which differs from the recipient's only in a refusal. Older releases do not send it. */
+  readonly cluster?: string;
+  /** The `expect` of an ephemeral member. Other nodes do not send it. */
+  readonly ephemeralExpect?: number;
+}
+
+/** A peer's side of a handshake. Older releases and custom transports omit the optional fields. */
+export interface Handshake {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  /** A random name for the peer's process. */
+  readonly session?: string;
+  /** The index of the peer's last log entry when its process started. */
+  readonly last?: number;
+  /** The minor version of the handshake. Without it, `version` is only a lower bound. */
+  readonly minor?: number;
+  /** The highest cluster version that the peer supports. */
+  readonly version: number;
+  /** How often the peer has started, or 0 if it does not report that. */
+  readonly starts: number;
+  readonly profile?: Profile;
+}
+
+/** What a node last saw of a member's data directory. */
+export interface KnownPeer {
+  readonly incarnation: Incarnation;
+  /** A log index at which the member had this incarnation. Replaying earlier records must not replace it. */
+  readonly asOf: number;
+  /** The session name of the last admitted process, or empty if there was none. */
+  readonly session: string;
+  /** The start count of that process. */
+  readonly starts: number;
+  /** The start token of that process. Empty for versions without start tokens. */
+  readonly startToken: string;
+  /** The cluster version that the process supported, or 0 if there was none. */
+  readonly version: number;
+  /** The application version of that process. */
+  readonly appVersion: number;
+  /** The highest index known to be committed and durable on the member. */
+  readonly durableIndex: number;
+  /** Whether the member was refused for a rollback and has not been admitted since. */
+  readonly rolledBack: boolean;
+}
+
+/** A member of which only the incarnation is known. */
+export function knownPeer(incarnation: Incarnation, asOf: number): KnownPeer {
+  return {
+    incarnation,
+    asOf,
+    session: "",
+    starts: 0,
+    startToken: "",
+    version: 0,
+    appVersion: 0,
+    durableIndex: 0,
+    rolledBack: false,
+  };
+}
+
+/** The part of a node's stored metadata that admission depends on. */
+export interface Remembered {
+  readonly lineage: Lineage;
+  /** Every node of this lineage that has applied this index knows the cluster id. */
+  readonly identifiedAt: number;
+  /** Whether this data directory is known to have lost acknowledged writes. */
+  readonly rolledBack: boolean;
+  /** One random token per recent start, newest first. An old copy of the directory lacks the later ones. */
+  readonly startTokens: readonly string[];
+  readonly peers: ReadonlyMap<NodeId, KnownPeer>;
+  /** The earliest first start of any member, in Unix milliseconds. Absent in data of older releases, which is older. */
+  readonly foundedAt?: number;
+}
