@@ -110,7 +110,7 @@ export type LeadershipEvent =
   | { readonly type: "RunEnded"; readonly ms: number; readonly hasFailed: boolean }
   /** A failed job is about to start again in this process. */
   | { readonly type: "RestartDue" }
-  /** A run has outlasted its abort, or such a run has finally returned. */
+  /** A run has outlasted its abort by `ABORT_GRACE_MS`, or such a run has finally returned. */
   | { readonly type: "RunStuck"; readonly isStuck: boolean }
   /** The log was compacted past a member's snapshot while this node made it. */
   | { readonly type: "SnapshotOutrun" }

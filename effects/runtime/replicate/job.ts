@@ -1,12 +1,13 @@
 // Runs a job while this process leads, for `runOnLeader` and `replicate`. It reports a run that fails or hangs, and
 // `core/leadership/standing.ts` decides whether the job moves to another process.
 import * as E from "fp-ts/lib/Either.js";
+import { ABORT_GRACE_MS } from "../../../core/leadership/standing.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { causeChain, errorFields } from "../logging/error_fields.ts";
 import type { LogFields, Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import type { NodeHandle } from "../node/api.ts";
-import { ABORT_GRACE_MS, type JobRecord } from "../node/leadership/job_record.ts";
+import type { JobRecord } from "../node/leadership/job_record.ts";
 import { type FenceBase, fenceFor } from "./fence.ts";
 import type { MemberOptions } from "./member.ts";
 import { isRolloutTimeout } from "./store_request.ts";

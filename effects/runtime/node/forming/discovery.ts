@@ -24,7 +24,7 @@ import { FEATURE_VERSIONS, SUPPORTED_VERSION } from "../state/cluster_record.ts"
 import { answerProbe, probeAll } from "./discovery_probe.ts";
 import { StartFailure } from "../contract/failures.ts";
 import { clusterOf, loadMetadata, type NodeMetadata, saveMetadata, withStored } from "../state/metadata.ts";
-import { OVERDUE_MS } from "./node_forming.ts";
+import { LONG_WAIT_MS } from "./node_forming.ts";
 import { placeOf } from "./start_over.ts";
 
 /** Options for {@linkcode discoverCluster}. */
@@ -310,7 +310,7 @@ class Search {
 
   #reportWait(state: string, reason: string): void {
     this.#options.onWait?.(reason, state);
-    const isOverdue = this.#clock.now() - this.#reported.at >= OVERDUE_MS;
+    const isOverdue = this.#clock.now() - this.#reported.at >= LONG_WAIT_MS;
     if (reason === this.#reported.reason && !isOverdue) return;
     this.#reported = { reason, at: this.#clock.now() };
     const errors = this.#sightings.flatMap(({ address, error }) => error === undefined ? [] : `${address}: ${error}`);

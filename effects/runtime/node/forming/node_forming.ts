@@ -34,7 +34,7 @@ type ActionOf<Type> = Extract<Action, { type: Type }>;
 const CALM_TICK_MS = 200;
 
 /** A wait that lasts this long is logged as an error, which the default logger shows. */
-export const OVERDUE_MS = 30_000;
+export const LONG_WAIT_MS = 30_000;
 
 const REMOVALS: Readonly<Record<ActionOf<"Remove">["cause"], readonly [LogLevel, string]>> = {
   Replaced: ["warn", "Removed a member that returned with an empty data directory."],
@@ -152,7 +152,7 @@ export class NodeForming implements HandshakeObserver {
   #logWait(now: number): void {
     const { state = "", waitsFor = "" } = this.status ?? {};
     const isNew = waitsFor !== this.#wait.waitsFor;
-    if (!isNew && now - this.#wait.loggedAt < OVERDUE_MS) return;
+    if (!isNew && now - this.#wait.loggedAt < LONG_WAIT_MS) return;
     this.#wait = { waitsFor, loggedAt: now };
     if (waitsFor !== "") {
       this.#parts.logger.log(isNew ? "info" : "error", `This process waits for ${waitsFor}.`, { state });

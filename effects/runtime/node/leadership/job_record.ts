@@ -3,6 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { isFit } from "../../../../core/campaign.ts";
 import type { NodeId } from "../../../../core/entry.ts";
+import { ABORT_GRACE_MS } from "../../../../core/leadership/standing.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { instantOf } from "../../clock/clock.ts";
 import { summarizeError } from "../../logging/error_fields.ts";
@@ -15,9 +16,6 @@ interface JobRecordParts extends NodeContext {
   readonly leaderWork: Pick<LeaderWork, "leaseEndsAt">;
   readonly probes: Pick<PeerProbes, "aheadOf" | "reportOf">;
 }
-
-/** How long an aborted job may take to return, before `close` continues or the run counts as stuck. */
-export const ABORT_GRACE_MS = 5_000;
 
 /** How long a leader may take to start a run before the job counts as absent. */
 const START_GRACE_MS = 3_000;
