@@ -211,7 +211,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const queue = this.writeQueue = new WriteQueue({ ...context, arrivals, disk, machine, requests });
     const writes = this.writes = new Writes({
       ...context,
-      ...{ cluster, disk, machine, persistence, queue, requests, rpc, stamping },
+      ...{ cluster, disk, machine, persistence, probes, queue, requests, rpc, stamping },
     });
     const lease = this.lease = new LeaseClock({ ...context, local: cluster.local });
     const readRounds = this.readRounds = new ReadRounds({ ...context, applier, expiry, lease, network });

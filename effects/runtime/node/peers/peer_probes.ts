@@ -133,6 +133,11 @@ export class PeerProbes {
     return this.#peers.get(id)?.report;
   }
 
+  /** When the latest answered probe left. Whatever was sent to the peer before that has arrived or is lost. */
+  deliveredUntil(id: NodeId): number {
+    return this.#peers.get(id)?.trips.findLast(({ ms }) => ms !== null && ms < Infinity)?.sentAt ?? -Infinity;
+  }
+
   /** The links for this node's own report, once every member reads them. */
   links(): ProbeReport["links"] {
     const { clock, engine: { node }, pauses, system } = this.#parts;

@@ -32,6 +32,7 @@ import type { EntryOutcome } from "../replica/apply_batch.ts";
 import { supports } from "../state/cluster_record.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import { type AppendResult, type Engine, leaderOf, type NodeContext } from "../state/engine.ts";
+import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
@@ -47,6 +48,7 @@ interface WritesParts<Command, Reply> extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly disk: Pick<DiskWatch, "isDispensable" | "logFits">;
   readonly persistence: Persistence;
+  readonly probes: Pick<PeerProbes, "deliveredUntil">;
   readonly rpc: PeerClient;
   readonly stamping: Stamping;
 }
@@ -163,7 +165,7 @@ export class Writes<Command, Reply> {
    */
   reconnected(peer: NodeId): void {
     this.requeueRetries();
-    this.#forwarded.resendUnanswered(peer, this.#parts.engine.node.term);
+    this.#resend(({ failedAt, leader }) => leader === peer && failedAt < Infinity);
   }
 
   /** Fails overdue proposals. */
@@ -182,6 +184,8 @@ export class Writes<Command, Reply> {
     for (const batch of this.#forwarded.batches) {
       for (const pending of batch) if (late(pending)) pending.waiter.reject({ type: "Timeout" });
     }
+    // The leader responds as soon as it appends, so a response that a later probe has overtaken is probably lost.
+    this.#resend(({ leader, sentAt }) => sentAt < this.#parts.probes.deliveredUntil(leader));
     this.#settleFromLog(this.#forwarded.abandoned((term, time) => this.#hasOutlived(term, time)));
   }
 
@@ -256,13 +260,18 @@ export class Writes<Command, Reply> {
     if (tagged !== null) entries[0] = proposal(tagged);
     const [id, request] = [rpc.newId(), { type: "Propose", term: engine.node.term, proposals: entries } as const];
     const send = () => rpc.ask(leader, request, {}, id);
-    this.#forwarded.add(batch, leader, tagged, send);
+    this.#forwarded.add(batch, { leader, tagged, sentAt: clock.now(), resend: send });
     if (tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
     const result = await send();
     if (O.isNone(result)) return this.#settleFromLog(this.#forwarded.unanswered(batch, clock.now()));
     if (!this.#forwarded.delete(batch)) return; // already settled from the log
     this.#settle(batch, result);
     engine.wake();
+  }
+
+  #resend(isLost: (forward: Forward) => boolean): void {
+    const { clock, engine } = this.#parts;
+    this.#settleFromLog(this.#forwarded.resend(engine.node.term, clock.now(), isLost));
   }
 
   /** Settles batches without a response from their leader. */
@@ -386,10 +395,14 @@ interface Forward {
   readonly leader: NodeId;
   /** The first entry as it was sent, or null while a member cannot read tags. */
   readonly tagged: Bytes | null;
+  /** When the request was last sent. */
+  sentAt: number;
   /** When the request ended without a response, or `Infinity`. */
   failedAt: number;
+  /** Whether to search the log for the batch, because no response is expected. */
+  isUnanswered: boolean;
   /** Repeats the request with the same id. A rejection of the copy proves nothing about the original. */
-  readonly resend?: () => void;
+  readonly resend: () => void;
 }
 
 /** The forwarded batches whose outcome is not known yet. */
@@ -411,16 +424,20 @@ export class ForwardedProposals<Reply> {
     return [...this.#forwards.keys()];
   }
 
-  add(batch: Batch<Reply>, leader: NodeId, tagged: Bytes | null, resend?: () => void): void {
-    this.#forwards.set(batch, { leader, tagged, failedAt: Infinity, resend });
+  add(batch: Batch<Reply>, request: Omit<Forward, "failedAt" | "isUnanswered">): void {
+    this.#forwards.set(batch, { ...request, failedAt: Infinity, isUnanswered: false });
   }
 
-  /** Repeats the awaited requests to the leader of `term` that ended without a response. */
-  resendUnanswered(leader: NodeId, term: number): void {
+  /** Repeats the awaited requests of `term` that were lost. Returns the batches that can be settled instead. */
+  resend(term: number, now: number, isLost: (forward: Forward) => boolean): readonly Batch<Reply>[] {
+    const found: Batch<Reply>[] = [];
     for (const [batch, forward] of this.#forwards) {
-      const isUnanswered = forward.leader === leader && forward.failedAt < Infinity;
-      if (isUnanswered && batch[0].term === term && isAwaited(batch)) forward.resend?.();
+      if (forward.tagged === null || batch[0].term !== term || !isLost(forward) || !isAwaited(batch)) continue;
+      [forward.sentAt, forward.isUnanswered] = [now, true];
+      if (this.#find(batch, this.#committed) === undefined) forward.resend();
+      else found.push(batch);
     }
+    return found;
   }
 
   /** Stops tracking a batch. Returns false if it was already settled. */
@@ -449,7 +466,7 @@ export class ForwardedProposals<Reply> {
   unanswered(batch: Batch<Reply>, now: number): readonly Batch<Reply>[] {
     const forward = this.#forwards.get(batch);
     if (forward === undefined) return [];
-    forward.failedAt = now;
+    [forward.failedAt, forward.isUnanswered] = [now, true];
     return forward.tagged === null || this.#find(batch, this.#committed) !== undefined ? [batch] : [];
   }
 
@@ -458,8 +475,8 @@ export class ForwardedProposals<Reply> {
     if (this.#forwards.size === 0 || entries.length === 0) return [];
     this.#committed.push(entries);
     const term = this.#committedTerm = entries[entries.length - 1].term;
-    return this.#filter((batch, { failedAt }) =>
-      batch[0].term < term || (failedAt < Infinity && this.#find(batch, [entries]) !== undefined)
+    return this.#filter((batch, { isUnanswered }) =>
+      batch[0].term < term || (isUnanswered && this.#find(batch, [entries]) !== undefined)
     );
   }
 

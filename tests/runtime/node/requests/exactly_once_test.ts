@@ -112,6 +112,19 @@ describe("at-most-once application", () => {
     await cluster.close();
   });
 
+  for (const lost of ["Request", "Response"]) {
+    it(`applies a forwarded write once if its ${lost} is lost on an open connection`, async () => {
+      const cluster = await ledByNode1();
+      cluster.network.setFilter((_from, _to, { type }) => type !== lost);
+      const first = cluster.node(3).propose(1);
+      await cluster.clock.advance(50);
+      cluster.network.setFilter(() => true);
+      const both = Promise.all([first, cluster.node(3).propose(10, { timeoutMs: 1_500 })]);
+      assertEquals(await cluster.waitFor(both), [E.right(1), E.right(11)]);
+      await cluster.close();
+    });
+  }
+
   it("does not retry a forwarded write whose entry is hidden by a snapshot", async () => {
     const cluster = await ledByNode1(() => ({ compaction: { entries: 8, keep: 1 }, requestTimeoutMs: 60_000 }));
     cluster.network.setFilter((_from, to) => to !== 3);

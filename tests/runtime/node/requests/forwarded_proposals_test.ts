@@ -18,7 +18,7 @@ function batchInFlight(tagged: Bytes | null = null) {
   const forwarded = new ForwardedProposals<string>();
   const waiter = new Waiter<never>(1_000, E.right);
   const batch = [{ order: 1, proposal: proposal(DATA), waiter, trace: undefined, term: 2 }];
-  forwarded.add(batch, 2, tagged);
+  forwarded.add(batch, { leader: 2, tagged, sentAt: 0, resend: () => {} });
   return { forwarded, batch };
 }
 
