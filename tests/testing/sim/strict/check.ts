@@ -104,6 +104,7 @@ export class StrictCheck<C, R, Q, A> extends ServiceCheck<C, R, Q, A> {
   protected override isMovePlanned(): boolean {
     const { node = null } = this.#world.hosts.find(({ id }) => id === this.preferred) ?? {};
     if (this.#hasMoved || (node?.role !== "candidate" && node?.role !== "leader")) return false;
+    if (this.healthy.some((host) => (host.node?.term ?? 0) > node.term)) return false; // it is being replaced
     return this.#hasMoved = true;
   }
 }
