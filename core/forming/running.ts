@@ -66,6 +66,11 @@ export function stepRunning(state: Running, event: NodeEvent, view: View): Formi
   }
 }
 
+/** Whether only the calm survey waits for the time. While all members answer, a tick each second is then enough. */
+export function isAtRest({ leads, leavers, rivals, stage, wasProbed }: Running): boolean {
+  return stage.type === "Member" && !wasProbed && leads.size + leavers.size + rivals.size === 0;
+}
+
 /** Follows up a visitor that meant this founder, and whose cluster began with the same list or a longer one. */
 function visited(state: Running, view: View, { founders, from, to }: Visit): FormingStep {
   if (to !== view.founders.get(view.id) || !isPartOf(view.founders, founders)) return [state, []];

@@ -513,7 +513,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.disk.tick();
       const instant = instantOf(this.settings.clock); // after the disk's measurement, which may block
       const isActive = this.probes.tick(instant, this.leadership.isAtRest(instant.now));
-      this.#arrivals.tick(this.#arrivalAt(this.time.tick(instant)));
+      // At rest, only a probe brings news of the time. A stale reading can make an arrival earlier, which is safe.
+      if (isActive) this.#arrivals.tick(this.#arrivalAt(this.time.tick(instant)));
 
       const { now } = instant;
       this.requests.noteLeader(now);
@@ -538,7 +539,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         void this.membership.promoteLearners(now);
         this.cluster.tick();
       }
-      this.forming.tick(awakeMs);
+      this.forming.tick(awakeMs, isActive);
 
       this.selfWatch.tick(instant, isActive);
       this.job.tick(now);

@@ -1,6 +1,8 @@
+import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { JoinRequest, NodeEvent, View } from "../../../core/forming/observation.ts";
 import type { ProbeAnswer, ProbeRequest, Sighting, Standing } from "../../../core/forming/probe.ts";
+import { isAtRest } from "../../../core/forming/running.ts";
 import type { Rival } from "../../../core/forming/state.ts";
 import {
   A,
@@ -14,6 +16,7 @@ import {
   listOf,
   members,
   node,
+  running,
   type Setup,
   SHARED,
   silent,
@@ -420,3 +423,14 @@ table("two clusters", [
   ["a rival raises the alarm", inNode(tick(5_000), {}, rival({})), "RaiseAlarm", "ageMs: 5000"],
   ["until it is forgotten", inNode(tick(5_001), {}, rival({})), "", "rivals = {}"],
 ]);
+
+Deno.test("forming: a member is at rest unless a rule waits for the time", () => {
+  const waiting: Setup[] = [
+    LISTENING,
+    { wasProbed: true },
+    { leads: new Map([[D, 1]]) },
+    { leavers: new Map([[2, 1]]), leads: new Map([[D, 1]]) },
+    { rivals: new Map([["theirs", OTHER]]), leads: new Map([[D, 1]]) },
+  ];
+  assertEquals([isAtRest(running()), waiting.map(running).some(isAtRest)], [true, false]);
+});

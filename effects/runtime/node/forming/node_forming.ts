@@ -7,6 +7,7 @@ import type { Action, Exclusion, FormingStep } from "../../../../core/forming/ac
 import { ownExpect, waitOf } from "../../../../core/forming/ephemeral.ts";
 import type { NodeEvent } from "../../../../core/forming/observation.ts";
 import type { Probe, Sighting } from "../../../../core/forming/probe.ts";
+import { isAtRest } from "../../../../core/forming/running.ts";
 import { LISTEN_MS } from "../../../../core/forming/start.ts";
 import type { Forming, Running } from "../../../../core/forming/state.ts";
 import { stepForming } from "../../../../core/forming/step.ts";
@@ -124,8 +125,9 @@ export class NodeForming implements HandshakeObserver {
     return actions;
   }
 
-  /** Call on every tick, with the time that excludes pauses. */
-  tick(awakeMs: number): void {
+  /** Call on every tick, with the time that excludes pauses. A node `isActive` about once a second, or more often. */
+  tick(awakeMs: number, isActive: boolean): void {
+    if (!isActive && this.#state.phase === "Running" && isAtRest(this.#state)) return;
     const elapsedMs = awakeMs - (this.#tickedAt ?? awakeMs);
     if (this.#tickedAt !== undefined && elapsedMs < CALM_TICK_MS && !this.#state.config.isEphemeral) return;
     this.#tickedAt = awakeMs;

@@ -73,6 +73,7 @@ export class PeerProbes {
   #probeCount = 0;
   readonly #jumps = new DateJumps();
   #ledTerm = 0;
+  #activeAt = -Infinity;
 
   constructor(parts: PeerProbesParts) {
     this.#parts = parts;
@@ -235,7 +236,7 @@ export class PeerProbes {
     return this.#peers.size > 0 && this.#peers.size === node.configuration.members.length - 1;
   }
 
-  /** Returns false if it had nothing to do, which is possible only if the node `isIdle`. */
+  /** Returns false if it had nothing to do, which is possible only if the node `isIdle`, and for one probe interval. */
   tick({ date, now }: Instant, isIdle: boolean): boolean {
     const { cluster, engine } = this.#parts;
     const { configuration: { members }, id: self, role, term } = engine.node;
@@ -244,7 +245,9 @@ export class PeerProbes {
     // The previous leader may have lowered its priority just before it left.
     const isNewLeader = role === "leader" && term !== this.#ledTerm;
     if (isNewLeader) this.#ledTerm = term;
-    if (isIdle && !hasJumped && !isNewLeader && this.#isQuiet(now)) return false;
+    const isDue = hasJumped || isNewLeader || now - this.#activeAt > PROBE_INTERVAL_MS + JITTER_MS;
+    if (isIdle && !isDue && this.#isQuiet(now)) return false;
+    this.#activeAt = now;
     for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
     for (const id of members) {
       if (id === self) continue;

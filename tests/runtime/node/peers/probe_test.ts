@@ -1,9 +1,12 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { spy } from "@std/testing/mock";
 import { NO_BYTES } from "../../../../core/entry.ts";
 import { decodeResponse, encodeRequest } from "../../../../effects/runtime/node/peers/peer_rpc.ts";
+import { Arrivals } from "../../../../effects/runtime/session/log_time.ts";
 import type { TransportHandler } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../either.ts";
+import { withCluster } from "../cluster.ts";
 import { ledByNode1 } from "../faults.ts";
 
 describe("a probe response", () => {
@@ -41,3 +44,15 @@ describe("a probe response", () => {
     await cluster.close();
   });
 });
+
+Deno.test("a follower at rest reads the time every second, even if its only probes accompany heartbeats", () =>
+  withCluster(2, { electionMs: 1_000, heartbeatMs: 100 }, async (cluster) => {
+    await cluster.leader();
+    await cluster.clock.advance(10_000);
+    using readings = spy(Arrivals.prototype, "tick");
+    await cluster.clock.advance(10_000);
+    const counts = Map.groupBy(readings.calls, ({ self }) => self).values().map(({ length }) =>
+      length >= 9 && length <= 20
+    );
+    assertEquals([...counts], [true, true]);
+  }));
