@@ -144,9 +144,10 @@ function isRecovered({ configs }: Scenario, world: World): boolean {
       processes.some(({ disk, state }) =>
         disk.log?.cluster === cluster && state?.phase === "Running" && state.rivals.size > 0
       );
-    return held.slice(1).every((log) =>
-      log.isChanged || !keepsMajority(log) || !held[0].isChanged && !keepsMajority(held[0])
-    ) && held.every(raisesAlarm);
+    // Without a leader, the survivors of the oldest cluster can claim only the changes that they hold themselves.
+    const hasClaim = keepsMajority(held[0]) ||
+      processes.some(({ disk: { log } }) => log?.cluster === held[0].cluster && log.isChanged);
+    return held.slice(1).every((log) => log.isChanged || !keepsMajority(log) || !hasClaim) && held.every(raisesAlarm);
   }
   const lostCount = processes.filter(({ disk }) => !disk.place && disk.stored.sawCluster).length;
   // One founder has lost the only place that was assigned, and another, which had met it, had lost its disk before.
