@@ -61,6 +61,7 @@ export class Turns {
 
   /** Stops waiting for a writer that has probably died. */
   suspect(writer: NodeId, now: number): void {
+    for (const [earlier, until] of this.#suspectedUntil) if (until <= now) this.#suspectedUntil.delete(earlier);
     this.#suspectedUntil.set(writer, now + SUSPICION_MS);
     this.#remove(writer, now);
   }

@@ -19,6 +19,9 @@ export interface LinkState {
 
 const NO_LINK: LinkState = { connected: false, queuedBytes: 0 };
 
+/** Every deploy of ephemeral members adds former peers, so only the latest keep their counts. */
+const MAX_FORMER_PEERS = 16;
+
 export class Counters {
   /** Connections refused or closed for a protocol violation. */
   violations = 0;
@@ -32,6 +35,13 @@ export class Counters {
       this.#counts.set(peer, count);
     }
     return count;
+  }
+
+  /** Deletes the counts of the oldest peers without a link, and returns their ids. */
+  prune(links: ReadonlyMap<NodeId, LinkState>): readonly NodeId[] {
+    const pruned = [...this.#counts.keys()].filter((peer) => !links.has(peer)).slice(0, -MAX_FORMER_PEERS);
+    for (const peer of pruned) this.#counts.delete(peer);
+    return pruned;
   }
 
   /** Combines each peer's counts with the state of its link. */

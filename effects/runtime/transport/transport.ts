@@ -142,7 +142,7 @@ export interface OpenTransport {
   resolve?(address: Address): Promise<Either<string, readonly Address[]>>;
   /** Returns the validity of this node's TLS certificate, so that the node can warn before it expires. */
   certificate?(): CertificateValidity | undefined;
-  /** Returns per-peer statistics since the transport was opened. */
+  /** Returns per-peer statistics since the transport was opened. Those of long-removed peers may be omitted. */
   counters(): ReadonlyMap<NodeId, PeerCounters>;
   /** Returns the number of connections refused or closed for a protocol violation. */
   violations(): number;

@@ -1,5 +1,5 @@
 // Sole founders and processes that start over, on the real TCP transport with simulated sockets, disks and time.
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertRejects } from "@std/assert";
 import { spy } from "@std/testing/mock";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
@@ -264,4 +264,31 @@ longTest("a node drops what it knows about a former ephemeral member, and keeps 
   await m.clock.advance(61_000);
   await join(4);
   assertEquals([entriesOf(2), entriesOf(3)], [0, kept]);
+});
+
+longTest("no map of a permanent member grows with the number of ephemeral ones", async () => {
+  const set = Map.prototype.set;
+  const origins = new Map<Map<unknown, unknown>, string | undefined>();
+  await using m = new Machines();
+  const founder = await m.own(raft.replicate(m.options(1), add, 0));
+  const [FIRST, LAST] = [2, 26];
+  // The maps are private, so they are noted when they receive the first of these ids.
+  Map.prototype.set = function (key, value) {
+    if (key === FIRST && !origins.has(this)) set.call(origins, this, new Error().stack?.split("\n").slice(2, 4).join());
+    return set.call(this, key, value);
+  };
+  try {
+    for (let id = FIRST; id <= LAST; id++) {
+      const store = await m.own(raft.replicate({ ...m.options(id), ephemeralMember: true }, add, 0));
+      await m.until(() => founder.node.status().configuration.voters.includes(id));
+      await m.clock.waitFor(Promise.all([store.dispatch(1), founder.dispatch(1), store.node.transferLeadership(id)]));
+      await m.clock.waitFor(store.close());
+      await m.clock.advance(5_000);
+    }
+  } finally {
+    Map.prototype.set = set;
+  }
+  const grown = [...origins].filter(([map]) => map !== m.disks && [FIRST, LAST - 3].every((id) => map.has(id)));
+  assertEquals([...new Set(grown.map(([, origin]) => origin))], []);
+  assertGreater(origins.size, 10);
 });

@@ -62,6 +62,10 @@ export class AcceptedConnections {
     this.#pumps.add(pumping);
   }
 
+  has(peer: NodeId): boolean {
+    return this.#peers.has(peer);
+  }
+
   /** Closes a peer's inbound connections. */
   end(peer: NodeId): void {
     const { messages, snapshot } = this.#peers.get(peer) ?? NO_CONNECTIONS;

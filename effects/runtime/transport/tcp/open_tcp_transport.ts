@@ -52,7 +52,11 @@ export class OpenTcpTransport implements OpenTransport {
 
   setPeers(addresses: ReadonlyMap<NodeId, Address>): void {
     if (this.#closing.signal.aborted) return;
-    for (const id of this.#peers.keys()) if (!addresses.has(id)) this.#drop(id);
+    // An unlisted peer is dialed back only while it dials this node, or every former member would be dialed for good.
+    for (const id of this.#links.keys()) {
+      if (!addresses.has(id) && (this.#peers.has(id) || !this.#inbound.has(id))) this.#drop(id);
+    }
+    for (const id of this.#context.counters.prune(this.#links)) this.#context.reachability.restored(id);
     this.#peers = new Map(addresses);
     this.#former?.setPeers([...addresses.keys()]);
     for (const [id, address] of addresses) this.#reach(id, address);
