@@ -45,18 +45,25 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, OptionFilter>>
 
 /**
  * Copies `options` into a plain object, which can be spread. A spread alone would drop the getters of a class and whatever
- * else is inherited. Only inherited fields among `names` are read, because a user's own getter may throw.
+ * else is inherited. Only inherited fields among `names` are read, because a user's own getter may throw. If
+ * one of those throws, the error goes to `failed`, or else to the caller.
  */
 export function plainOptions<Options extends object>(
   options: Options,
   names: Readonly<Record<string, OptionFilter>>,
+  failed?: (name: string, error: unknown) => void,
 ): Options {
   const plain = { ...options };
   for (const [name, filter] of Object.entries(names)) {
     if (Object.hasOwn(plain, name)) continue;
-    const found = Object(options)[name];
-    const value = filter !== true ? filter(found) : method(found) ? undefined : found;
-    if (value !== undefined) Reflect.set(plain, name, typeof value === "function" ? value.bind(options) : value);
+    try {
+      const found = Object(options)[name];
+      const value = filter !== true ? filter(found) : method(found) ? undefined : found;
+      if (value !== undefined) Reflect.set(plain, name, typeof value === "function" ? value.bind(options) : value);
+    } catch (error) {
+      if (failed === undefined) throw error;
+      failed(name, error);
+    }
   }
   return plain;
 }

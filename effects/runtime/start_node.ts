@@ -19,9 +19,9 @@ import {
   adaptOpenStorage,
   adaptOpenTransport,
   adaptOptions,
+  nodeOptions,
 } from "./node/contract/later_members.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
-import { plainOptions } from "./own_fields.ts";
 import { orThrow, reasonOf } from "./problem.ts";
 import { type Random, randomName } from "./random/random.ts";
 import {
@@ -101,7 +101,7 @@ export async function startNodeHandle<Command, Reply, Query, Answer>(
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const missing = missingSetting(given);
   if (missing !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${missing}` });
-  const settings = adaptOptions(plainOptions(given, NODE_SETTINGS));
+  const settings = adaptOptions(nodeOptions(given, NODE_SETTINGS));
   const monitor = settings.monitor === undefined ? undefined : await loadMonitor(settings);
   const adapted = {
     stateMachine: adaptMachine(settings.stateMachine),

@@ -80,6 +80,25 @@ Deno.test("a class's own members are not taken for options, and do not move a st
   await run(store.close());
 });
 
+Deno.test("a class's getter that throws fails the start only if the cluster is a getter too", async () => {
+  const { errors, options, run } = simulatedWorld(3);
+  class Settings {
+    get sessions(): never {
+      throw new Error("not connected");
+    }
+  }
+  const alone = (id: number) => ({ ...options(id), cluster: { [id]: `n${id}:1` } });
+  const started = [
+    await run(startNode(Object.assign(new Settings(), alone(1), { stateMachine: new Counter() }))),
+    await run(replicate(Object.assign(new Settings(), alone(2)), add, 0)),
+    await run(runOnLeader(Object.assign(new Settings(), alone(3)), () => {})),
+  ];
+  await run(Promise.all(started.map((one) => one.close())));
+  assertEquals(errors, started.map(() => "The option `sessions` is ignored, because its getter failed."));
+  const inherited = Object.create(Object.assign(new Settings(), alone(1)));
+  await assertRejects(() => run(runOnLeader(inherited, () => {})), Error, "not connected");
+});
+
 testsThatNeed("net")("a server requires a token that is a getter", async () => {
   const { clock, options, run } = simulatedWorld(1);
   const stateMachine = kvStateMachine(memoryStore());

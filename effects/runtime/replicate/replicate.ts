@@ -2,7 +2,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import { JOB_PRIORITY_BONUS } from "../../../core/leadership/standing.ts";
 import { errorLogger } from "../logging/writers.ts";
-import { method, plainOptions } from "../own_fields.ts";
+import { nodeOptions } from "../node/contract/later_members.ts";
+import { method } from "../own_fields.ts";
 import { attemptNow } from "../problem.ts";
 import { JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, invalidSetting, Member, MEMBER_OPTIONS, type Restart, startMember } from "./member.ts";
@@ -122,7 +123,7 @@ const PLACEMENT_OPTIONS = ["address", "dataDir", "join", "listen", "storage", "t
  * where it is, or it would lose its data or its peers.
  */
 function storeOptions<State>(given: ReplicateOptions<State>): ReplicateOptions<State> {
-  const [own, options] = [{ ...given }, plainOptions(given, { ...MEMBER_OPTIONS, migrate: method })];
+  const [own, options] = [{ ...given }, nodeOptions(given, { ...MEMBER_OPTIONS, migrate: method })];
   if (own.cluster === undefined || own.id !== options.id) return options;
   for (const name of PLACEMENT_OPTIONS.filter((name) => name in options && !(name in own))) {
     const message = `The option \`${name}\` is ignored, because it is inherited. To use it, make it a plain field.`;

@@ -1,5 +1,5 @@
 // Leader election for a job: runs it in one process of a cluster.
-import { plainOptions } from "../own_fields.ts";
+import { nodeOptions } from "../node/contract/later_members.ts";
 import { FenceMachine } from "./fence.ts";
 import { JobRunner, LatestRun } from "./job.ts";
 import {
@@ -47,7 +47,7 @@ export async function runOnLeader(
   job: LeaderJob,
 ): Promise<ClusterMember> {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);
-  options = plainOptions(options, MEMBER_OPTIONS);
+  options = nodeOptions(options, MEMBER_OPTIONS);
   const latestRun = new LatestRun();
   return (await Rejoining.start(options, (restart) => startJob(options, job, latestRun, restart))).handle({});
 }

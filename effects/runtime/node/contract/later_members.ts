@@ -6,7 +6,8 @@
 import type { Clock } from "../../clock/clock.ts";
 import type { Logger } from "../../logging/logger.ts";
 import { errorLogger } from "../../logging/writers.ts";
-import { type MemberFilter, method, objectWith, withoutCollisions } from "../../own_fields.ts";
+import { type MemberFilter, method, objectWith, plainOptions, withoutCollisions } from "../../own_fields.ts";
+import { reasonOf } from "../../problem.ts";
 import type { Durability, StateMachine } from "./state_machine.ts";
 import type { OpenStorage, Storage } from "../../storage/storage.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
@@ -21,6 +22,24 @@ const LATER_OPTIONS: Readonly<Record<string, readonly [requirement: string, isOu
   ephemeralMember: ["true or false", (value) => typeof value === "boolean"],
   fastFailover: ["true or false", (value) => typeof value === "boolean"],
 };
+
+/**
+ * `plainOptions` for a node. Release 0.5.0 read no inherited option, so beside a plain `cluster` a getter that throws may
+ * be the program's own.
+ */
+export function nodeOptions<Options extends { readonly logger?: Logger }>(
+  given: Options,
+  names: Parameters<typeof plainOptions>[1],
+): Options {
+  const failures = new Map<string, unknown>();
+  const options = plainOptions(given, names, (name, error) => failures.set(name, error));
+  for (const [name, error] of failures) {
+    if (!Object.hasOwn(given, "cluster")) throw error;
+    const message = `The option \`${name}\` is ignored, because its getter failed.`;
+    (options.logger ?? errorLogger).log("error", message, { error: reasonOf(error) });
+  }
+  return options;
+}
 
 /** Drops the later options that have another type than ours. Each is logged, because it may also be a mistake. */
 export function adaptOptions<Options extends { readonly logger?: Logger }>(options: Options): Options {
