@@ -129,17 +129,22 @@ function nextRound({ answer, config, contacts, list, members, proposed, request,
 function afterRound(before: Searching, round: Round): FormingStep {
   const answers = answered(round.sightings);
   const state = withAnswers(before, answers);
-  for (const { answer: { assignedId: id, founders, incarnations } } of answers) {
-    if (id !== null) return placed(state, { place: { id, founders }, incarnations });
-  }
   const { config, contacts, list } = state;
   const clusters = clustersIn(answers);
-  const reached = clusters.filter((cluster) => cluster.some(({ name }) => list.includes(name)));
+  const exists = ({ answer }: Answered): boolean => answer.standing !== undefined;
+  const assignments = answers.filter(({ answer }) => answer.assignedId !== null);
+  const assignment = assignments.find(exists) ?? assignments.at(0);
+  const others = clusters.filter((cluster) => !cluster.some((one) => one === assignment));
+  const reached = others.filter((cluster) => cluster.some(({ name }) => list.includes(name)));
   const listed = reached.filter((cluster) => isListedCluster(cluster, list, O.toUndefined(config.address)));
+  // A founder that has acted on the proposal assigns an id too. While it has no log, an existing cluster comes first.
+  if (assignment?.answer.assignedId && (exists(assignment) || !listed.flat().some(exists))) {
+    const { assignedId: id, founders, incarnations } = assignment.answer;
+    return placed(state, { place: { id, founders }, incarnations });
+  }
   // A caller without a cluster id may be an empty node that waits for this one to found the cluster.
   const callers = clusters.filter((cluster) =>
-    cluster.some(({ answer, name }) => contacts.includes(name) && answer.standing !== undefined) &&
-    isListedCluster(cluster, list)
+    cluster.some((one) => contacts.includes(one.name) && exists(one)) && isListedCluster(cluster, list)
   );
   const candidates = listed.length > 0 ? listed : callers;
   if (candidates.length > 0) return join(state, candidates, round);

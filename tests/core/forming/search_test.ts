@@ -134,7 +134,26 @@ const nodeUnder = (address: string, more: Partial<ProbeAnswer> = {}) =>
   node(address, { names: [SHARED], ...more }, SHARED);
 const atPod = (more: Partial<ProbeAnswer>) => round(node(B, { founders: listOf(D, E), ...more }, PODS[1]));
 
+const COFOUNDER = { assignedId: 1, founders: listOf(A, B), leader: null, standing: undefined };
+
 table("joining", [
+  ["a founder without a log assigns an id", search(NAME, round(nodeUnder(B, COFOUNDER))), PLACED],
+  [
+    "also beside another node without one",
+    search(NAME, round(nodeUnder(B, COFOUNDER), nodeUnder(C, { standing: undefined }))),
+    PLACED,
+  ],
+  [
+    "but an existing cluster comes first",
+    search(NAME, round(nodeUnder(B, COFOUNDER), nodeUnder(C), nodeUnder(D, { standing: undefined }))),
+    MEETS,
+    "a cluster exists",
+  ],
+  [
+    "unless that founder's cluster exists too",
+    search(NAME, round(nodeUnder(D, COFOUNDER), nodeUnder(B, { ...COFOUNDER, ...OTHER }), nodeUnder(C))),
+    PLACED,
+  ],
   ["the members and the leader get the request", search(LIST, round(empty(A), node(C))), MEETS, "isConfigured: true"],
   [
     "an address from a lookup is not configured",
