@@ -11,12 +11,28 @@ import { majority } from "../quorum.ts";
  */
 const MAX_PROMOTION_LAG = { entries: 64, ms: 1_000 };
 
-/** A leader's commit indexes within that time, oldest first. */
-export type RecentCommits = readonly { readonly at: number; readonly index: number }[];
+/** A slow voter can keep up for a moment, so one that was reported unhealthy counts as such for this long. */
+const UNHEALTHY_MEMORY_MS = 5_000;
 
-export function noteCommit(commits: RecentCommits, node: Node, at: number): RecentCommits {
-  if (node.role !== "leader" || node.configuration.learners.length === 0) return [];
-  return [...commits.filter((old) => at - old.at <= MAX_PROMOTION_LAG.ms), { at, index: node.commit }];
+/** What a leader has seen since it has had a learner. */
+export interface History {
+  /** Its commit indexes within the permitted lag, oldest first. */
+  readonly commits: readonly { readonly at: number; readonly index: number }[];
+  /** When each member was last unhealthy, if that still counts. */
+  readonly unhealthyAt: ReadonlyMap<NodeId, number>;
+}
+
+export const NO_HISTORY: History = { commits: [], unhealthyAt: new Map() };
+
+export function tickHistory({ commits, unhealthyAt }: History, node: Node, now: number): History {
+  if (node.role !== "leader" || node.configuration.learners.length === 0) return NO_HISTORY;
+  return {
+    commits: [...commits.filter(({ at }) => now - at <= MAX_PROMOTION_LAG.ms), { at: now, index: node.commit }],
+    unhealthyAt: new Map([
+      ...[...unhealthyAt].filter(([, at]) => now - at <= UNHEALTHY_MEMORY_MS),
+      ...node.election.peers.filter(({ healthy }) => !healthy).map(({ peer }): [NodeId, number] => [peer, now]),
+    ]),
+  };
 }
 
 export interface Promotion {
@@ -28,15 +44,15 @@ export interface Promotion {
   readonly isForced: boolean;
 }
 
-export function mayPromote(leader: Leader, commits: RecentCommits, promotion: Promotion): boolean {
-  return hasCaughtUp(leader, commits, promotion.id) &&
-    (promotion.isForced || !wouldStallQuorum(leader, commits, promotion));
+export function mayPromote(leader: Leader, history: History, promotion: Promotion): boolean {
+  return hasCaughtUp(leader, history, promotion.id) &&
+    (promotion.isForced || !wouldStallQuorum(leader, history, promotion));
 }
 
 /** A learner must have acknowledged something: with a short log, an absent one would also be within the lag limit. */
-export function hasCaughtUp(leader: Leader, commits: RecentCommits, id: NodeId): boolean {
+export function hasCaughtUp(leader: Leader, history: History, id: NodeId): boolean {
   const match = matchOf(leader, id);
-  return match > 0 && (match >= leader.commit - MAX_PROMOTION_LAG.entries || !lags(leader, commits, id));
+  return match > 0 && (match >= leader.commit - MAX_PROMOTION_LAG.entries || !lags(leader, history, id));
 }
 
 /**
@@ -45,20 +61,21 @@ export function hasCaughtUp(leader: Leader, commits: RecentCommits, id: NodeId):
  */
 function wouldStallQuorum(
   leader: Leader,
-  commits: RecentCommits,
+  history: History,
   { applied = Infinity, id, voters }: Promotion,
 ): boolean {
   const { configuration, election, log } = leader;
   // A voter that receives nothing may still send, so it must also have acknowledged a recent entry.
   const isUnhealthy = (voter: NodeId): boolean =>
-    election.peers.some(({ healthy, peer }) => peer === voter && !healthy) || lags(leader, commits, voter);
+    history.unhealthyAt.has(voter) || election.peers.some(({ healthy, peer }) => peer === voter && !healthy) ||
+    lags(leader, history, voter);
   const unhealthy = voters.filter((voter) => isVoter(configuration, voter) && isUnhealthy(voter)).length;
-  const isBehind = applied < log.snapshot.index || lags(leader, commits, id);
+  const isBehind = applied < log.snapshot.index || lags(leader, history, id);
   return isBehind && unhealthy > 0 && voters.length - 1 - unhealthy < majority(voters.length);
 }
 
-function lags(leader: Leader, commits: RecentCommits, id: NodeId): boolean {
-  return matchOf(leader, id) < (commits.at(0)?.index ?? leader.commit);
+function lags(leader: Leader, history: History, id: NodeId): boolean {
+  return matchOf(leader, id) < (history.commits.at(0)?.index ?? leader.commit);
 }
 
 function matchOf({ configuration, own }: Leader, id: NodeId): number {

@@ -10,10 +10,11 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { JoinRequest } from "../../../../core/forming/observation.ts";
 import {
   hasCaughtUp,
+  type History,
   keepsLiveQuorum,
   mayPromote,
-  noteCommit,
-  type RecentCommits,
+  NO_HISTORY,
+  tickHistory,
 } from "../../../../core/forming/voters.ts";
 import type { Leader } from "../../../../core/node.ts";
 import { wait } from "../../clock/clock.ts";
@@ -44,7 +45,7 @@ export class Membership<Reply> {
   #running = 0;
   /** Whether a change is queued or in the log. The reducer does not know of queued ones. */
   #isProposing = false;
-  #recentCommits: RecentCommits = [];
+  #history: History = NO_HISTORY;
 
   constructor(parts: MembershipParts<Reply>) {
     this.#parts = parts;
@@ -74,7 +75,7 @@ export class Membership<Reply> {
   /** Call on every tick. Promotes the promised learners that have caught up. */
   async promoteLearners(at: number): Promise<void> {
     const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
-    this.#recentCommits = noteCommit(this.#recentCommits, node, at);
+    this.#history = tickHistory(this.#history, node, at);
     if (promised.size === 0 || this.#running > 0 || node.role !== "leader") return;
     const promote = [...promised].filter((id) => this.#mayPromote(node, id, { promote: [id] }));
     if (promote.length > 0) await this.change({ promote }, {});
@@ -116,7 +117,7 @@ export class Membership<Reply> {
     if (
       isLearner &&
       (!isPromise || system.cluster.promised.has(id) ||
-        (node.role === "leader" && hasCaughtUp(node, this.#recentCommits, id)))
+        (node.role === "leader" && hasCaughtUp(node, this.#history, id)))
     ) {
       return E.right(undefined);
     }
@@ -252,7 +253,7 @@ export class Membership<Reply> {
       voters,
       isForced: changes.force === true,
     };
-    return mayPromote(leader, this.#recentCommits, promotion);
+    return mayPromote(leader, this.#history, promotion);
   }
 }
 

@@ -90,7 +90,7 @@ export const DISCOVERY: readonly Mutant[] = [
     name: "distant-learner-is-never-promoted",
     area: "shell",
     file: "core/forming/voters.ts",
-    find: "MAX_PROMOTION_LAG.entries || !lags(leader, commits, id)",
+    find: "MAX_PROMOTION_LAG.entries || !lags(leader, history, id)",
     replace: "MAX_PROMOTION_LAG.entries",
     description: "Under load, a distant learner never comes within a fixed number of entries.",
     detector: DEPLOYMENTS,
