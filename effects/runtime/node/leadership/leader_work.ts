@@ -44,7 +44,7 @@ export class LeaderWork {
   readonly #tasks = new Set<Task>();
   #cancelTimer: Cancel | null = null;
   /** Since when tasks have waited on this leader without a lease. */
-  #starvedSince: number | null = null;
+  #waitingSince: number | null = null;
   #hasHadWork = false;
   /** The calls of `run` that have not returned. */
   #calls = 0;
@@ -68,7 +68,7 @@ export class LeaderWork {
   }
 
   measure(now: number): Work {
-    return { isPresent: this.#calls > 0, lapsedAt: this.#lapsedAt, waitingMs: now - (this.#starvedSince ?? now) };
+    return { isPresent: this.#calls > 0, lapsedAt: this.#lapsedAt, waitingMs: now - (this.#waitingSince ?? now) };
   }
 
   async run<A>(
@@ -101,12 +101,14 @@ export class LeaderWork {
 
   /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
   update(): void {
-    if (this.#tasks.size === 0) return void (this.#starvedSince = null);
+    if (this.#tasks.size === 0) return void (this.#waitingSince = null);
     const { clock, engine: { node }, lease, logger, readRounds, settings: { tickMs } } = this.#parts;
     const remainingMs = isFit(node) ? lease.remainingMs(WORK_SHARE) : 0;
-    const isStarved = node.role === "leader" && remainingMs === 0 && isFit(node) && !isLeaseRevoked(node) &&
-      O.isNone(node.own.transfer);
-    this.#trackStarvation(isStarved);
+    // A failed transfer revokes the lease, so the time until a successor is found counts too.
+    const isWaiting = node.role === "leader" && remainingMs === 0 && isFit(node);
+    this.#waitingSince = isWaiting ? this.#waitingSince ?? clock.now() : null;
+    const isStarved = isWaiting && !isLeaseRevoked(node) && O.isNone(node.own.transfer);
+    if (isStarved) this.#warnIfStarved();
     for (const task of [...this.#tasks]) {
       if (task.term !== null) {
         if (isStarved && task.term === node.term) {
@@ -143,11 +145,9 @@ export class LeaderWork {
     this.#parts.readRounds.renewLease();
   }
 
-  #trackStarvation(isStarved: boolean): void {
+  #warnIfStarved(): void {
     const { clock, engine, logger, settings: { tickMs } } = this.#parts;
-    this.#starvedSince = isStarved ? this.#starvedSince ?? clock.now() : null;
-    if (this.#starvedSince === null) return;
-    if (clock.now() - this.#starvedSince < WARNING_TIMEOUTS * engine.node.options.electionTick * tickMs) return;
+    if (this.measure(clock.now()).waitingMs < WARNING_TIMEOUTS * engine.node.options.electionTick * tickMs) return;
     logger.log(
       "error",
       "whileLeader cannot start because leases expire before a quorum confirms them. Increase electionMs",
