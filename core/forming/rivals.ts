@@ -11,7 +11,7 @@ import type { View } from "./observation.ts";
 import { type Answered, isListedCluster, type Standing } from "./probe.ts";
 import { mayStartOver } from "./start.ts";
 import { idle, type Rival, type Running } from "./state.ts";
-import { sharedName, withLead } from "./view.ts";
+import { idOf, sharedName, withLead } from "./view.ts";
 
 /** How long another cluster is remembered after a probe, and after a refused handshake, which is retried less often. */
 export const PROBED_MS = 10_000;
@@ -58,10 +58,13 @@ export function standingOf({ rivals }: Running, view: View): Option<Standing> {
 
 /** Decides what a node that the survey has reached means for this cluster. */
 export function sightedNode(before: Running, view: View, sighting: Answered): FormingStep {
-  const { founders, hasId, standing: theirs } = sighting.answer;
+  const { founders, hasId, incarnation, standing: theirs } = sighting.answer;
   if (hasId && hasGrown(founders, view.founders) && !before.isComplete && view.content === "Unchanged") {
     return giveWay(before, view, sighting, true);
   }
+  // A fellow founder has ended up in another cluster while this node was away. No stale name can fake its incarnation.
+  const isAbandoned = view.isEmpty && idOf(view, incarnation) !== undefined && !isSame(founders, view.founders);
+  if (isAbandoned && theirs !== undefined) return giveWay(before, view, sighting, false);
   const clusterId = O.toUndefined(view.clusterId);
   if (clusterId === undefined || theirs === undefined || theirs.clusterId === clusterId) return [before, []];
   const { seeds } = before.config;

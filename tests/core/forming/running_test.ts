@@ -376,7 +376,15 @@ const SAME = { founders: listOf(A) };
 const NAMES = { ...seeds(A, "b:70"), ...INCOMPLETE };
 const AGED = { ...seeds(SHARED), ...rival({ ageMs: 60_000 }) };
 
+const elsewhere = (address: string, more: Partial<ProbeAnswer> = {}) =>
+  surveyed(node(address, { founders: listOf(D, E), standing: standing({ clusterId: "other" }), ...more }));
+
 table("two clusters", [
+  ["an empty founder follows a fellow founder into another cluster", inNode(elsewhere(B), EMPTY), STOPS],
+  ["not a stranger", inNode(elsewhere(D), EMPTY), ""],
+  ["nor into one without a log", inNode(elsewhere(B, { standing: undefined }), EMPTY), ""],
+  ["it stays in its own", inNode(elsewhere(B, { founders: listOf(A, B, C) }), EMPTY), ""],
+  ["and so does a founder with a log", inNode(elsewhere(B)), ""],
   [
     "a longer list gives way at once",
     inNode(SHORTER, { ...UNCHANGED, ...EMPTY, hadTerms: false }, INCOMPLETE),
