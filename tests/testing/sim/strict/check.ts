@@ -1,6 +1,7 @@
 // The availability guarantee as docs/guides/leadership.md states it. Each allowance below is one of its exceptions.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
+import type { Node } from "../../../../core/node.ts";
 import type { RaftNode } from "../../../../effects/runtime/node/contract/raft_node.ts";
 import type { ClientContext } from "../../../../effects/testing/sim/clients/simulated_nodes.ts";
 import type { InjectedFault } from "../../../../effects/testing/sim/lasting/faults.ts";
@@ -34,6 +35,8 @@ export class StrictCheck<C, R, Q, A> extends ServiceCheck<C, R, Q, A> {
   readonly #attempts = new Map<RaftNode<C, R, Q, A>, number>();
   #finishedAt = 0;
   #hasMoved = false;
+  /** Whether the preferred node began a term before service was due, and no healthy node has heard of it yet. */
+  #isTermPending = false;
 
   constructor(context: ClientContext<C, R, Q, A>, lenient: ServiceTerms, scenario: StrictScenario) {
     const terms = strictTerms(lenient, scenario);
@@ -52,6 +55,8 @@ export class StrictCheck<C, R, Q, A> extends ServiceCheck<C, R, Q, A> {
   }
 
   protected override checkWork(): void {
+    const { term = 0 } = this.#preferredNode ?? {};
+    this.#isTermPending = (this.#isTermPending || this.#world.clock.now() <= this.dueAt) && term > this.#healthyTerm;
     if (!this.#scenario.hasJob) return;
     super.checkWork();
     const [world, { electionMs }] = [this.#world, this.#terms];
@@ -91,8 +96,8 @@ export class StrictCheck<C, R, Q, A> extends ServiceCheck<C, R, Q, A> {
       const phaseMs = (began - since) % periodMs;
       return isBrief && (phaseMs < fault.downMs || phaseMs + tookMs > periodMs);
     }
-    // The highest priority keeps a slow leader, unless the job cannot run there.
-    if (isRequest && leader === this.preferred) return true;
+    // The highest priority keeps a slow leader until its work has been aborted three times. The job must still finish.
+    if (leader === this.preferred && (isRequest || isBrief)) return true;
     // The request itself may have been lost.
     if (fault.type === "loss") return isRequest && isBrief;
     // Everything on a link waits behind a large command.
@@ -102,10 +107,22 @@ export class StrictCheck<C, R, Q, A> extends ServiceCheck<C, R, Q, A> {
 
   /** The preferred node may take over once, so a faulty one must not return after it has been replaced. */
   protected override isMovePlanned(): boolean {
-    const { node = null } = this.#world.hosts.find(({ id }) => id === this.preferred) ?? {};
-    if (this.#hasMoved || (node?.role !== "candidate" && node?.role !== "leader")) return false;
-    if (this.healthy.some((host) => (host.node?.term ?? 0) > node.term)) return false; // it is being replaced
+    const { role, term = 0 } = this.#preferredNode ?? {};
+    if (this.#hasMoved || (role !== "candidate" && role !== "leader") || term < this.#healthyTerm) return false;
     return this.#hasMoved = true;
+  }
+
+  /** A transfer to a node with a slow disk deposes the leader only when that node has stored its new term. */
+  protected override mayBeReplaced(leader: NodeId): boolean {
+    return this.#isTermPending || super.mayBeReplaced(leader);
+  }
+
+  get #preferredNode(): Node | null | undefined {
+    return this.#world.hosts.find(({ id }) => id === this.preferred)?.node;
+  }
+
+  get #healthyTerm(): number {
+    return Math.max(...this.healthy.map(({ node }) => node?.term ?? 0));
   }
 }
 

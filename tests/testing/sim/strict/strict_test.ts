@@ -58,3 +58,15 @@ for (const [seed, name] of Object.entries(SEEDS)) {
     );
   });
 }
+
+longTest("a loading member is not promoted in a moment in which a slow voter keeps up", async () => {
+  const plan = strictPlan(642);
+  assertEquals([plan.scenario.faults[0].type, plan.scenario.operation.type], ["slowProcess", "join"]);
+  assertEquals((await runStrict(plan)).failure?.sentence, undefined);
+});
+
+longTest("the job leaves a preferred leader whose lease a failed transfer has revoked", async () => {
+  const plan = strictPlan(619);
+  assertEquals([plan.scenario.faults[0].type, plan.scenario.preferred], ["loss", "faulty"]);
+  assertEquals((await runStrict(plan)).failure?.sentence, undefined);
+});
