@@ -28,6 +28,8 @@ export interface AccessRequest {
 export class AccessPolicy {
   readonly #rules: AccessRules;
   readonly #hosts: ReadonlySet<string>;
+  /** Nearly all requests name the same host, so its check is not repeated. */
+  #allowedAuthority: string | undefined;
 
   constructor(rules: AccessRules) {
     this.#rules = rules;
@@ -42,8 +44,11 @@ export class AccessPolicy {
     // A rebinding page does not know the token, so the Host needs no check.
     if (O.isSome(denied) || O.isSome(this.#rules.token())) return denied;
     if (!this.#rules.insecure && isRemote(request, connection)) return O.some(FORBIDDEN_CLIENT);
+    if (authority === this.#allowedAuthority) return O.none;
     const hostname = hostnameOf(authority);
-    return this.#allowsHost(hostname) ? O.none : O.some(forbiddenHost(hostname));
+    if (!this.#allowsHost(hostname)) return O.some(forbiddenHost(hostname));
+    this.#allowedAuthority = authority;
+    return O.none;
   }
 
   /** Adds the headers that let a page of an allowed origin read the response. */

@@ -148,7 +148,7 @@ function dispatch<Service extends HttpService>(
   }
   if (endpoint === undefined) return E.left(problem(404, "UnknownPath", `Unknown path. ${pathHint}`));
   // RFC 9110 §14.5: ignoring the header would store a fragment as the whole value.
-  if (request.headers.has("content-range")) {
+  if (request.headers.get("content-range") !== null) { // in Deno, `has` would copy all headers
     return E.left(badRequest("Content-Range is not supported. Send the whole value."));
   }
   const handler = endpoint.handlers.get(request.method === "HEAD" ? "GET" : request.method);

@@ -19,7 +19,7 @@ export function jsonReply(body: unknown): Response {
 
 export function bytesReply(bytes: Bytes, mediaType?: string): Response {
   const headers = mediaType === undefined ? BYTES_HEADERS : { ...COMMON_HEADERS, "content-type": mediaType };
-  return new Response(new Uint8Array(bytes), { headers });
+  return new Response(bytes as Uint8Array<ArrayBuffer>, { headers }); // `Response` makes its own copy
 }
 
 const streamed = new WeakSet<Response>();
