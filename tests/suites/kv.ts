@@ -5,6 +5,7 @@ import "../kv/engine/engine_test.ts";
 import "../kv/engine/limits_test.ts";
 import "../kv/http/backup_test.ts";
 import "../kv/http/cors_test.ts";
+import "../kv/http/draining_test.ts";
 import "../kv/http/expiry_test.ts";
 import "../kv/http/kv_test.ts";
 import "../kv/http/limits_test.ts";

@@ -24,7 +24,6 @@ const ENCODER = new TextEncoder();
 export class Admission {
   readonly #limits: RequestLimits;
   readonly #deadlines: Deadlines;
-  readonly #uploads = new Set<Promise<unknown>>();
   #requests = 0;
   #buffered = 0;
 
@@ -41,11 +40,6 @@ export class Admission {
   /** The bytes reserved for request bodies. */
   get buffered(): number {
     return this.#buffered;
-  }
-
-  /** The reads of request bodies that are in progress. */
-  get uploads(): ReadonlySet<Promise<unknown>> {
-    return this.#uploads;
   }
 
   /** Runs `work` as an in-flight request, or fails with 429 at the limit. */
@@ -82,10 +76,7 @@ export class Admission {
       // Without Content-Length, each chunk is reserved as it arrives, so that many small bodies fit side by side.
       if (!reserve(Math.max(length, 0))) return E.left(BUFFER_LIMIT_REACHED);
       try {
-        const upload = this.#read(request, length, max, reserve);
-        this.#uploads.add(upload);
-        const body = await upload;
-        this.#uploads.delete(upload);
+        const body = await this.#read(request, length, max, reserve);
         if (E.isLeft(body)) return isFull ? E.left(BUFFER_LIMIT_REACHED) : body;
         this.#buffered += body.right.length - reserved;
         reserved = body.right.length;

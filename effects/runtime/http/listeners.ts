@@ -1,72 +1,70 @@
-// The two implementations of a listening port: `Deno.serve` and `node:http`.
+// The two implementations of a listening port, for Deno and on `node:http`. Both own their connections.
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { Socket } from "node:net";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { formatAddress, type HostAndPort } from "../transport/address.ts";
-import { problem } from "./http_problem.ts";
-import { isStreamed, problemReply } from "./reply.ts";
+import type { HostAndPort } from "../transport/address.ts";
+import { type ConnectionOptions, DenoConnection, findServeConnection } from "./deno_connection.ts";
 
 /** A bound port and its connections. */
 export interface HttpListener {
   readonly addr: HostAndPort;
-  /** Resolves once the port is bound, or rejects. Absent for `Deno.serve`, which binds synchronously. */
+  /** Resolves once the port is bound, or rejects. Absent in Deno, which binds synchronously. */
   readonly listening?: Promise<void>;
-  /** Resolves when the server has stopped. Rejects if accepting connections fails. */
+  /** Resolves after `shutdown`. Rejects if accepting connections fails. */
   readonly finished: Promise<void>;
-  /** Stops accepting requests and resolves when those in flight are answered. Unless `isFinal`, the port is free at once. */
-  shutdown(isFinal?: boolean): Promise<void>;
-  /** Gives up on the clients that delay `shutdown`, because their connections keep the process alive. */
-  abandon(): void;
+  /** Frees the port, closes each connection when it is idle, and resolves when all are closed. */
+  shutdown(): Promise<void>;
+  /** Closes all connections at once. */
+  destroy(): void;
 }
 
-export interface ListenOptions extends HostAndPort {
+export interface ListenOptions extends HostAndPort, ConnectionOptions {
   /** Certificate and private key as PEM, for HTTPS. */
   readonly cert?: string;
   readonly key?: string;
-  /** The reads of request bodies that are in progress. */
-  readonly uploads?: ReadonlySet<Promise<unknown>>;
-  /** Produces the response when the handler throws. */
-  readonly onError: (error: unknown) => Response;
 }
 
-const CLOSING = problem(503, "Unhealthy", "Cannot serve requests: the server is closing.");
+/** How Linux, macOS and Windows report a client that reset its connection before it was accepted. */
+const CLIENT_GONE: ReadonlySet<string> = new Set(["ENOTCONN", "EINVAL", "ECONNABORTED", "ECONNRESET"]);
 
-/**
- * The faster listener in Deno. It cannot close a connection once its shutdown has begun, so a final shutdown begins only
- * when no request body or response is streaming.
- */
-export function serveInDeno(
-  { uploads = new Set(), ...options }: ListenOptions,
-  handler: (request: Request) => Promise<Response>,
-): HttpListener {
-  const [aborting, streaming] = [new AbortController(), new Set<Promise<unknown>>()];
-  let isWaiting = false;
-  const server = Deno.serve({ ...options, onListen: () => {}, signal: aborting.signal }, async (request, info) => {
-    const response = isWaiting ? problemReply(CLOSING) : await handler(request);
-    if (isStreamed(response)) {
-      const sent: Promise<unknown> = info.completed.catch(() => {}).then(() => streaming.delete(sent));
-      streaming.add(sent);
+/** Binds a port with the fastest listener of this runtime. In Deno, it throws if that fails. */
+export function listenHttp(options: ListenOptions, handler: (request: Request) => Promise<Response>): HttpListener {
+  const serve = findServeConnection();
+  if (serve === undefined) return serveInNode(options, handler);
+  const { cert, hostname, key = "", port } = options;
+  const listener = cert === undefined
+    ? Deno.listen({ hostname, port })
+    : Deno.listenTls({ hostname, port, cert, key, alpnProtocols: ["h2", "http/1.1"] });
+  const connections = new Set<DenoConnection>();
+  let isListening = true;
+  const accept = async (): Promise<void> => {
+    while (isListening) {
+      const accepted = await listener.accept().catch((error) =>
+        CLIENT_GONE.has(error.code) ? null : Promise.reject(error)
+      );
+      if (accepted === null) continue;
+      const connection = new DenoConnection(serve, accepted, handler, options);
+      connections.add(connection);
+      void connection.closed.then(() => connections.delete(connection));
     }
-    return response;
-  });
+  };
+  const finished = accept().catch((error) => isListening ? Promise.reject(error) : undefined);
   return {
-    addr: server.addr,
-    finished: server.finished,
-    async shutdown(isFinal = false) {
-      isWaiting = isFinal;
-      while (isFinal && streaming.size + uploads.size > 0) await Promise.all([...streaming, ...uploads]);
-      isWaiting = false;
-      await (aborting.signal.aborted ? server.finished : server.shutdown());
+    addr: listener.addr,
+    finished,
+    async shutdown() {
+      isListening = false;
+      listener.close();
+      await finished.catch(() => {}); // it may still accept one connection
+      for (const connection of connections) connection.drain();
+      await Promise.all([...connections].map(({ closed }) => closed));
     },
-    abandon: () => void (isWaiting && aborting.abort()),
+    destroy: () => connections.forEach((connection) => connection.destroy()),
   };
 }
-
-/** How long abandoned connections stay open, so that a download that makes progress can still complete. */
-const LINGER_MS = 5_000;
 
 /** Matches Deno's limit. It includes the request line, which may hold a long key. */
 const MAX_HEADER_BYTES = 400_000;
@@ -106,33 +104,8 @@ export function serveInNode(
         if (server.listening) close(); // synchronously, so that a new listener can bind the port
         else listening.then(close, resolve); // closing before the bind completes would not prevent it
       }),
-    abandon() {
-      // An ordinary timer would outlive `close`, which fails a program's tests in Deno as a leak.
-      const timeout = AbortSignal.timeout(LINGER_MS);
-      const destroy = (): void => sockets.forEach((socket) => socket.destroy());
-      const cancel = (): void => timeout.removeEventListener("abort", destroy);
-      timeout.addEventListener("abort", destroy);
-      finished.then(cancel, cancel);
-    },
+    destroy: () => sockets.forEach((socket) => socket.destroy()),
   };
-}
-
-/**
- * Prefers `node:http`, which is slower but can close every connection of a stalled client. For a host name, it needs
- * Deno's permission for the resolved address too.
- */
-export function serveInNodeIfPermitted(
-  options: ListenOptions,
-  handler: (request: Request) => Promise<Response>,
-): HttpListener {
-  if (!("Deno" in globalThis)) return serveInNode(options, handler);
-  // Resolves the name to the address that `Deno.serve` would bind. It also throws if the permission is missing, which
-  // `node:http` would report as an uncaught error.
-  const probe = Deno.listen({ hostname: options.hostname, port: options.port });
-  const resolved = { ...options, hostname: probe.addr.hostname };
-  probe.close();
-  const { state } = Deno.permissions.querySync({ name: "net", host: formatAddress(resolved) });
-  return state === "granted" ? serveInNode(resolved, handler) : serveInDeno(options, handler);
 }
 
 async function handleRequest(

@@ -10,7 +10,7 @@ import { formatAddress, type HostAndPort } from "../transport/address.ts";
 import { cannotListen } from "./cannot_listen.ts";
 import type { HttpService } from "./front_end.ts";
 import { INTERNAL_ERROR } from "./http_problem.ts";
-import { type HttpListener, serveInDeno, serveInNode } from "./listeners.ts";
+import { type HttpListener, listenHttp } from "./listeners.ts";
 import { problemReply } from "./reply.ts";
 import { currentOf, type ServerCertificate } from "./server_certificate.ts";
 
@@ -25,8 +25,8 @@ export interface HttpServer {
   readonly listening: Promise<Either<Problem, Address>>;
   /**
    * Stops accepting requests and ends all watches. Resolves when the requests in flight are answered, or after
-   * `graceMs` (default 5,000). Any that remain are answered when the node closes, unless their
-   * connections are closed first, so that no client keeps the process alive.
+   * `graceMs` (default 5,000). Any that remain are answered when the node closes. The connections of stalled clients are
+   * closed five seconds after `graceMs`, so that none keeps the process alive.
    */
   close(options?: { readonly graceMs?: number }): Promise<void>;
   /** Closes idle keep-alive connections. Requests in flight are still answered. */
@@ -37,24 +37,17 @@ export interface HttpServer {
 export function serveHttp(
   at: HostAndPort,
   handler: (request: Request) => Promise<Response>,
-  parts: RunningParts & {
-    readonly tls: ServerCertificate | (() => ServerCertificate) | undefined;
-    readonly serveWith?: typeof serveInDeno;
-  },
+  parts: RunningParts & { readonly tls: ServerCertificate | (() => ServerCertificate) | undefined },
 ): Either<Problem, HttpServer> {
-  const { clock, listen, logger, serveWith = "Deno" in globalThis ? serveInDeno : serveInNode, tls } = parts;
-  const settings = {
-    ...at,
-    uploads: parts.service.admission.uploads,
-    onError: (error: unknown) => {
-      logger.log("error", "An HTTP request failed outside its handler.", { error: String(error) });
-      return problemReply(INTERNAL_ERROR);
-    },
+  const { clock, listen, logger, tls } = parts;
+  const onError = (error: unknown): Response => {
+    logger.log("error", "An HTTP request failed outside its handler.", { error: String(error) });
+    return problemReply(INTERNAL_ERROR);
   };
-  const serve = (port: number): HttpListener => {
+  const serve: Serve = (port, isClosed) => {
     const secure = tls && currentOf(tls);
-    const options = { ...settings, port, ...secure && { cert: secure.certificate, key: secure.key } };
-    return serveWith(options, handler);
+    const options = { ...at, port, isClosed, onError, ...secure && { cert: secure.certificate, key: secure.key } };
+    return listenHttp(options, handler);
   };
   try {
     return E.right(
@@ -65,6 +58,8 @@ export function serveHttp(
   }
 }
 
+type Serve = (port: number, isClosed: () => boolean) => HttpListener;
+
 interface RunningParts {
   readonly listen: Address;
   readonly service: Pick<HttpService, "admission" | "streams">;
@@ -72,9 +67,7 @@ interface RunningParts {
   readonly logger: Logger;
 }
 
-/**
- * A server that can restart its listener, because shutting down is the only way to make Deno close idle connections.
- */
+/** A server that can replace its listener, which closes idle connections and loads the current certificate. */
 class RunningServer implements HttpServer {
   readonly #serve: (port: number) => HttpListener;
   readonly #parts: RunningParts;
@@ -86,10 +79,10 @@ class RunningServer implements HttpServer {
   readonly listening: Promise<Either<Problem, Address>>;
 
   /** Throws if the port cannot be bound. */
-  constructor(serve: (port: number) => HttpListener, port: number, parts: RunningParts) {
-    this.#serve = serve;
+  constructor(serve: Serve, port: number, parts: RunningParts) {
+    this.#serve = (port) => serve(port, () => this.#isClosed);
     this.#parts = parts;
-    const server = this.#server = this.#last = serve(port);
+    const server = this.#server = this.#last = this.#serve(port);
     // Registered before `#watch`, so that a failed first bind is not retried.
     this.listening = Promise.resolve(server.listening).then(() => E.right(this.address), (error) => {
       this.#isClosed = true;
@@ -109,7 +102,7 @@ class RunningServer implements HttpServer {
     streams.close();
     return new Promise((resolve) => {
       const cancel = clock.after(graceMs, () => {
-        for (const server of this.#draining.keys()) server.abandon();
+        this.#destroyLater();
         resolve();
       });
       void Promise.all(this.#draining.values()).then(() => {
@@ -127,6 +120,17 @@ class RunningServer implements HttpServer {
     this.#rebind(port);
   }
 
+  #destroyLater(): void {
+    // An ordinary timer would outlive `close`, which fails a program's tests in Deno as a leak.
+    const timeout = AbortSignal.timeout(LINGER_MS);
+    const destroy = (): void => {
+      if (this.#parts.service.admission.requests > 0) return this.#destroyLater(); // the node is slow, not the client
+      for (const server of this.#draining.keys()) server.destroy();
+    };
+    timeout.addEventListener("abort", destroy);
+    void Promise.all(this.#draining.values()).then(() => timeout.removeEventListener("abort", destroy));
+  }
+
   /** Restarts the listener if `server` fails. */
   #watch(server: HttpListener): void {
     server.finished.catch((error) => { // accept failed, for example with EMFILE
@@ -135,15 +139,16 @@ class RunningServer implements HttpServer {
         error: String(error),
       });
       if (this.#server !== server) return;
-      this.#server = null;
-      this.#parts.clock.after(BIND_RETRY_MS, () => this.#rebind(server.addr.port));
+      const { port } = server.addr;
+      this.#end();
+      this.#parts.clock.after(BIND_RETRY_MS, () => this.#rebind(port));
     });
   }
 
   #end(): void {
     const server = this.#server;
     if (server === null) return;
-    const ending = server.shutdown(this.#isClosed).catch(() => {}); // `#watch` logs failures
+    const ending = server.shutdown();
     this.#server = null;
     this.#draining.set(server, ending);
     void ending.then(() => this.#draining.delete(server));
@@ -168,3 +173,6 @@ class RunningServer implements HttpServer {
 const BIND_RETRY_MS = 5;
 
 const GRACE_MS = 5_000;
+
+/** How long connections stay open after the grace period, so that a download that makes progress can still complete. */
+const LINGER_MS = 5_000;

@@ -11,7 +11,6 @@ import { allowedHosts, announcedAddresses, withConfiguredHost } from "../http/an
 import { type ClientSecurity, loadSecurity } from "../http/client_security.ts";
 import { withPreconditions } from "../http/conditions.ts";
 import { REQUEST_LIMITS } from "../http/limits.ts";
-import { serveInNodeIfPermitted } from "../http/listeners.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { type OptionNames, plainOptions } from "../own_fields.ts";
@@ -117,7 +116,6 @@ export class Monitor {
         metrics: () => [...this.#histograms.metrics(), expiryGauge("client", validity()?.to)],
       },
       ROUTES,
-      serveInNodeIfPermitted,
     );
     if (E.isLeft(server)) return cannotServe(server.left);
     const address = await server.right.listening;

@@ -9,7 +9,6 @@ import { cannotListen } from "../http/cannot_listen.ts";
 import { EventStreams } from "../http/event_stream.ts";
 import { type Endpoint, frontEnd, type RouteMatch } from "../http/front_end.ts";
 import type { RequestLimits } from "../http/limits.ts";
-import type { serveInDeno } from "../http/listeners.ts";
 import { isCaughtUp } from "../http/readiness.ts";
 import { type HttpServer, serveHttp } from "../http/server.ts";
 import { currentOf, type ServerCertificate } from "../http/server_certificate.ts";
@@ -49,7 +48,6 @@ export interface Routes<Service> {
 export function nodeServer<Node extends MonitoredNode, Limits extends RequestLimits>(
   options: NodeServerOptions<Node, Limits>,
   { endpoints, findEndpoint }: Routes<NodeService<Node, Limits>>,
-  serveWith?: typeof serveInDeno,
 ): Either<Problem, HttpServer> {
   const { listen, clock, hosts = [], origins = [], logger = errorLogger, token = () => O.none, tls } = options;
   const { adminToken, readToken } = options;
@@ -77,7 +75,7 @@ export function nodeServer<Node extends MonitoredNode, Limits extends RequestLim
     },
   });
   // The listen address already decides which machines can connect, so the client's address is not looked up.
-  return serveHttp(at.right, (request) => handle(request), { listen, service, clock, logger, serveWith, tls });
+  return serveHttp(at.right, (request) => handle(request), { listen, service, clock, logger, tls });
 }
 
 function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(

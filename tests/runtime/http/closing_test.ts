@@ -1,62 +1,71 @@
 import { assertEquals } from "@std/assert";
-import { fileURLToPath } from "node:url";
+import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
+import { bundleFor } from "../../examples/bundle.ts";
+import { find } from "../../examples/programs.ts";
 import { longTest } from "../../long.ts";
 import { freeAddresses } from "../../ports.ts";
+import { inFolder } from "../../testing/processes/fake.ts";
+import { makeAuthority, makeCertificate } from "../transport/certificates.ts";
+import type { Served } from "./closing_program.ts";
+import { HTTP1_STALLS, HTTP2_STALLS, KV_STALLS, settled, type Stall, type Target } from "./stalled_clients.ts";
 
-type Send = (address: string, text: string) => Promise<Deno.Conn>;
+/** The permission for a host name must be enough, without one for its IP address. */
+const DENO = [Deno.execPath(), "run", "--quiet", "--no-config", "--no-prompt", "--allow-net=localhost"];
 
-/** Starts the program, lets `stall` connect its clients, and asserts that the program ends when it is closed. */
-async function assertEnds(monitor: string, kv: string, stall: (send: Send) => Promise<void>): Promise<void> {
-  const program = fileURLToPath(import.meta.resolve("./closing_program.ts"));
-  const child = new Deno.Command(Deno.execPath(), {
-    args: ["run", "-A", program, monitor, kv],
+const KV_REPLIES = { large: "/raw/default/large", small: ["/raw/default/small", 80] } as const;
+const MONITOR_REPLIES = { large: "/backup", small: ["/metrics", 400] } as const;
+
+/** Stalls clients at every server of the program, also before `closeIdle`. Returns how it ends when it is closed. */
+async function endOf(runtime: "deno" | "node" | "bun", program: string): Promise<number | "still running"> {
+  const authority = makeAuthority("test");
+  const served: readonly Served[] = [undefined, { ca: authority.pem, ...makeCertificate(authority, ["localhost"]) }]
+    .map((tls) => {
+      const [monitor, kv] = freeAddresses(2).map((address) => address.replace("127.0.0.1", "localhost"));
+      return { monitor, kv, tls };
+    });
+  const [command, ...args] = runtime === "deno" ? DENO : [runtime];
+  const child = new Deno.Command(command, {
+    args: [...args, program, JSON.stringify(served)],
     stdin: "piped",
     stdout: "piped",
-    signal: AbortSignal.timeout(60_000),
+    signal: AbortSignal.timeout(120_000),
   }).spawn();
-  for await (const _ of child.stdout) break;
+  const input = child.stdin.getWriter();
+  const lines = child.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream()).getReader();
   using clients = new DisposableStack();
-  await stall(async (address, text) => {
-    const [hostname, port] = address.split(":");
-    const client = clients.use(await Deno.connect({ hostname, port: Number(port) }));
-    await client.write(new TextEncoder().encode(text));
-    return client;
-  });
-  await child.stdin.close();
-  assertEquals((await child.status).code, 0);
+  const stall = async (target: Target, stalls: Readonly<Record<string, Stall>>): Promise<void> => {
+    for (const [name, stall] of Object.entries({ ...stalls, ...runtime === "deno" && HTTP2_STALLS })) {
+      await stall(target).catch((cause) => {
+        throw new Error(`Cannot stall ${name} at ${target.address} in ${runtime}.`, { cause });
+      });
+    }
+    await settled(target);
+  };
+  const stallAtKv = async (): Promise<void> => {
+    assertEquals((await lines.read()).value, "ready");
+    for (const { kv, tls } of served) {
+      await stall({ ...KV_REPLIES, address: kv, ca: tls?.ca, clients }, { ...HTTP1_STALLS, ...KV_STALLS });
+    }
+  };
+  await stallAtKv();
+  await input.write(new TextEncoder().encode("\n"));
+  await stallAtKv();
+  for (const { monitor, tls } of served) {
+    await stall({ ...MONITOR_REPLIES, address: monitor, ca: tls?.ca, clients }, HTTP1_STALLS);
+  }
+  await input.close();
+  const { code, signal } = await child.status;
+  await lines.cancel();
+  return signal === null ? code : "still running";
 }
 
-longTest("a closed process ends although its HTTP clients have stalled", async () => {
-  const [monitor, kv] = freeAddresses(2);
-  await assertEnds(monitor, kv, async (send) => {
-    for (const address of [monitor, kv]) {
-      const head = `HTTP/1.1\r\nHost: ${address}\r\n`;
-      for (const text of ["", "GET / HT", `PUT /status ${head}Content-Length: 9\r\n\r\nhalf`]) {
-        await send(address, text);
-      }
-      const start = new Uint8Array(12);
-      await (await send(address, `GET /backup ${head}\r\n`)).read(start);
-      assertEquals(new TextDecoder().decode(start), "HTTP/1.1 200");
-    }
-  });
-});
-
-longTest("a closed process ends although an upload has stalled", async () => {
-  const [monitor, kv] = freeAddresses(2);
-  await assertEnds(monitor, kv, async (send) => {
-    await send(kv, `PUT /raw/default/a HTTP/1.1\r\nHost: ${kv}\r\nContent-Length: 9\r\n\r\nhalf`);
-    // The reply to a later request shows that the upload has arrived.
-    await (await send(kv, `GET /status HTTP/1.1\r\nHost: ${kv}\r\n\r\n`)).read(new Uint8Array(1));
-  });
-});
-
-longTest("a closed process ends although clients of its monitor on a host name have stalled", async () => {
-  const [address, kv] = freeAddresses(2);
-  const monitor = address.replace("127.0.0.1", "localhost");
-  await assertEnds(monitor, kv, async (send) => {
-    const head = `HTTP/1.1\r\nHost: ${monitor}\r\n`;
-    for (const text of [`GET /metrics ${head}\r\n`.repeat(800), `PUT /status ${head}Content-Length: 9\r\n\r\nhalf`]) {
-      await (await send(monitor, text)).read(new Uint8Array(1));
-    }
-  });
-});
+longTest("a closed process ends, at whichever stage its HTTP clients have stalled", () =>
+  inFolder(async (folder) => {
+    await bundleFor("deno", folder, "../runtime/http/closing_program.ts");
+    await Deno.rename(`${folder}/closing_program.js`, `${folder}/program.mjs`);
+    // In parallel, because each process spends most of its time waiting for the clients.
+    await Promise.all((["deno", "node", "bun"] as const).map(async (runtime) => {
+      if (runtime !== "deno" && await find([runtime]) === undefined) return console.warn(`SKIPPED: ${runtime}`);
+      assertEquals(await endOf(runtime, `${folder}/program.mjs`), 0, runtime);
+    }));
+  }));
