@@ -92,6 +92,8 @@ export interface InternalSettings {
   readonly commands?: CommandReader;
   /** How the entry point differs from `startNode`. */
   readonly entry?: Partial<Config>;
+  /** The loaded `monitor` option. If the process starts over, the caller must pass it on or close it. */
+  readonly monitor?: Monitor;
 }
 
 /** `startNode` for the layers of this package, which also use the methods that `RaftNode` does not have. */
@@ -102,7 +104,7 @@ export async function startNodeHandle<Command, Reply, Query, Answer>(
   const missing = missingSetting(given);
   if (missing !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${missing}` });
   const settings = adaptOptions(nodeOptions(given, NODE_SETTINGS));
-  const monitor = settings.monitor === undefined ? undefined : await loadMonitor(settings);
+  const monitor = settings.monitor === undefined ? undefined : internal.monitor ?? await loadMonitor(settings);
   const adapted = {
     stateMachine: adaptMachine(settings.stateMachine),
     clock: settings.clock && adaptClock(settings.clock),
@@ -122,12 +124,12 @@ export async function startNodeHandle<Command, Reply, Query, Answer>(
   const running = orThrow(started);
   const node = new NodeHandle(running);
   if (monitor === undefined) return node;
-  const serving = monitor.serve(node);
-  running.closeMonitor = async () => await O.toUndefined(O.fromEither(await serving))?.();
-  const served = await serving;
-  if (E.isRight(served)) return node;
+  // Liveness probes must pass while a process starts over.
+  running.closeMonitor = () => running.forming.restarts ? Promise.resolve() : monitor.port.close();
+  const failure = await monitor.serve(node);
+  if (failure === undefined) return node;
   await node.close({ transferLeadership: false });
-  throw served.left;
+  throw failure;
 }
 
 /** A program with its own clock may await its start before it advances that clock, so it must not wait. */

@@ -2,10 +2,11 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Clock } from "../../runtime/clock/clock.ts";
-import type { HttpServer } from "../../runtime/http/server.ts";
+import { type HttpServer, serveHttp } from "../../runtime/http/server.ts";
 import type { ServerCertificate } from "../../runtime/http/server_certificate.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
-import { nodeServer } from "../../runtime/monitor/node_server.ts";
+import { errorLogger } from "../../runtime/logging/writers.ts";
+import { nodeHandler } from "../../runtime/monitor/node_server.ts";
 import { method, type OptionNames, plainOptions } from "../../runtime/own_fields.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
@@ -81,5 +82,7 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
 /** Like `httpServer`, but refuses new watches while `hasRoom` returns false. */
 export function limitedHttpServer(options: HttpServerOptions, hasRoom: () => boolean): Either<Problem, HttpServer> {
   const limits: HttpLimits = { ...DEFAULT_LIMITS, ...options.limits };
-  return nodeServer({ ...options, limits, hasRoom }, { endpoints: ENDPOINTS, findEndpoint });
+  const { handle, service } = nodeHandler({ ...options, limits, hasRoom }, { endpoints: ENDPOINTS, findEndpoint });
+  const { clock, listen, logger = errorLogger, tls } = options;
+  return serveHttp(handle, { clock, listen, logger, service, tls });
 }

@@ -6,7 +6,7 @@ import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import type { Problem } from "../problem.ts";
 import type { Address } from "../storage/storage.ts";
-import { formatAddress, type HostAndPort } from "../transport/address.ts";
+import { formatAddress, parseAddress } from "../transport/address.ts";
 import { cannotListen } from "./cannot_listen.ts";
 import type { HttpService } from "./front_end.ts";
 import { INTERNAL_ERROR } from "./http_problem.ts";
@@ -33,13 +33,15 @@ export interface HttpServer {
   closeIdle(): void;
 }
 
-/** Serves `handler` at `at`, the parsed form of `parts.listen`. Returns a `Left` if the address cannot be bound. */
+/** Serves `handler` at `parts.listen`. Returns a `Left` if the address cannot be bound. */
 export function serveHttp(
-  at: HostAndPort,
   handler: (request: Request) => Promise<Response>,
   parts: RunningParts & { readonly tls: ServerCertificate | (() => ServerCertificate) | undefined },
 ): Either<Problem, HttpServer> {
   const { clock, listen, logger, tls } = parts;
+  const parsed = parseAddress(listen);
+  if (E.isLeft(parsed)) return cannotListen(listen, parsed.left);
+  const at = parsed.right;
   const onError = (error: unknown): Response => {
     logger.log("error", "An HTTP request failed outside its handler.", { error: String(error) });
     return problemReply(INTERNAL_ERROR);
@@ -62,7 +64,8 @@ type Serve = (port: number, isClosed: () => boolean) => HttpListener;
 
 interface RunningParts {
   readonly listen: Address;
-  readonly service: Pick<HttpService, "admission" | "streams">;
+  /** Absent if the routes have neither watches nor request bodies. */
+  readonly service?: Pick<HttpService, "admission" | "streams">;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -98,8 +101,8 @@ class RunningServer implements HttpServer {
   close({ graceMs = GRACE_MS } = {}): Promise<void> {
     this.#isClosed = true;
     this.#end();
-    const { clock, service: { admission, streams } } = this.#parts;
-    streams.close();
+    const { clock, service } = this.#parts;
+    service?.streams.close();
     return new Promise((resolve) => {
       const cancel = clock.after(graceMs, () => {
         this.#destroyLater();
@@ -107,7 +110,7 @@ class RunningServer implements HttpServer {
       });
       void Promise.all(this.#draining.values()).then(() => {
         cancel();
-        admission.close();
+        service?.admission.close();
         resolve();
       });
     });
@@ -124,7 +127,7 @@ class RunningServer implements HttpServer {
     // An ordinary timer would outlive `close`, which fails a program's tests in Deno as a leak.
     const timeout = AbortSignal.timeout(LINGER_MS);
     const destroy = (): void => {
-      if (this.#parts.service.admission.requests > 0) return this.#destroyLater(); // the node is slow, not the client
+      if (this.#parts.service?.admission.requests) return this.#destroyLater(); // the node is slow, not the client
       for (const server of this.#draining.keys()) server.destroy();
     };
     timeout.addEventListener("abort", destroy);

@@ -2,7 +2,6 @@
 //
 // Only a node with that option loads this module, so that other programs do not pay for an HTTP server.
 import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Clock, systemClock } from "../clock/clock.ts";
@@ -19,20 +18,17 @@ import type { NodeSettings } from "../node/contract/settings.ts";
 import type { Address } from "../storage/storage.ts";
 import { isLoopback, parseAddress, parseReachable } from "../transport/address.ts";
 import { expiryGauge, NodeHistograms } from "./node_metrics.ts";
-import { nodeServer, type Routes } from "./node_server.ts";
+import { nodeHandler, type Routes } from "./node_server.ts";
 import type { MonitorOptions } from "../node/contract/monitor_options.ts";
 import { endpoint, MONITORING_ENDPOINTS } from "./routes.ts";
 import type { MonitoredNode, NodeService } from "./service.ts";
 import { getMembers } from "./status.ts";
-import { whileServingReason } from "./while_waiting.ts";
+import { ProcessPort } from "./while_waiting.ts";
 
 export type MonitorSettings = Pick<
   NodeSettings<never, never, never, never>,
   "clients" | "clock" | "logger" | "meters" | "monitor"
 >;
-
-/** The node has stopped by then, so only a download can still be in flight. */
-const GRACE_MS = 1_000;
 
 const OPTION_NAMES: OptionNames<MonitorOptions> = {
   listen: true,
@@ -55,10 +51,12 @@ const ROUTES: Routes<NodeService> = {
   },
 };
 
-/** The monitoring server of one node. It opens no port until one of its methods is called. */
+/** The monitoring server of a process, which can outlive a node. */
 export class Monitor {
   /** Replaces the node's own settings, to announce the server's address and to measure latencies. */
   readonly settings: Pick<MonitorSettings, "clients" | "meters">;
+  /** It is closed until the process waits or `serve` is called. */
+  readonly port: ProcessPort;
   readonly #options: MonitorOptions;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -67,7 +65,8 @@ export class Monitor {
   #bound: Option<Address> = O.none;
 
   /** Throws a `StartFailure` if `monitor` is invalid, or if its tokens or its certificate cannot be loaded. */
-  constructor({ clients, clock = systemClock, logger = errorLogger, meters, monitor }: MonitorSettings) {
+  constructor(given: MonitorSettings) {
+    const { clock = systemClock, logger = errorLogger, meters, monitor } = given;
     const options: MonitorOptions = this.#options = typeof monitor === "string"
       ? { listen: monitor }
       : plainOptions(monitor ?? { listen: "" }, OPTION_NAMES);
@@ -82,11 +81,12 @@ export class Monitor {
     this.#clock = clock;
     this.#logger = logger;
     this.#security = security.right;
+    this.port = new ProcessPort({ clock, listen: options.listen, logger, security: security.right });
     const all = [this.#histograms, meters];
     this.settings = {
       // The name `http` is taken: `connect` sends its requests there.
       clients: (peer) => ({
-        ...clients?.(peer),
+        ...given.clients?.(peer),
         ...announcedAddresses({ monitor: { bound: this.#bound, advertised: options.advertise } }, peer),
       }),
       meters: {
@@ -96,42 +96,26 @@ export class Monitor {
     };
   }
 
-  /** Runs `discover`, and meanwhile answers every request with what it waits for. */
-  whileWaiting<A>(discover: (onWait: (reason: string) => void) => Promise<A>): Promise<A> {
-    const { listen } = this.#options;
-    return whileServingReason({ clock: this.#clock, listen, logger: this.#logger, security: this.#security }, discover);
-  }
-
-  /** Starts the server. Resolves with a function that closes it, or with the error on the left. */
-  async serve(node: MonitoredNode): Promise<Either<StartFailure, () => Promise<void>>> {
+  /** Serves `node` instead of any earlier one. Resolves with the error if the port cannot be bound. */
+  async serve(node: MonitoredNode): Promise<StartFailure | undefined> {
     const { advertise, hosts, listen, origins } = this.#options;
-    const { readToken, tls, token, validity, watch } = this.#security;
-    const server = nodeServer(
-      {
-        ...{ listen, node, origins, readToken, tls, token },
-        clock: this.#clock,
-        hosts: allowedHosts(listen, advertise, hosts),
-        limits: REQUEST_LIMITS,
-        logger: this.#logger,
-        metrics: () => [...this.#histograms.metrics(), expiryGauge("client", validity()?.to)],
-      },
-      ROUTES,
-    );
-    if (E.isLeft(server)) return cannotServe(server.left);
-    const address = await server.right.listening;
-    if (E.isLeft(address)) return cannotServe(address.left);
-    this.#bound = withConfiguredHost(listen, O.some(address.right));
+    const { readToken, tls, token, validity } = this.#security;
+    const { handle } = nodeHandler({
+      ...{ listen, node, origins, readToken, tls, token },
+      clock: this.#clock,
+      hosts: allowedHosts(listen, advertise, hosts),
+      limits: REQUEST_LIMITS,
+      logger: this.#logger,
+      metrics: () => [...this.#histograms.metrics(), expiryGauge("client", validity()?.to)],
+    }, ROUTES);
+    const server = await this.port.serve(handle);
+    if (E.isLeft(server)) {
+      return new StartFailure({ type: "Transport", message: `Cannot start the monitor: ${server.left.message}` });
+    }
+    this.#bound = withConfiguredHost(listen, O.some(server.right.address));
     node.journal.poll(() => expiryAlarm(node.id, "client", validity(), node.journal.now));
-    const reloading = watch(() => server.right.closeIdle());
-    return E.right(() => {
-      reloading.close();
-      return server.right.close({ graceMs: GRACE_MS });
-    });
+    return undefined;
   }
-}
-
-function cannotServe({ message }: { readonly message: string }): Either<StartFailure, never> {
-  return E.left(new StartFailure({ type: "Transport", message: `Cannot start the monitor: ${message}` }));
 }
 
 /** Describes what is invalid, also for callers without type checking. It quotes no value that could be a token. */

@@ -1,21 +1,17 @@
-// The HTTP server of a node, for RaftKV and for the `monitor` option: the state that its routes share, and its metrics.
-import type { Either } from "fp-ts/lib/Either.js";
+// The HTTP handler of a node, for RaftKV and for the `monitor` option: the state that its routes share, and its metrics.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../clock/clock.ts";
 import type { AccessRules } from "../http/access_policy.ts";
 import { Admission, LargeReplies } from "../http/admission.ts";
-import { cannotListen } from "../http/cannot_listen.ts";
 import { EventStreams } from "../http/event_stream.ts";
 import { type Endpoint, frontEnd, type RouteMatch } from "../http/front_end.ts";
 import type { RequestLimits } from "../http/limits.ts";
 import { isCaughtUp } from "../http/readiness.ts";
-import { type HttpServer, serveHttp } from "../http/server.ts";
 import { currentOf, type ServerCertificate } from "../http/server_certificate.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import type { StopReason } from "../node/contract/raft_node.ts";
-import type { Problem } from "../problem.ts";
 import type { Address } from "../storage/storage.ts";
 import { Histogram, type Metric } from "../telemetry/metric.ts";
 import { noTracer, type Tracer } from "../telemetry/tracer.ts";
@@ -44,20 +40,19 @@ export interface Routes<Service> {
   readonly findEndpoint: (path: string) => RouteMatch<Service> | undefined;
 }
 
-/** Serves `routes` for a node. Returns a `Left` if the address cannot be bound. */
-export function nodeServer<Node extends MonitoredNode, Limits extends RequestLimits>(
+/** Creates the request handler of a node, and the state that its routes share. */
+export function nodeHandler<Node extends MonitoredNode, Limits extends RequestLimits>(
   options: NodeServerOptions<Node, Limits>,
   { endpoints, findEndpoint }: Routes<NodeService<Node, Limits>>,
-): Either<Problem, HttpServer> {
-  const { listen, clock, hosts = [], origins = [], logger = errorLogger, token = () => O.none, tls } = options;
+): { readonly handle: (request: Request) => Promise<Response>; readonly service: NodeService<Node, Limits> } {
+  const { listen, clock, hosts = [], origins = [], logger = errorLogger, token = () => O.none } = options;
   const { adminToken, readToken } = options;
   const at = parseAddress(listen);
-  if (E.isLeft(at)) return cannotListen(listen, at.left);
   const metrics = new HttpMetrics();
   const service = serviceOf(options, metrics);
   const handle = frontEnd({
     service,
-    access: { token, readToken, adminToken, hosts, origins, insecure: !isLoopback(at.right.hostname) },
+    access: { token, readToken, adminToken, hosts, origins, insecure: E.isRight(at) && !isLoopback(at.right.hostname) },
     findEndpoint,
     pathHint: `Valid paths: ${endpoints.map(({ route }) => route).join(", ")}.`,
     clock,
@@ -75,7 +70,7 @@ export function nodeServer<Node extends MonitoredNode, Limits extends RequestLim
     },
   });
   // The listen address already decides which machines can connect, so the client's address is not looked up.
-  return serveHttp(at.right, (request) => handle(request), { listen, service, clock, logger, tls });
+  return { handle: (request) => handle(request), service };
 }
 
 function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(

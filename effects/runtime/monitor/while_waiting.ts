@@ -1,59 +1,91 @@
-// Answers on the HTTP port while a node waits in discovery, so that `status` and `doctor` can tell an empty node from a
-// dead one, and can show what it waits for.
+// Answers on the HTTP port while a process has no node, so that `status` and `doctor` can tell an empty node from a dead
+// one, and can show what it waits for.
 import * as E from "fp-ts/lib/Either.js";
-import { createServer, type Server } from "node:http";
-import { createServer as createSecureServer } from "node:https";
+import type { Either } from "fp-ts/lib/Either.js";
 import type { Clock } from "../clock/clock.ts";
 import type { ClientSecurity } from "../http/client_security.ts";
+import { type HttpServer, serveHttp } from "../http/server.ts";
 import { isAuthorized, rightsOf } from "../http/token.ts";
 import type { Logger } from "../logging/logger.ts";
+import type { Problem } from "../problem.ts";
 import type { Address } from "../storage/storage.ts";
 import { parseAddress } from "../transport/address.ts";
 
-/** An ordinary start waits less than this, and opens the port only once. */
+/** An ordinary start waits less than this, so its port opens only when the node runs. */
 const DELAY_MS = 3_000;
 
+/** No node runs when the port closes, so only a download can still be in flight. */
+const GRACE_MS = 1_000;
+
+interface PortParts {
+  readonly clock: Clock;
+  readonly listen: Address | undefined;
+  readonly logger: Logger;
+  readonly security: ClientSecurity;
+}
+
+type Discover<A> = (onWait: (reason: string, state?: string) => void) => Promise<A>;
+
 /** Runs `discover`, which reports each reason for waiting, and frees the port before returning. */
-export async function whileServingReason<A>(
-  { clock, listen, logger, security }: {
-    readonly clock: Clock;
-    readonly listen: Address | undefined;
-    readonly logger: Logger;
-    readonly security: ClientSecurity;
-  },
-  discover: (onWait: (reason: string, state?: string) => void) => Promise<A>,
-): Promise<A> {
-  const at = parseAddress(listen ?? "");
-  const began = clock.now();
-  let [reason, state] = ["", ""];
-  let opening: Promise<Server | null> | undefined;
-  const open = (hostname: string, port: number): Promise<Server | null> =>
-    new Promise((resolve) => {
-      const tls = security.tls?.();
-      const server = tls === undefined ? createServer() : createSecureServer({ cert: tls.certificate, key: tls.key });
-      server.on("request", ({ headers }, response) => {
-        const maySee = rightsOf(security, (token) => isAuthorized(headers.authorization ?? null, token)) !== "none";
-        const message = `The node is empty and has no id yet. ${
-          maySee ? `It waits because ${reason}.${state && ` Its state is ${state}.`}` : "Send the token for details."
-        }`;
-        response.writeHead(503, { "content-type": "application/json", connection: "close" });
-        response.end(JSON.stringify({ error: { type: "Unhealthy", message, executed: "no", discovering: true } }));
-      });
-      server.on("error", ({ message }) => {
-        logger.log("warn", "Cannot answer HTTP requests during discovery.", { listen: listen ?? "", reason: message });
-        resolve(null);
-      });
-      server.listen(port, hostname, () => resolve(server));
-    });
-  try {
-    return await discover((why, name = "") => {
-      [reason, state] = [why, name];
-      if (E.isRight(at) && at.right.port > 0 && clock.now() - began >= DELAY_MS) {
-        opening ??= open(at.right.hostname, at.right.port);
-      }
-    });
-  } finally {
-    const server = await opening;
-    if (server) await new Promise((resolve) => server.close(resolve).closeAllConnections());
+export function whileServingReason<A>(parts: PortParts, discover: Discover<A>): Promise<A> {
+  const port = new ProcessPort(parts);
+  return port.whileWaiting(discover).finally(() => port.close());
+}
+
+/** An HTTP port that stays open while its process waits, runs a node, and starts over. */
+export class ProcessPort {
+  readonly #parts: PortParts;
+  #handler!: (request: Request) => Promise<Response>;
+  #opening: Promise<Either<Problem, HttpServer>> | undefined;
+  #closing: Promise<void> | undefined;
+  #reloading: { close(): void } | undefined;
+
+  constructor(parts: PortParts) {
+    this.#parts = parts;
   }
+
+  /** Runs `discover`, and meanwhile answers every request with what it waits for. */
+  whileWaiting<A>(discover: Discover<A>): Promise<A> {
+    const { clock, listen = "", logger, security } = this.#parts;
+    const hasFixedPort = E.exists(({ port }: { readonly port: number }) => port > 0)(parseAddress(listen));
+    const began = clock.now();
+    return discover((reason, state = "") => {
+      this.#handler = (request) => Promise.resolve(waitingReply(request, security, reason, state));
+      if (this.#opening !== undefined || !hasFixedPort || clock.now() - began < DELAY_MS) return;
+      void (this.#opening = this.#open()).then(E.mapLeft(({ message }) => {
+        logger.log("warn", "Cannot answer HTTP requests during discovery.", { listen, reason: message });
+      }));
+    });
+  }
+
+  /** Answers with `handler` from now on. Opens the port unless it is open. */
+  serve(handler: (request: Request) => Promise<Response>): Promise<Either<Problem, HttpServer>> {
+    this.#handler = handler;
+    return this.#opening = this.#opening?.then((opened) => E.isRight(opened) ? opened : this.#open()) ?? this.#open();
+  }
+
+  close(): Promise<void> {
+    return this.#closing ??= Promise.resolve(this.#opening).then(async (opened) => {
+      this.#reloading?.close();
+      if (opened !== undefined && E.isRight(opened)) await opened.right.close({ graceMs: GRACE_MS });
+    });
+  }
+
+  async #open(): Promise<Either<Problem, HttpServer>> {
+    const { clock, listen = "", logger, security: { tls, watch } } = this.#parts;
+    const server = serveHttp((request) => this.#handler(request), { clock, listen, logger, tls });
+    if (E.isLeft(server)) return server;
+    const address = await server.right.listening;
+    if (E.isLeft(address)) return address;
+    this.#reloading = watch(() => server.right.closeIdle());
+    return server;
+  }
+}
+
+function waitingReply({ headers }: Request, security: ClientSecurity, reason: string, state: string): Response {
+  const maySee = rightsOf(security, (token) => isAuthorized(headers.get("authorization"), token)) !== "none";
+  const message = `The node is empty and has no id yet. ${
+    maySee ? `It waits because ${reason}.${state && ` Its state is ${state}.`}` : "Send the token for details."
+  }`;
+  return Response.json({ error: { type: "Unhealthy", message, executed: "no", discovering: true } }, { status: 503 });
 }

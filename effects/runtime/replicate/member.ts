@@ -14,6 +14,7 @@ import { adaptOptions, adaptStorage } from "../node/contract/later_members.ts";
 import { errorLogger } from "../logging/writers.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
+import type { Monitor } from "../monitor/monitor.ts";
 import type { NodeHandle } from "../node/api.ts";
 import { discover, type DiscoveredSettings, type DiscoveryOptions, findPlace } from "../node/forming/discovery.ts";
 import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
@@ -121,7 +122,12 @@ export interface ClusterMember {
 export interface Restart {
   /** Ends the wait for the original cluster. */
   readonly signal: AbortSignal;
+  /** The monitor of the previous member, which is still open. */
+  readonly monitor: Monitor | undefined;
 }
+
+/** The monitor that each member's node has. */
+export const MONITORS: WeakMap<ClusterMember["node"], Monitor> = new WeakMap();
 
 export async function startMember<Command, Reply, Query, Answer>(
   kind: "job" | "store" | "tie-breaker",
@@ -163,19 +169,32 @@ export async function startMember<Command, Reply, Query, Answer>(
   const entry = entryOf(options, cluster, ownStorage);
   // Over the default transport, earlier members dial in real time, which a program's own clock does not measure.
   const mayListen = id === undefined || clock === systemClock || (entry.mayWait && options.transport !== undefined);
-  for (let isRepeated = false;; isRepeated = true) {
-    const place = (onWait?: (reason: string) => void): ReturnType<typeof placeMember> =>
-      placeMember({ ...settings, appVersion, onWait, signal: restart?.signal, storage, transport }, entry, isRepeated);
-    const placed = await (options.monitor === undefined ? place() : (await loadMonitor(options)).whileWaiting(place));
-    try {
-      return await startNodeHandle({ ...settings, ...placed, acceptJoins, recorder, stateMachine }, {
-        commands: PROGRAM_COMMANDS,
-        entry: { ...entry, mayWait: mayListen },
-      });
-    } catch (error) {
-      if (!(error instanceof StartOver) || !isResettable(ownStorage)) throw error;
-      if (O.isSome(error.move)) await moveAside(ownStorage, error.move.value, { clock, logger });
+  const monitor = options.monitor === undefined ? undefined : restart?.monitor ?? await loadMonitor(options);
+  try {
+    for (let isRepeated = false;; isRepeated = true) {
+      const place = (onWait?: (reason: string) => void): ReturnType<typeof placeMember> =>
+        placeMember(
+          { ...settings, appVersion, onWait, signal: restart?.signal, storage, transport },
+          entry,
+          isRepeated,
+        );
+      const placed = await (monitor === undefined ? place() : monitor.port.whileWaiting(place));
+      try {
+        const node = await startNodeHandle({ ...settings, ...placed, acceptJoins, recorder, stateMachine }, {
+          commands: PROGRAM_COMMANDS,
+          entry: { ...entry, mayWait: mayListen },
+          monitor,
+        });
+        if (monitor !== undefined) MONITORS.set(node, monitor);
+        return node;
+      } catch (error) {
+        if (!(error instanceof StartOver) || !isResettable(ownStorage)) throw error;
+        if (O.isSome(error.move)) await moveAside(ownStorage, error.move.value, { clock, logger });
+      }
     }
+  } catch (error) {
+    await monitor?.port.close();
+    throw error;
   }
 }
 

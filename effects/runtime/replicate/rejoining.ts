@@ -6,7 +6,7 @@ import { NodeHandle } from "../node/api.ts";
 import { extendTimeout } from "../node/state/engine.ts";
 import { method, plainOptions } from "../own_fields.ts";
 import { reasonOf } from "../problem.ts";
-import { type ClusterMember, type MemberOptions, onFirstSignal, type Restart } from "./member.ts";
+import { type ClusterMember, type MemberOptions, MONITORS, onFirstSignal, type Restart } from "./member.ts";
 import { DEFAULT_TIMEOUT_MS, StoreError, type StoreRequestOptions } from "./store_request.ts";
 
 type Start<Handle> = (restart?: Restart) => Promise<Handle>;
@@ -37,7 +37,10 @@ export class Rejoining<Handle extends ClusterMember> {
     this.#current = first;
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
-    this.#stopped = this.#supervise(start).finally(() => this.#ended.abort());
+    this.#stopped = this.#supervise(start).finally(() => {
+      this.#ended.abort();
+      return MONITORS.get(this.#current.node)?.port.close(); // a node that gives way leaves it open
+    });
     this.#stopped.catch(() => {}); // awaiting it is optional, and the failure is logged
   }
 
@@ -113,7 +116,7 @@ export class Rejoining<Handle extends ClusterMember> {
       await this.#current.close();
       try {
         signal.throwIfAborted();
-        this.#current = await start({ signal });
+        this.#current = await start({ monitor: MONITORS.get(this.#current.node), signal });
       } catch (error) {
         if (signal.aborted) return;
         const { logger = errorLogger } = this.#options;

@@ -1,5 +1,5 @@
 // Sole founders and processes that start over, on the real TCP transport with simulated sockets, disks and time.
-import { assert, assertEquals, assertGreater, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertRejects, assertStringIncludes } from "@std/assert";
 import { spy } from "@std/testing/mock";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
@@ -11,7 +11,10 @@ import { PeerNetwork } from "../../../effects/runtime/node/peers/peer_network.ts
 import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
 import { type ResettableStorage, SET_ASIDE } from "../../../effects/runtime/storage/set_aside.ts";
 import { right } from "../../either.ts";
+import { readAnswer } from "../../kv/http/client.ts";
 import { longTest } from "../../long.ts";
+import { freeAddresses } from "../../ports.ts";
+import { whileAdvancing } from "../../time.ts";
 import { Counter } from "../node/counter.ts";
 import { pipeWorld } from "../transport/pipes.ts";
 
@@ -230,6 +233,42 @@ longTest("closeOnSignal also closes a process that is between two nodes", async 
   listener("SIGTERM");
   await m.clock.waitFor(second.stopped, 1_000);
   assertEquals(process.listeners("SIGTERM"), others);
+});
+
+longTest("the monitor answers while a process starts over, and closes with the process", async () => {
+  for (const acceptJoins of [true, false]) {
+    await using m = new Machines();
+    const [monitor] = freeAddresses(1);
+    await m.clock.waitFor((await m.own(raft.runOnLeader({ ...m.options(1), id: 1 }, () => {}))).close());
+    const [started, released] = [{ runs: 0 }, Promise.withResolvers<void>()];
+    const job = (): Promise<void> => {
+      started.runs++;
+      return released.promise;
+    };
+    const second = await whileAdvancing(m.clock, () => raft.runOnLeader({ ...m.options(2, 3), id: 2, monitor }, job));
+    await m.own(raft.runOnLeader({ ...m.options(3, 3), id: 3 }, () => {}));
+    await m.until(() => O.isSome(second.node.status().lead));
+    right(await m.clock.waitFor(second.node.transferLeadership(2)));
+    await m.until(() => started.runs > 0);
+    // One connection shows that the port never closes.
+    const [hostname, port] = monitor.split(":");
+    using probe = await Deno.connect({ hostname, port: Number(port) });
+    const health = async (): Promise<string> => {
+      await probe.write(new TextEncoder().encode("GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+      return await readAnswer(probe);
+    };
+    assertStringIncludes(await health(), "HTTP/1.1 200");
+    const old = second.node;
+    await m.own(raft.runOnLeader({ ...m.options(1, 3), id: 1, acceptJoins }, () => {}));
+    await whileAdvancing(m.clock, () => old.stopped);
+    assertStringIncludes(await health(), "the node has stopped");
+    released.resolve();
+    if (acceptJoins) await m.until(() => second.node !== old && O.isSome(second.node.status().lead));
+    else await m.clock.advance(5_000);
+    assertStringIncludes(await health(), acceptJoins ? "HTTP/1.1 200" : "It waits because");
+    await whileAdvancing(m.clock, () => second.close());
+    assertEquals(await probe.read(new Uint8Array(1)), null);
+  }
 });
 
 longTest("an ephemeral leader that leaves records the deploy as the reason for the move", async () => {
