@@ -1,5 +1,6 @@
 // Combines the members' own views into one cluster overview.
 import * as t from "io-ts";
+import { MARKS, roomAbove } from "../../../core/disk/reserve.ts";
 import { SYMPTOMS } from "../diagnosis/diagnose.ts";
 import {
   adviseCollected,
@@ -31,6 +32,8 @@ const MemberView = t.intersection([
   }),
 ]);
 
+const Volume = t.type({ freeBytes: t.number, totalBytes: t.number, reserveBytes: t.number });
+
 /** The fields that the overview needs of a report's `status`. Older releases do not send it. */
 const NodeView = t.intersection([
   t.type({
@@ -46,7 +49,7 @@ const NodeView = t.intersection([
     configuration: t.type({ voters: t.array(t.number), votersOutgoing: t.array(t.number) }),
     members: t.array(MemberView),
   }),
-  t.partial({ clusterId: t.string, freeDiskBytes: t.number, job: JobStatusCodec, stalled: t.string }),
+  t.partial({ clusterId: t.string, disk: Volume, freeDiskBytes: t.number, job: JobStatusCodec, stalled: t.string }),
 ]);
 
 type MemberView = t.TypeOf<typeof MemberView>;
@@ -108,7 +111,7 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
     current.some((view) => view.id === from && !hears(view, memberIn(view, to), maxSilenceMs));
   const tolerance = toleratedFailures(
     configuration,
-    keepingUp(appending, observer, answers),
+    keepingUp(appending, observer, current, answers),
     (a, b) => !misses(a, b) && !misses(b, a),
   );
   const stalled = members.filter(({ role, state }) => state === "stalled" && role !== "learner").map(({ id }) => id);
@@ -175,15 +178,23 @@ function hears(view: NodeView, member: MemberView | undefined, maxSilenceMs: num
 }
 
 /** Leaves out the voters that could not take the next entry, although they may have taken the last one. */
-function keepingUp(ids: readonly number[], observer: NodeView, { reports }: CollectedReports): readonly number[] {
+function keepingUp(
+  ids: readonly number[],
+  observer: NodeView,
+  views: readonly NodeView[],
+  { reports }: CollectedReports,
+): readonly number[] {
   const ongoing = reports.flatMap(({ observations }) => observations).filter(({ to }) => to === null);
   const current = ids.filter((id) =>
     (memberIn(observer, id)?.match ?? 0) >= observer.commit ||
     !ongoing.some((one) => one.type === "Behind" && one.peer === id)
   );
-  const withRoom = current.filter((id) =>
-    !ongoing.some((one) => one.type === "Alert" && one.code === "DiskFull" && one.peer === id)
-  );
+  const withRoom = current.filter((id) => {
+    // The reserve follows from the replicated state, so the observer's stands in for that of a voter without a report.
+    const freeBytes = memberIn(observer, id)?.diskFreeBytes ?? Infinity;
+    const disk = views.find((view) => view.id === id)?.disk ?? (observer.disk && { ...observer.disk, freeBytes });
+    return roomAbove(MARKS.resume, disk) >= 0;
+  });
   // A minority with full disks falls behind. If the others are no majority, writes are limited so that all keep up.
   return spareAmong(observer.configuration, withRoom) < 0 ? current : withRoom;
 }

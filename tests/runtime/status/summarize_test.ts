@@ -4,21 +4,41 @@ import { adviseCollected, diagnoseCollected } from "../../../effects/runtime/dia
 import type { NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { summarize } from "../../../effects/runtime/status/summarize.ts";
 
-/** The overview of a cluster that its first member leads. The members have the ids 1, 2 and so on. */
-function overview(...software: readonly { readonly appVersion?: number; readonly tieBreaker?: boolean }[]) {
-  const members = software.map((one, i) => ({ ...one, id: i + 1, connected: true }));
-  const reports = members.map(({ id }) => {
+interface Facts {
+  readonly appVersion?: number;
+  readonly tieBreaker?: boolean;
+  readonly diskFreeBytes?: number;
+}
+
+/** The reports of a cluster that its first member leads. The members have the ids 1, 2 and so on. */
+function reportsOf(facts: readonly Facts[]): readonly NodeReport[] {
+  const members = facts.map((one, i) => ({ ...one, id: i + 1, connected: true }));
+  return members.map(({ diskFreeBytes: freeBytes, id }) => {
     const status = {
       ...{ id, cluster: "c", release: "0.5.0", running: true, term: 1, commit: 1, applied: 1, lead: 1 },
       role: id === 1 ? "leader" : "follower",
       configuration: { voters: members.map(({ id }) => id), votersOutgoing: [] },
       members: members.map((member) => ({ ...member, address: null, part: "voter", match: 1 })),
+      disk: freeBytes === undefined ? undefined : { freeBytes, totalBytes: 1_000, reserveBytes: 100 },
     };
     return { cluster: "c", id, at: 1_000, since: 0, lead: 1, members, observations: [], status };
   });
-  const { health, notes, problems } = summarize(1, { reports, unanswered: [] });
+}
+
+function overview(...facts: readonly Facts[]): readonly string[] {
+  const { health, notes, problems } = summarize(1, { reports: reportsOf(facts), unanswered: [] });
   return [health, ...problems, ...notes];
 }
+
+Deno.test("the tolerance follows from the voters' free space, also without their reports or an alert", () => {
+  const cases = [[[900, 900, 900], 1], [[900, 900, 200], 1], [[900, 900, 50], 0], [[50, 50, 50], 1]] as const;
+  for (const [free, expected] of cases) {
+    const all = reportsOf(free.map((diskFreeBytes) => ({ diskFreeBytes })));
+    for (const reports of [all, all.slice(0, 1)]) {
+      assertEquals(summarize(1, { reports, unanswered: [] }).failureTolerance, expected, `${free}`);
+    }
+  }
+});
 
 const tieBreaker = { tieBreaker: true };
 
