@@ -152,11 +152,17 @@ export function adviseCollected(
   const voters = votersIn(reports);
   const hasLeader = reports.some(({ id, lead }) => lead !== null && voters.includes(id));
   const protocols = reports.flatMap(({ protocols = [] }) => protocols);
+  const ephemeral = new Map(
+    reports.flatMap(({ members }) => members).flatMap(({ ephemeralExpect: expect, id }) =>
+      expect ? [[id, expect]] : []
+    ),
+  );
+  const situation = { voters, hasLeader, ephemeral, protocols, hasRival: foreign.length > 0 };
   // An ephemeral member that was removed rejoins or leaves without an operator.
   const needsOperator = ({ cause }: Finding): boolean =>
     cause.type !== "Removed" || !reports.some(({ forming, id }) => id === cause.node && forming !== undefined);
   return [
-    ...nextSteps(findings.filter(needsOperator), { voters, hasLeader, protocols, hasRival: foreign.length > 0 }),
+    ...nextSteps(findings.filter(needsOperator), situation),
     ...reports.flatMap(({ forming, id }) => forming ? `Node ${id} waits for ${forming.waitsFor}.` : []),
   ];
 }

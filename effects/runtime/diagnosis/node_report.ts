@@ -15,6 +15,8 @@ export interface ReportedMember {
   readonly connected: boolean;
   readonly isLearner?: boolean;
   readonly tieBreaker?: boolean;
+  /** Its `expect`, if it is ephemeral. */
+  readonly ephemeralExpect?: number;
   /** How far its clock is ahead of the reporting node's, if known. */
   readonly clockAheadMs?: number;
   /** The address of its monitoring routes, if known. */
@@ -65,9 +67,10 @@ export function reportOf(node: ReportSource): NodeReport {
     timing: node.journal.timing,
     lead: O.toNullable(lead),
     protocols: Object.keys(members.find((member) => member.id === id)?.clients ?? {}),
-    members: members.map(({ clients, clockAheadMs, connected, id, part, tieBreaker }) => ({
+    members: members.map(({ clients, clockAheadMs, connected, ephemeralExpect, id, part, tieBreaker }) => ({
       ...part === "learner" && { isLearner: true },
       ...tieBreaker && { tieBreaker },
+      ...ephemeralExpect && { ephemeralExpect },
       id,
       connected,
       ...clockAheadMs === undefined ? {} : { clockAheadMs },
@@ -95,7 +98,13 @@ export function tieBreakersIn(reports: readonly NodeReport[]): readonly NodeId[]
 
 const Member: t.Type<ReportedMember> = t.intersection([
   t.type({ id: t.number, connected: t.boolean }),
-  t.partial({ clockAheadMs: t.number, http: t.string, isLearner: t.boolean, tieBreaker: t.boolean }),
+  t.partial({
+    clockAheadMs: t.number,
+    ephemeralExpect: t.number,
+    http: t.string,
+    isLearner: t.boolean,
+    tieBreaker: t.boolean,
+  }),
 ]);
 
 const NumberOrNull = t.union([t.number, t.null]);

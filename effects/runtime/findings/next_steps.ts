@@ -9,6 +9,8 @@ export interface Situation {
   readonly voters: readonly NodeId[];
   /** Whether a voter knows a leader. */
   readonly hasLeader: boolean;
+  /** The `expect` of each ephemeral member. Absent if it is unknown which members are ephemeral. */
+  readonly ephemeral?: ReadonlyMap<NodeId, number>;
   /** Whether nodes of another cluster answered. */
   readonly hasRival?: boolean;
   /** The names of the nodes' client addresses, which show how the operator can change the membership. */
@@ -21,7 +23,7 @@ export interface Situation {
  */
 export function nextSteps(
   findings: readonly Finding[],
-  { hasLeader, hasRival = false, protocols = [], voters }: Situation,
+  { ephemeral, hasLeader, hasRival = false, protocols = [], voters }: Situation,
 ): readonly string[] {
   const ongoing = findings.filter(({ to }) => to === null).map(({ cause }) => cause);
   const having = (isMatch: (cause: Cause) => boolean, except: readonly NodeId[] = []): readonly NodeId[] =>
@@ -34,10 +36,13 @@ export function nextSteps(
   const rivals = having((cause) => cause.type === "Empty" && cause.isInSecondCluster === true);
   const lost = [...empty, ...outdated].filter((id) => !rivals.includes(id)).sort((a, b) => a - b);
   const failed = having((cause) => cause.type === "Refused" && cause.stopped, lost);
-  const down = having(({ type }) => type === "Down", [...lost, ...rivals, ...failed]);
-  const dead = alerted("DeadVoter");
-  const silent = having(({ type }) => type === "Unheard", [...lost, ...rivals, ...failed, ...down, ...dead]);
-  const full = having(isFullDisk, down);
+  const stopped = having(({ type }) => type === "Down", [...lost, ...rivals, ...failed]);
+  const missing = [...new Set([...alerted("DeadVoter"), ...stopped])].sort((a, b) => a - b);
+  // The leader removes these, so an operator need not.
+  const replaceable = missing.filter((id) => hasLeader && ephemeral?.has(id));
+  const [dead, down] = [alerted("DeadVoter"), stopped].map((ids) => ids.filter((id) => !replaceable.includes(id)));
+  const silent = having(({ type }) => type === "Unheard", [...lost, ...rivals, ...failed, ...missing]);
+  const full = having(isFullDisk, stopped);
   const absent = having((cause) => cause.type === "Down" && cause.recordingEnd !== undefined).filter((id) =>
     down.includes(id)
   );
@@ -69,8 +74,9 @@ export function nextSteps(
       (nodes) =>
         `Before you stop or replace another node, bring ${nodes} back or, if gone for good, ${
           removals(dead, protocols)
-        }.`,
+        }.${ephemeral ? "" : " An ephemeral member needs no removal, only a process in its place."}`,
     ),
+    ...step(replaceable, (nodes) => adviseOnEphemeral(nodes, replaceable, voters, ephemeral ?? new Map())),
     ...isMinority(survivors)
       ? step(
         lost,
@@ -91,7 +97,7 @@ export function nextSteps(
     ...step(full, (nodes) => `Free some space on ${nodes}: delete data or enlarge the volume.`),
     ...step(failed, (nodes) => `Remove the cause named in the message of ${nodes}, then restart the process.`),
     ...step(
-      down.filter((id) => wasFullWhenStopped(id, findings)),
+      stopped.filter((id) => wasFullWhenStopped(id, findings)),
       (nodes) => `Free some space on ${nodes} first: a node cannot start on a full disk.`,
     ),
     ...step(down, (nodes) =>
@@ -112,6 +118,21 @@ export function nextSteps(
         "directory.",
     ),
   ];
+}
+
+/** Silent ephemeral voters are removed down to the `expect` of the newest one, as in `core/forming/ephemeral.ts`. */
+function adviseOnEphemeral(
+  nodes: string,
+  missing: readonly NodeId[],
+  voters: readonly NodeId[],
+  ephemeral: ReadonlyMap<NodeId, number>,
+): string {
+  const expect = ephemeral.get(Math.max(...voters.filter((id) => ephemeral.has(id)))) ?? 0;
+  const remaining = voters.filter((id) => !missing.includes(id)).length;
+  return remaining >= expect || remaining === voters.length
+    ? `Before you stop another node, wait until the cluster has removed the ephemeral ${nodes} by itself.`
+    : `Before you stop another node, bring the ephemeral ${nodes} back or start a new process. The cluster removes a ` +
+      `silent ephemeral voter by itself, but only while there are more than ${expect} voters.`;
 }
 
 function removals(ids: readonly (NodeId | "ID")[], protocols: readonly string[]): string {

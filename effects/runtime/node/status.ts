@@ -97,6 +97,7 @@ function memberStatus(
     address: O.fromNullable(system.addresses.get(id)),
     part: configuration.voters.includes(id) ? "voter" : isLearner(configuration, id) ? "learner" : "outgoing",
     ...system.cluster.promised.has(id) ? { promised: true } : {},
+    ...withoutUndefined({ ephemeralExpect: system.cluster.ephemeral?.get(id) }),
     match: role === "leader" ? O.some(own.progress[position].match) : O.none,
     connected,
   };

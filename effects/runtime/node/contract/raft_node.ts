@@ -155,6 +155,8 @@ export interface MemberStatus {
   readonly part: "voter" | "learner" | "outgoing";
   /** Set on a learner that will be promoted once it has caught up. */
   readonly promised?: true;
+  /** The member's `expect`, if the cluster has recorded it as an ephemeral member. */
+  readonly ephemeralExpect?: number;
   /** The highest index known to be replicated on the member. Only a leader reports it. */
   readonly match: Option<number>;
   /** For how many milliseconds the member has lacked entries without storing any. A leader reports it after two seconds. */
