@@ -34,11 +34,14 @@ export interface NodeReport {
   readonly at: number;
   readonly since: number;
   readonly lead: NodeId | null;
+  /** The applied index, which dates the list of members. */
+  readonly applied?: number;
   readonly timing?: Journal["timing"];
   /** What the node waits for while it joins, rejoins or leaves by itself. */
-  readonly forming?: { readonly waitsFor: string };
+  readonly forming?: { readonly state?: string; readonly waitsFor: string };
   /** The names of the node's client addresses, such as `resp` or `monitor`. */
   readonly protocols?: readonly string[];
+  /** Empty if the node does not know them yet. */
   readonly members: readonly ReportedMember[];
   /** Oldest first. */
   readonly observations: readonly Observation[];
@@ -47,7 +50,7 @@ export interface NodeReport {
 /** The part of a running node that a report is built from. */
 interface ReportSource {
   readonly journal: Journal;
-  status(): Pick<NodeReport, "cluster" | "clusterId" | "forming" | "id" | "removed"> & {
+  status(): Pick<NodeReport, "applied" | "cluster" | "clusterId" | "forming" | "id" | "removed"> & {
     readonly lead: O.Option<NodeId>;
     readonly members:
       readonly (ReportedMember & { readonly part: string; readonly clients?: Readonly<Record<string, Address>> })[];
@@ -55,11 +58,15 @@ interface ReportSource {
 }
 
 export function reportOf(node: ReportSource): NodeReport {
-  const { cluster, clusterId, forming, id, lead, members, removed } = node.status();
+  const { applied, cluster, clusterId, forming, id, lead, members, removed } = node.status();
+  // Until a new ephemeral member has applied its own admission, it lists the founders, which are usually long gone.
+  const knowsMembers = forming?.state !== "Settling" || O.isSome(lead) || members.some((member) => member.id === id);
   return {
     cluster,
     clusterId,
-    removed,
+    // An ephemeral member can learn of its removal from a survey, without applying it.
+    removed: forming?.state === "Rejoining" ? [...new Set([...removed ?? [], id])] : removed,
+    applied,
     forming,
     id,
     at: node.journal.now,
@@ -67,7 +74,9 @@ export function reportOf(node: ReportSource): NodeReport {
     timing: node.journal.timing,
     lead: O.toNullable(lead),
     protocols: Object.keys(members.find((member) => member.id === id)?.clients ?? {}),
-    members: members.map(({ clients, clockAheadMs, connected, ephemeralExpect, id, part, tieBreaker }) => ({
+    members: (knowsMembers ? members : []).map((
+      { clients, clockAheadMs, connected, ephemeralExpect, id, part, tieBreaker },
+    ) => ({
       ...part === "learner" && { isLearner: true },
       ...tieBreaker && { tieBreaker },
       ...ephemeralExpect && { ephemeralExpect },
@@ -85,10 +94,23 @@ export function isSameCluster(a: NodeReport, b: NodeReport): boolean {
   return a.cluster === b.cluster && (a.clusterId ?? b.clusterId) === (b.clusterId ?? a.clusterId);
 }
 
-/** The former members that `reports` name. A node that the leader lists as a member was added again. */
+/** The former members that `reports` reveal. A node that the leader lists as a member was added again. */
 export function removedIn(reports: readonly NodeReport[]): readonly NodeId[] {
-  const current = reports.find(({ id, lead, removed = [] }) => id === lead && !removed.includes(id))?.members ?? [];
-  return reports.flatMap(({ removed = [] }) => removed).filter((id) => !current.some((member) => member.id === id));
+  const leader = reports.find(({ id, lead, removed = [] }) => id === lead && !removed.includes(id));
+  const named = reports.flatMap(({ removed = [] }) => removed);
+  if (leader !== undefined) return named.filter((id) => !isListed(id, leader));
+  // No report names a former ephemeral member, but the newest one no longer lists it.
+  const [newest, ...older] = reports.filter(({ applied, members }) => applied && members.length > 0).sort((a, b) =>
+    b.applied! - a.applied!
+  );
+  return [
+    ...named,
+    ...older.flatMap(({ members }) => members.map(({ id }) => id)).filter((id) => !isListed(id, newest)),
+  ];
+}
+
+function isListed(id: NodeId, { members }: NodeReport): boolean {
+  return members.some((member) => member.id === id);
 }
 
 /** The members that any of `reports` knows to be tie-breakers. */
@@ -117,6 +139,7 @@ const Report = t.type({
   at: t.number,
   since: t.number,
   lead: NumberOrNull,
+  applied: t.union([t.number, t.undefined]),
   timing: t.union([t.type({ electionMs: t.number, heartbeatMs: t.number }), t.undefined]),
   forming: t.union([t.type({ waitsFor: t.string }), t.undefined]),
   protocols: t.union([t.array(t.string), t.undefined]),

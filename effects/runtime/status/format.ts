@@ -30,7 +30,10 @@ export function footnotesOf(status: ClusterStatus): readonly string[] {
 
 export function describeTolerance({ failureTolerance: spare, members }: ClusterStatus): string {
   const voters = members.filter(({ role }) => !["learner", "removed", "none"].includes(role));
-  if (voters.length === 0) return "This node is not a member of a cluster.";
+  const isJoining = members.some(({ role }) => role === "learner");
+  if (voters.length === 0) {
+    return isJoining ? "This node does not know the voters." : "This node is not a member of a cluster.";
+  }
   const up = `${voters.filter(({ state }) => state === "up").length} of ${voters.length} voters up.`;
   if (spare === null) return up;
   return `${up} Tolerates ${spare === 0 ? "no" : spare} more ${spare === 1 ? "failure" : "failures"}.`;

@@ -72,7 +72,12 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
   const [asked] = views.filter(({ id }) => id === askedId);
   // A deposed leader may not know it yet, so the highest term wins.
   const leaders = current.filter(({ role, running }) => running && role === "leader").sort((a, b) => b.term - a.term);
-  const observer = leaders.at(0) ?? (current.includes(asked) ? asked : current.at(0) ?? asked);
+  const isJoining = ({ id, members }: NodeView): boolean =>
+    members.length > 0 && answers.reports.some((report) => report.id === id && report.members.length === 0);
+  const isOutdated = !current.includes(asked) || isJoining(asked) ||
+    asked.members.some(({ id }) => removed.includes(id));
+  const newest = current.toSorted((a, b) => b.applied - a.applied).at(0);
+  const observer = leaders.at(0) ?? (isOutdated ? newest ?? asked : asked);
   const findings = diagnoseCollected(answers);
   const ongoing = findings.filter(({ to }) => to === null);
   const common = {
@@ -84,20 +89,29 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
   };
   const isRemoved = removed.includes(observer.id);
   const isEmpty = (id: number): boolean => ongoing.some(({ cause }) => cause.type === "Empty" && cause.node === id);
-  // The members ignore such a node, so their silence says nothing about the quorum.
-  if (isRemoved || (isEmpty(observer.id) && observer.applied === 0)) {
+  // The members ignore such a node, or it does not know them, so their silence says nothing about the quorum.
+  if (isRemoved || isJoining(observer) || (isEmpty(observer.id) && observer.applied === 0)) {
     const self = { id: observer.id, address: null, part: "voter", match: null, connected: true };
     const own = overviewOf(observer.members.find(({ id }) => id === observer.id) ?? self, observer, observer, 0);
+    const standing: Partial<MemberOverview> = isRemoved
+      ? { role: "removed" }
+      : isJoining(observer)
+      ? { role: "learner" }
+      : { role: "none", state: "empty" };
     return {
       ...{ ...common, health: "unavailable", failureTolerance: null, leader: null },
-      problems: ongoing.map(describeFinding),
+      problems: [
+        ...isJoining(observer) ? [`Node ${observer.id} has not received the cluster's state yet.`] : [],
+        ...ongoing.map(describeFinding),
+      ],
       notes: ["This node knows nothing about the health of the cluster. Ask a member."],
-      members: [{ ...own, lag: null, ...isRemoved ? { role: "removed" } : { role: "none", state: "empty" } }],
+      members: [{ ...own, lag: null, ...standing }],
     };
   }
   const maxSilenceMs = Math.max(MAX_SILENCE_MS, ...answers.reports.map(({ timing }) => timing?.electionMs ?? 0));
   const members = observer.members.map((member): MemberOverview => {
     const overview = overviewOf(member, current.find(({ id }) => id === member.id), observer, maxSilenceMs);
+    if (removed.includes(member.id)) return { ...overview, role: "removed" };
     return isEmpty(member.id) && overview.state !== "up" ? { ...overview, state: "empty" } : overview;
   });
   const { configuration } = observer;
@@ -129,14 +143,18 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
     : [];
   // The diagnosis waits for evidence, so it may not mention a member that has only just failed.
   const unexplained = members.filter(({ id, state }) =>
-    (state !== "up" || blocked.includes(id)) &&
+    !removed.includes(id) && (state !== "up" || blocked.includes(id)) &&
     !ongoing.some(({ cause }) => "node" in cause && cause.node === id && !SYMPTOMS.includes(cause.type))
   );
   const losesQuorum = ongoing.filter(({ effects }) => spare < 0 && effects.some(({ type }) => type === "NoQuorum"));
   const up = members.filter(({ state }) => state === "up");
   const lacksProgram = outage.length === 0 && up.every(({ tieBreaker }) => tieBreaker);
+  // A member that leaves does not store that it has left, so after a restart it lists the voters of that time.
+  const isUnsure = leader === null &&
+    answers.reports.some(({ forming, id }) => id === observer.id && forming?.state === "Settling");
   const problems = [
     ...describeForeign(answers),
+    ...isUnsure ? [`These voters are the last that node ${observer.id} knew. It and others may have left since.`] : [],
     ...losesQuorum.length > 0 ? losesQuorum.map(describeFinding) : outage,
     ...ongoing.filter((finding) => !losesQuorum.includes(finding)).map(describeFinding),
     ...unexplained.map(({ id, state }) =>

@@ -1,9 +1,11 @@
 // What `status` says about ephemeral members, compared with what the simulation knows.
-import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { NodeReport } from "../../../../effects/runtime/diagnosis/node_report.ts";
 import { reportJson } from "../../../../effects/runtime/monitor/status.ts";
+import { statusText } from "../../../../effects/runtime/status/format.ts";
 import { summarize } from "../../../../effects/runtime/status/summarize.ts";
 import { longTest } from "../../../long.ts";
+import { times } from "../../../times.ts";
 import { Fleet } from "./fleet.ts";
 
 async function run(seed: number, expect: number, scenario: (fleet: Fleet) => Promise<void>): Promise<void> {
@@ -56,3 +58,38 @@ longTest(
       assertEquals(new Set(fleet.voters), new Set(fleet.pods.map(({ node }) => node?.id)));
     }),
 );
+
+longTest("after the last voter is lost during a readmission, no screen presents former voters as current", async () => {
+  for (let seed = 1; seed <= times(60, 12); seed++) {
+    await run(seed, 3, async (fleet) => {
+      const { world } = fleet;
+      const [first, second, last] = world.shuffled(fleet.pods);
+      if (world.below(2) === 0) await Promise.all([fleet.close(first), fleet.close(second)]);
+      else await fleet.close(first).then(() => fleet.close(second));
+      for (const pod of [first, second]) {
+        fleet.resume(pod);
+        await world.sleep(world.below(world.pick([1, 100, 3_000])));
+      }
+      fleet.destroy(last);
+      await world.sleep(5_000);
+      const all = reportsOf(fleet);
+      for (const asked of all) {
+        for (const reports of [[asked], all]) {
+          const status = summarize(asked.id, { reports, unanswered: [] });
+          const former = status.members.filter(({ id, role }) =>
+            ["leader", "follower", "voter"].includes(role) && !fleet.voters.includes(id)
+          );
+          // Unless a report shows that a voter has left, the screen can only say that it may have.
+          const isKnown = former.some(({ id }) =>
+            reports.some((one) =>
+              one.id === id && one.forming?.state === "Rejoining" ||
+              one.members.length > 0 && !one.members.some((member) => member.id === id)
+            )
+          );
+          const isQualified = !isKnown && status.commit > 0 && status.problems[0]?.includes("may have left since");
+          assert(former.length === 0 || isQualified, `seed ${seed}: ${statusText(status)}`);
+        }
+      }
+    });
+  }
+});
