@@ -2,7 +2,8 @@
 //
 // `Deno.serve` cannot be used: once its graceful shutdown has begun, nothing closes a connection, so any stalled client
 // keeps the process alive. This module therefore drains a connection itself, and lets Deno only abort it.
-import { after, type Cancel, now } from "../clock/clock.ts";
+import { clearTimeout, setTimeout } from "node:timers"; // fake timers in a program's tests replace the global ones
+import { now } from "../clock/clock.ts";
 import { problem } from "./http_problem.ts";
 import { isStreamed, problemReply } from "./reply.ts";
 
@@ -44,7 +45,7 @@ export class DenoConnection {
   #busyUntil = 0;
   #isHttp2: boolean | undefined;
   #state: "open" | "draining" | "closed" = "open";
-  #cancelTimer: Cancel | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
     serve: ServeConnection,
@@ -79,7 +80,7 @@ export class DenoConnection {
     // After a protocol error, only `shutdown` frees the server.
     this.closed = server.finished.catch(() => server.shutdown()).catch(() => {}).then(() => {
       this.#state = "closed";
-      this.#cancelTimer?.();
+      clearTimeout(this.#timer);
     });
   }
 
@@ -87,9 +88,9 @@ export class DenoConnection {
   drain(): void {
     if (this.#state === "closed") return;
     this.#state = "draining";
-    this.#cancelTimer?.();
+    clearTimeout(this.#timer);
     // Even a delay of 0 is needed, because Deno sends a reply only after the current task.
-    this.#cancelTimer = after(this.#busyUntil - now(), () => this.#requests === 0 && this.destroy());
+    this.#timer = setTimeout(() => this.#requests === 0 && this.destroy(), Math.max(0, this.#busyUntil - now()));
   }
 
   destroy(): void {
