@@ -38,7 +38,7 @@ groups:
         expr: raftfold_dead_voter == 1
         for: 2m
         labels: { severity: critical }
-        annotations: { summary: "one more failure loses the quorum; raftfold status names the dead voter and the remedy" }
+        annotations: { summary: "one more failure loses the quorum; raftfold status names the voter and the remedy" }
       - alert: RaftfoldCertificateExpiring
         expr: raftfold_certificate_expiring == 1
         for: 1m
