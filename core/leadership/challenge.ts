@@ -6,7 +6,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
 import { compare, type TrackRecord, type Verdict } from "./comparison.ts";
-import { linkTo, reportOf } from "./reach.ts";
+import { isQuorum, linkTo, reportOf } from "./reach.ts";
 import type { Defect } from "./reasons.ts";
 import type { Action, Decided, View } from "./view.ts";
 import { cannotRunWork } from "./work.ts";
@@ -34,7 +34,7 @@ const SUCCESSOR_WATCH_MS = 10_000;
 /** For how many election timeouts followers ignore a leader, or wait before they ask again. Two elections fit in. */
 const WAIT_TIMEOUTS = 4;
 
-/** The leader of `term` has recently been worse than this node. */
+/** The leader of `term` has recently been worse than this node, or is this node and has been slow. */
 interface Suspect {
   readonly term: number;
   /** For how long it has been worse in all, and when it last was. */
@@ -83,12 +83,12 @@ export interface Contender extends Omit<TrackRecord, "appliedEarlier"> {
 export function tickChallenge(before: Challenge, view: View, self: Contender): Decided<Challenge> {
   const challenge = age(before, view);
   const { configuration, following, hasLinkReports, id, now } = view;
+  const suspect = O.filter(({ worseAt }: Suspect) => now - worseAt <= SUSPICION_MS)(challenge.suspect);
+  // A slow leader counts its own replacement too. Otherwise it would take over from a successor that has the same load.
+  if (O.isSome(view.office)) return [{ ...challenge, suspect: isSlow(view) ? O.some(newSuspect(view)) : suspect }, []];
   if (O.isNone(following) || !isVoter(configuration, id) || !hasLinkReports) return [challenge, []];
   const [verdict, tests] = compare(view, following.value, { ...self, appliedEarlier: challenge.appliedEarlier });
-  if (O.isNone(verdict)) {
-    const suspect = O.filter(({ worseAt }: Suspect) => now - worseAt <= SUSPICION_MS)(challenge.suspect);
-    return [{ ...challenge, suspect }, tests];
-  }
+  if (O.isNone(verdict)) return [{ ...challenge, suspect }, tests];
   const [after, actions] = confirm(challenge, view, self, { ...verdict.value, leader: following.value });
   return [after, [...tests, ...actions]];
 }
@@ -126,15 +126,23 @@ function age(challenge: Challenge, { condition, now, term }: View): Challenge {
   return now > challenge.forgetAt ? { ...aged, replaced: 0 } : aged;
 }
 
+function isSlow(view: View): boolean {
+  return !isQuorum(view, (id) => id === view.id || linkTo(view, id).medianMs <= view.timing.lateMs);
+}
+
+function newSuspect({ now, term }: View): Suspect {
+  return { term, worseMs: 0, worseAt: now, askAt: now, ignoreAt: Infinity };
+}
+
 interface Charge extends Verdict {
   readonly leader: NodeId;
 }
 
 function confirm(challenge: Challenge, view: View, self: Contender, charge: Charge): Decided<Challenge> {
-  const { configuration, now, term, timing } = view;
+  const { configuration, now, timing } = view;
   const suspect: Suspect = O.isSome(challenge.suspect)
     ? { ...challenge.suspect.value, worseMs: challenge.suspect.value.worseMs + timing.tickMs, worseAt: now }
-    : { term, worseMs: 0, worseAt: now, askAt: now, ignoreAt: Infinity };
+    : newSuspect(view);
   const suspecting = { ...challenge, suspect: O.some(suspect) };
   // Medians and the leader's reports outlast a short spell of slowness.
   const isOver = charge.defect === "SlowToMajority" && linkTo(view, charge.leader).hasRecovered;

@@ -94,6 +94,18 @@ table("slowness that follows the leadership is blamed on the load", isSuccessorC
   ["two of five", [[1, 2, 3, 4, 5], 2_000], true],
 ]);
 
+/** Whether a leader with these round trips, which is replaced `ms` later, challenges a slow successor. */
+function challengesSuccessor([toOne, toOther, ms]: readonly [number, number, number]): boolean {
+  const run = new Run().at(0, { leads: {}, 2: { ms: toOne }, 3: { ms: toOther } }).at(ms, { leads: {} });
+  return run.during(ms + 100, ms + 2_000, { term: 6, ...slow() }).actions.length > 0;
+}
+
+table("a leader counts its own slowness", challengesSuccessor, [
+  ["it was late to a majority", [181, 181, 3_000], false],
+  ["but had recovered", [181, 181, 3_001], true],
+  ["it was in time", [180, 181, 100], true],
+]);
+
 Deno.test("on request, a follower ignores the leader of its own term for four election timeouts", () => {
   const asked = (term: number, scene?: Scene): Run =>
     new Run().on({ type: "IgnoreRequested", term, reason: "R" }, scene);
