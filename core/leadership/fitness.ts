@@ -1,4 +1,4 @@
-// Whether this node's disk and state machine let it lead. The reducer moves leadership away from a stalled node, and only
+// Whether a node's disk, state machine and connection let it lead. The reducer moves leadership away from a stalled node, and only
 // to an eligible one (`../succession.ts`).
 import type { Timing } from "./links.ts";
 import type { View } from "./view.ts";
@@ -12,6 +12,9 @@ const MIN_STALL_MS = 3_000;
 /** A successor must be this many times further from a stall, so that leadership stays put when all nodes are slow. */
 const ELIGIBLE_MARGIN = 4;
 
+/** A transfer times out after an election timeout. Its target may have been heard just after it began. */
+const TRANSFER_SILENCE_SHARE = 0.75;
+
 export interface Fitness {
   readonly stalled: "disk" | "stateMachine" | null;
   /** Whether this node should be offered leadership. */
@@ -21,6 +24,11 @@ export interface Fitness {
 /** How long an fsync or an apply may be pending before the node counts as stalled. */
 export function stallLimitMs({ electionMs }: Timing): number {
   return Math.max(STALL_TIMEOUTS * electionMs, MIN_STALL_MS);
+}
+
+/** After this silence, a leader takes a member for unhealthy, and so does not repeat a failed transfer to it. */
+export function silenceLimitMs({ electionMs }: Timing, needsSuccessor: boolean): number {
+  return needsSuccessor ? TRANSFER_SILENCE_SHARE * electionMs : electionMs;
 }
 
 export function fitnessOf({ condition, isTieBreaker, timing }: View): Fitness {

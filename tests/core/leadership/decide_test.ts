@@ -1,6 +1,7 @@
 // A node's fitness, priority and resignations, their reasons, and when it must decide again.
 import { assertEquals } from "@std/assert";
 import { initialLeadership, reasonBehind } from "../../../core/leadership/decide.ts";
+import { silenceLimitMs } from "../../../core/leadership/fitness.ts";
 import type { Condition, LeadershipEvent } from "../../../core/leadership/view.ts";
 import type { WhyTransfer } from "../../../core/node.ts";
 import { Run, type Scene, START, table, TIMING, viewOf } from "./views.ts";
@@ -129,3 +130,7 @@ table("a node needs the next tick", needsNextTick, [
   ["with a late link", [{ 3: { ms: 181 } }], true],
   ["with a suspect", [{ 2: { to: { 3: 400 } } }, {}], true],
 ]);
+
+Deno.test("a leader that needs a successor notices a silent member before its transfer times out", () => {
+  assertEquals([silenceLimitMs(TIMING, false), silenceLimitMs(TIMING, true)], [1_000, 750]);
+});

@@ -2,6 +2,7 @@
 // happened, every node that has heard the reason puts it into its journal and its recording.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
+import type { MoveReason } from "../../../../core/leadership/reasons.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { Move, PeerClient } from "../peers/peer_rpc.ts";
 import { supports } from "../state/cluster_record.ts";
@@ -19,6 +20,9 @@ const VALID_TIMEOUTS = { transfer: 2, election: 6 };
 
 /** On a busy machine, the election that a move has started can take this many election timeouts. */
 const CAMPAIGN_TIMEOUTS = 6;
+
+/** These reasons concern the target of a transfer, so they say nothing about another winner. */
+const TARGETED_REASONS: readonly string[] = ["Requested", "HigherPriority", "JobAbsent"] satisfies MoveReason[];
 
 export class Moves {
   readonly #parts: MovesParts;
@@ -61,7 +65,11 @@ export class Moves {
     this.#termEndedAt = undefined;
     const move = current.findLast(({ to }) => O.isNone(to) || to.value === leader);
     // A revoked lease only follows from an earlier attempt that timed out, whose reason says more.
-    const origin = move?.reason === "LeaseRevoked" ? current.findLast(({ reason }) => reason !== move.reason) : move;
+    const origin = move?.reason !== "LeaseRevoked"
+      ? move
+      : current.findLast(({ reason, to }) =>
+        reason !== move.reason && (!TARGETED_REASONS.includes(reason) || O.toUndefined(to) === leader)
+      );
     this.#unrecorded = (origin ?? move)?.reason;
     return this.#unrecorded;
   }

@@ -12,6 +12,7 @@ import {
   withTrip,
 } from "../../../../core/leadership/links.ts";
 import type { LeadershipState } from "../../../../core/leadership/decide.ts";
+import { silenceLimitMs } from "../../../../core/leadership/fitness.ts";
 import type { Peer } from "../../../../core/leadership/view.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { type Instant, instantOf } from "../../clock/clock.ts";
@@ -161,12 +162,13 @@ export class PeerProbes {
   }
 
   #report(peer: NodeId, promiseMs: number, now: number): void {
-    const { cluster, engine, settings, signal } = this.#parts;
+    const { cluster, engine, signal } = this.#parts;
     const probed = this.#peers.get(peer);
     const { isEligible = true, priority: claimed = 0 } = probed?.report ?? {};
     const priority = this.#directions.demoted.includes(peer) ? 0 : claimed;
     // Only a leader hears from its peers in every heartbeat interval.
-    const isSilent = engine.node.role === "leader" && now - cluster.heardAt(peer) >= settings.electionMs;
+    const isSilent = engine.node.role === "leader" &&
+      now - cluster.heardAt(peer) >= silenceLimitMs(this.timing, this.#needsNewTerm);
     const healthy = (isEligible || this.#isLastResort(peer)) && !isSilent && probed?.keepsUp !== false;
     const isOpen = this.#inbound.get(peer);
     const isReady = probed?.isAnswering === true && cluster.isConfirmed(peer) &&
@@ -191,9 +193,12 @@ export class PeerProbes {
    * server is down, only a transfer to the tie-breaker and back provides one.
    */
   #isLastResort(peer: NodeId): boolean {
-    const { cluster, engine: { node } } = this.#parts;
-    return node.role === "leader" && node.election.status.needsLease && isLeaseRevoked(node) &&
-      cluster.versionsOf(peer)?.appVersion === TIE_BREAKER_APP_VERSION;
+    return this.#needsNewTerm && this.#parts.cluster.versionsOf(peer)?.appVersion === TIE_BREAKER_APP_VERSION;
+  }
+
+  get #needsNewTerm(): boolean {
+    const { node } = this.#parts.engine;
+    return node.role === "leader" && node.election.status.needsLease && isLeaseRevoked(node);
   }
 
   /** The estimated dates of the voters whose clocks are known, including this node's. */

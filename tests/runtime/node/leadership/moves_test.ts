@@ -21,6 +21,8 @@ Deno.test("an election has the reason of a recent transfer to its winner", () =>
 Deno.test("a revoked lease does not hide the reason of the transfer that revoked it", () => {
   assertEquals(reasonAfter(0, [3, "SlowToMajority"], [2, "LeaseRevoked"]), "SlowToMajority");
   assertEquals(reasonAfter(0, [2, "LeaseRevoked"]), "LeaseRevoked");
+  assertEquals(reasonAfter(0, [2, "Requested"], [2, "LeaseRevoked"]), "Requested");
+  assertEquals(reasonAfter(0, [3, "Requested"], [2, "LeaseRevoked"]), "LeaseRevoked");
 });
 
 Deno.test("a transfer that ends the term in time keeps its reason during a slow election", () => {
