@@ -78,6 +78,11 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#node.job;
   }
 
+  /** Reports the end of a write that may have taken several entries. It is not part of `RaftNode`. */
+  writeEnded(beganAt: number): void {
+    this.#node.selfWatch.writeEnded(beganAt);
+  }
+
   /** Reports a job's progress, and resolves when any resulting transfer has ended. It is not part of `RaftNode`. */
   notifyLeadership(event: LeadershipEvent): Promise<unknown> {
     return this.#node.leadership.notify(event);

@@ -321,20 +321,20 @@ export class Store {
       const expire = (): void => void (request.isSent || this.#giveUp(request));
       const cancel = timeoutMs < Infinity ? this.#clock.after(timeoutMs, expire) : undefined;
       const settle = (outcome: Outcome): void => {
-        this.#requests.delete(request);
+        if (this.#requests.delete(request)) this.#node.writeEnded(beganAt);
         cancel?.();
         signal?.removeEventListener("abort", abort);
         if (E.isRight(outcome) && leading === undefined) this.#announceLate = null;
         if (E.isRight(outcome)) resolve(outcome.right);
         else reject(outcome.left);
       };
-      const deadline = this.#clock.now() + timeoutMs;
+      const beganAt = this.#clock.now();
       const request: Request = {
         action: json === null ? action : copyOf(action),
         json,
         key,
         result,
-        deadline,
+        deadline: beganAt + timeoutMs,
         signal,
         leading,
         settle,

@@ -83,7 +83,7 @@ export type StoreCommand = Part | LegacyAction;
 /** Why a legacy action was rejected, or null. */
 export type StoreReply = { readonly reason: StoreError["reason"]; readonly message: string } | null;
 
-export type StoreNode = RaftNode<StoreCommand, StoreReply, null, void>;
+export type StoreNode = RaftNode<StoreCommand, StoreReply, null, void> & { writeEnded(beganAt: number): void };
 
 /** The reply to a legacy action that came too late. It had no effect. */
 const SEALED: StoreReply = { reason: "Replaced", message: "The cluster was upgraded." };

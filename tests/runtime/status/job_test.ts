@@ -210,3 +210,43 @@ longTest(
     assertMatch(output.lines[0], /^Node 3 is unreachable/);
   },
 );
+
+longTest("a job that blocks whichever process runs it is not moved around for ever", async () => {
+  const { clock, leader, machines, runs } = await started(() => () => {});
+  for (let i = 0; i < 60; i++) {
+    const { gate } = machines[leader() - 1];
+    gate.freeze();
+    await clock.advance(560);
+    gate.thaw();
+    await clock.advance(1_000);
+  }
+  const nodes = runs.map(({ node }) => node).filter((node, i, all) => node !== all[i - 1]);
+  assertEquals(nodes.length, 2, `it ran on ${nodes}`);
+});
+
+longTest(
+  "after a transfer to a paused process, the job goes to the third one at once, and the reason is true",
+  async () => {
+    for (const offset of [1, 2]) {
+      const { clock, leader, machines, run, runs, stores } = await started(() => () => {});
+      const [from, to] = [leader(), (leader() - 1 + offset) % 3 + 1];
+      await clock.advance(95); // the target has just answered a heartbeat
+      machines[to - 1].gate.freeze();
+      await run(stores[from - 1].node.transferLeadership(to));
+      await clock.advance(300);
+      assertEquals(runs.map(({ node }) => node), [from, 6 - from - to]);
+      const last = reportOf(stores[leader() - 1].node).observations.findLast((one) => one.type === "Elected");
+      assertEquals(last?.moveReason, "LeaseRevoked");
+    }
+  },
+);
+
+longTest("a dispatch that needs several slow entries is reported with its whole wait", async () => {
+  const { clock, network, run, stores } = await started(() => undefined);
+  network.set({ minDelayMs: 200, maxDelayMs: 200 });
+  const began = clock.now();
+  await run(Promise.all(stores.map((store) => store.dispatch(1, { timeoutMs: 30_000 }))));
+  const waitedMs = clock.now() - began;
+  const stalls = stores.flatMap(({ node }) => reportOf(node).observations).filter((one) => one.type === "Stalled");
+  assertLess(Math.abs(Math.max(...stalls.map(({ longestMs }) => longestMs)) - waitedMs), 50);
+});

@@ -32,6 +32,9 @@ const MIN_RECOVERY_MS = 10_000;
 const OVERRUN = "The leader job outlasted its lease, because the event loop was blocked or the process was paused. " +
   "Another process may have run the job meanwhile. Move blocking work to a worker, or increase electionMs.";
 
+const AWAITS_TAKEOVER = "no process that has one has taken over. After a stall, a full disk or repeated aborts, " +
+  "such a process waits a minute";
+
 /** Times are monotonic. */
 interface Run {
   readonly term: number;
@@ -211,7 +214,7 @@ export class JobRecord {
     const report = reports.get(leader);
     if (report === undefined) {
       return leader === node.id || probes.reportOf(leader)?.hasLeaderWork === false
-        ? { state: "absent", reason: `leader ${leader} has no job, and no process that has one has taken over` }
+        ? { state: "absent", reason: `leader ${leader} has no job, and ${AWAITS_TAKEOVER}` }
         : { state: "unknown", reason: `leader ${leader} has not reported on it, which releases before 0.6.0 never do` };
     }
     if (report.run?.term === node.term) {

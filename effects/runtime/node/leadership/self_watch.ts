@@ -63,6 +63,8 @@ export class SelfWatch {
   readonly #tickMs: number;
   /** One entry whose latency is being measured, and when it was seen in the log. */
   #probe = { index: 0, at: 0 };
+  /** When a write was last seen to be slow. */
+  #stalledAt = -Infinity;
 
   constructor(parts: SelfWatchParts) {
     this.#parts = parts;
@@ -150,6 +152,13 @@ export class SelfWatch {
       ? [...this.#commitPerSecond, node.commit].slice(-MAX_LAG_SECONDS)
       : [];
     if (node.role === "leader" && this.#commitPerSecond.length === MAX_LAG_SECONDS) this.#checkLaggards(node, now);
+  }
+
+  /** A write that takes several entries, as a `dispatch` can, may wait for much longer than the slowest of them. */
+  writeEnded(beganAt: number): void {
+    if (beganAt > this.#stalledAt) return;
+    const ms = this.#parts.clock.now() - beganAt;
+    this.#parts.journal.recordOngoing({ type: "Stalled", longestMs: ms }, ms);
   }
 
   /** For how long this leader has waited for a member to store any entry, whatever the reason. Short waits are omitted. */
@@ -269,7 +278,9 @@ export class SelfWatch {
       this.#probe = { index: node.log.lastIndex, at: now };
     }
     const ms = now - Math.min(this.#progress.at, this.#probe.at);
-    if (ms >= THRESHOLDS.slowWriteMs) journal.recordOngoing({ type: "Stalled", longestMs: ms }, ms);
+    if (ms < THRESHOLDS.slowWriteMs) return;
+    this.#stalledAt = now;
+    journal.recordOngoing({ type: "Stalled", longestMs: ms }, ms);
   }
 
   #checkLaggards({ commit, configuration, id, own }: Leader, now: number): void {
