@@ -77,7 +77,7 @@ export const PRINTERS: Readonly<Record<string, Printer>> = {
   "hashicorp/raft's default log": { print: perStep(hashicorpLogLines), ...BARE },
 };
 
-function sentBy({ after, outbox }: LogStep): readonly PeerMessage[] {
+export function sentBy({ after, outbox }: LogStep): readonly PeerMessage[] {
   const sent: PeerMessage[] = [];
   forEachSent(outbox, (message) => void (isFromPeer(message) && message.to !== after.id && sent.push(message)));
   return sent;
@@ -99,7 +99,7 @@ function goStruct(message: PeerMessage): string {
 }
 
 /** The reducer counts its own vote and entries in steps of their own, which TinyKV does not have. */
-function traceLines(step: LogStep): readonly string[] {
+export function traceLines(step: LogStep): readonly string[] {
   const { after, before, message } = step;
   const isDelivery = isFromPeer(message) && message.from !== message.to;
   if (!isDelivery && message.type !== "Campaign") return [];
@@ -111,16 +111,20 @@ function traceLines(step: LogStep): readonly string[] {
   ];
 }
 
+/** Keeps the lines of a long run short. */
+const MAX_TRACED_ENTRIES = 8;
+
 function tracedState(node: Node): string {
   const { commit, electionElapsed, id, lead, log, role, term, vote } = node;
-  const entries = log.slice(log.first, log.last.index).map(({ index, term }) => `${index}/${term}`);
+  const entries = log.slice(Math.max(log.first, log.last.index - MAX_TRACED_ENTRIES + 1), log.last.index)
+    .map(({ index, term }) => `${index}/${term}`);
   const match = [1, 2, 3].map((peer) => `${peer}:${node.role === "leader" ? node.own.progress[peer - 1].match : 0}`);
   return `id=${id} role=${role} term=${term} vote=${O.toNullable(vote) ?? 0} lead=${O.toNullable(lead) ?? 0} ` +
     `elapsed=${electionElapsed} commit=${commit} last=${log.last.index} log=[${entries.join(" ")}] ` +
     `match=map[${match.join(" ")}]`;
 }
 
-function transcriptLine(message: PeerMessage): string {
+export function transcriptLine(message: PeerMessage): string {
   const { commit, entries, index = 0, logTerm = 0, reject, type } = JSON.parse(etcdJson(message.to, message)[0]);
   const name =
     ["Hup", "Beat", "Prop", "App", "AppResp", "Vote", "VoteResp", "Snap", "Heartbeat", "HeartbeatResp"][type];
@@ -157,13 +161,13 @@ function perCall(
   });
 }
 
-function printed(value: unknown): string {
+export function printed(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(printed).join(" ")}]`;
   if (typeof value !== "object" || value === null) return String(value);
   return `{${Object.entries(value).map(([name, field]) => `${name}:${printed(field)}`).join(" ")}}`;
 }
 
-function etcdLogLines(step: LogStep): readonly string[] {
+export function etcdLogLines(step: LogStep): readonly string[] {
   const { after: { id, log, role, term }, before, message } = step;
   const own = `[logterm: ${log.last.term}, index: ${log.last.index}]`;
   const lines = role === before.role && term === before.term ? [] : [`became ${role} at term ${term}`];
@@ -181,7 +185,7 @@ function etcdLogLines(step: LogStep): readonly string[] {
   return lines.map((line) => `${TIME}raft: a${id} ${line}`);
 }
 
-function hashicorpLogLines({ after: { id, role, term }, before, message }: LogStep): readonly string[] {
+export function hashicorpLogLines({ after: { id, role, term }, before, message }: LogStep): readonly string[] {
   const isVote = message.type === "RequestVoteResponse" && message.granted && before.role === "candidate";
   return [
     ...isVote ? [`vote granted: from=n${message.from} term=${message.term} tally=1`] : [],
