@@ -41,6 +41,7 @@ import "../replay/message_log/etcd_stalls_test.ts";
 import "../replay/message_log/fold_test.ts";
 import "../replay/message_log/groups_test.ts";
 import "../replay/message_log/handwritten_test.ts";
+import "../replay/message_log/packed_events_test.ts";
 import "../replay/message_log/record_test.ts";
 import "../replay/message_log/statements_test.ts";
 import "../replay/message_log/translate_test.ts";

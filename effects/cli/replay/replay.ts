@@ -302,8 +302,8 @@ async function foldFiles(
     const ids = report.isIllustration
       ? new Set(
         groups.flatMap(({ events }) => [
-          ...new Set(events.flatMap(({ happened, node }) => "message" in happened ? [node] : [])),
-        ]),
+          ...new Set(events.map(({ happened, node }) => "message" in happened ? node : 0)),
+        ]).filter((id) => id !== 0),
       )
       : nodes.map(({ id }) => id);
     const sorted = [...ids].sort((a, b) => a - b);

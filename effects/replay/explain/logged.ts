@@ -172,8 +172,8 @@ export function explainLoggedTerms(
 /** The first append of each entry that `isWanted` accepts, in order. */
 export function loggedEntries({ events }: CheckedGroup, isWanted: (entry: Entry) => boolean): readonly Entry[] {
   const found = new Map<string, Entry>();
-  for (const entry of events.flatMap(entriesOf)) {
-    if (!found.has(position(entry)) && isWanted(entry)) found.set(position(entry), entry);
+  for (const entries of events.map(entriesOf)) {
+    for (const entry of entries) if (!found.has(position(entry)) && isWanted(entry)) found.set(position(entry), entry);
   }
   return [...found.values()];
 }

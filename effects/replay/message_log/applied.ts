@@ -3,7 +3,7 @@ import type { Entry, NodeId } from "../../../core/entry.ts";
 import { digestOf } from "../checks/safety/evidence.ts";
 import { describePosition } from "../checks/safety/leader_logs.ts";
 import { type ProofLine, type SafetyViolation, violation } from "../checks/safety/rules.ts";
-import { type AppliedCommand, type LogEvent, peerMessageOf } from "./log_event.ts";
+import { type AppliedCommand, type Events, peerMessageOf } from "./log_event.ts";
 
 /** Each one costs a search of the log, and the later ones usually follow from the first. */
 const MAX_REPORTED = 5;
@@ -39,11 +39,11 @@ interface History {
 }
 
 /** `indexOffset` is what was added to the indexes of the messages. */
-export function checkApplied(events: readonly LogEvent[], indexOffset: number): readonly SafetyViolation[] {
+export function checkApplied(events: Events, indexOffset: number): readonly SafetyViolation[] {
   const firsts = new Map<number, Application>();
   const found = new Map<number, SafetyViolation>();
   for (let at = 0; at < events.length && found.size < MAX_REPORTED; at++) {
-    const { happened, line } = events[at];
+    const { happened, line } = events.get(at);
     if (!("applied" in happened)) continue;
     const { node, text } = happened.applied;
     const index = happened.applied.index + indexOffset;
@@ -54,7 +54,7 @@ export function checkApplied(events: readonly LogEvent[], indexOffset: number): 
   return [...found.values()];
 }
 
-function conflict(events: readonly LogEvent[], first: Application, second: Application): SafetyViolation {
+function conflict(events: Events, first: Application, second: Application): SafetyViolation {
   const quote = ({ text }: Application): string =>
     `\`${text.slice(0, MAX_QUOTED_CHARS)}${text.length > MAX_QUOTED_CHARS ? "…" : ""}\``;
   const message = `node ${second.node} applies ${
@@ -76,12 +76,13 @@ function conflict(events: readonly LogEvent[], first: Application, second: Appli
   return { ...violation("invariant", second.line, message, distinct, cause), section: "§5.4.3" };
 }
 
-function historyOf(events: readonly LogEvent[], { at, index, node }: Application): History {
+function historyOf(events: Events, { at, index, node }: Application): History {
   const history: History = { node, copies: [], commit: null };
   let latestTerm = 0;
   // A handler that applies entries prints them before its own line, so the node's next request may belong here too.
   for (let i = 0; i < events.length && (i < at || history.commit === null); i++) {
-    const [{ happened, line }, message] = [events[i], peerMessageOf(events[i])];
+    const event = events.get(i);
+    const [{ happened, line }, message] = [event, peerMessageOf(event)];
     if (message === null || !("commit" in message) || (message.from !== node && message.to !== node)) continue;
     const { commit, from, term } = message;
     if (i > at && commit < index) break;
@@ -106,7 +107,7 @@ function isSameEntry(a: Entry, b: Entry | undefined): boolean {
 
 /** The usual cause, and the step at which the nodes diverge if the messages show it. */
 function diagnose(
-  events: readonly LogEvent[],
+  events: Events,
   histories: readonly History[],
   index: number,
 ): { readonly cause: string; readonly step?: ProofLine } {
@@ -142,7 +143,7 @@ function diagnose(
 }
 
 /** The entry at `index` that the leader of `term` sends to any node. */
-function entrySentIn(events: readonly LogEvent[], term: number, index: number): Entry | undefined {
+function entrySentIn(events: Events, term: number, index: number): Entry | undefined {
   for (const event of events) {
     const message = peerMessageOf(event);
     const entry = message?.type === "Append" && message.term === term

@@ -19,14 +19,22 @@ import {
 import { termsOfLostMessages } from "../checks/safety/lost_lines.ts";
 import { Survey } from "../checks/safety/survey.ts";
 import { addressed } from "../common/describe.ts";
-
+import { LazyList } from "../common/lazy_list.ts";
 import { checkApplied } from "./applied.ts";
 import { Majorities } from "./majorities.ts";
 import { isStatement } from "./statements.ts";
 import { appointmentIn } from "./voters.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
 import { isStart, nodesOf } from "./groups.ts";
-import { type Hint, isUnreadable, type LogEvent, type NodeNames, type NodeStatus, peerMessageOf } from "./log_event.ts";
+import {
+  type Events,
+  type Hint,
+  isUnreadable,
+  type LogEvent,
+  type NodeNames,
+  type NodeStatus,
+  peerMessageOf,
+} from "./log_event.ts";
 import { LogFold, type LogStep } from "./log_fold.ts";
 import type { DiskMode } from "./native/log_line.ts";
 import { LatestSends, ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
@@ -102,11 +110,13 @@ export interface GroupResult {
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }
 
-export function checkGroup(events: readonly LogEvent[], options: GroupOptions): GroupResult {
+export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   const check = new GroupCheck(events, options);
-  for (const event of events) check.take(event);
+  events.forEach((event, i) => check.take(event, i));
   check.finish(checkApplied(events, options.indexOffset));
-  return check;
+  // The evidence is as large as the log's entries, and nothing needs it any more.
+  const { deviations, gap, hints, leaders, nodes, notes, skippedRules, violations, voters } = check;
+  return { gap, violations, deviations, hints, voters, leaders, skippedRules, notes, nodes };
 }
 
 /** The rules that rely on a node to keep its state. */
@@ -155,8 +165,8 @@ class GroupCheck implements GroupResult {
   /** Why the events before a `doubt` event are partial. Undefined if there is no such event. */
   #gapBeforeDoubt: string | null | undefined;
   #isInDoubt = false;
-  /** For each unreadable line of a log of RPCs, the highest term that it can belong to. */
-  readonly #lostTerms = new Map<LogEvent, number>();
+  /** For each unreadable event of a log of RPCs, by its position: its line, and the highest term that it can belong to. */
+  readonly #lostTerms = new Map<number, { readonly line: number; readonly term: number }>();
   /** The highest term whose rules were relaxed for such a line. */
   #lostTerm = 0;
   /** Why only the rules about majorities can argue from a missing message, if that is so. */
@@ -165,10 +175,12 @@ class GroupCheck implements GroupResult {
   /** The peer message that is being checked. */
   #current: PeerMessage | null = null;
 
-  constructor(events: readonly LogEvent[], options: GroupOptions) {
+  constructor(events: Events, options: GroupOptions) {
     const { describeLine, exactTerms, format, native } = options;
     this.#options = options;
     const survey = this.#survey = new Survey(describeLine);
+    // A default log has little but elections, and a survey of each would only confirm that it is partial.
+    if (FORMATS[format].isDefaultLog && options.gap !== null) survey.markPartial(options.gap);
     const voters = this.#surveyEvents(events);
     this.#isTraced = events.some(({ happened }) => "step" in happened);
     const gap = this.#gapBeforeDoubt === undefined
@@ -208,13 +220,13 @@ class GroupCheck implements GroupResult {
     return this.#majorities.lastVoters;
   }
 
-  take(event: LogEvent): void {
+  take(event: LogEvent, position: number): void {
     this.#majorities.beforeEvent(event);
-    if (!isStatement(event)) this.#checkEvent(event);
+    if (!isStatement(event)) this.#checkEvent(event, position);
     this.#majorities.afterEvent(event);
   }
 
-  #checkEvent(event: LogEvent): void {
+  #checkEvent(event: LogEvent, position: number): void {
     const { at, happened, line, node } = event;
     if (this.#reducerCheck !== null) {
       if ("message" in happened) this.#checkDelivery(happened.message, line);
@@ -234,7 +246,7 @@ class GroupCheck implements GroupResult {
     if ("violation" in happened) this.#report(happened.violation);
     // The line may have held a step, such as a vote, that later steps depend on.
     if (isUnreadable(event)) this.#steps = new StepChecker();
-    this.#creditLost(this.#lostTerms.get(event) ?? 0);
+    this.#creditLost(this.#lostTerms.get(position)?.term ?? 0);
     if ("step" in happened) this.#steps.check(happened.step).forEach((one) => this.#addDeviation(one));
     if (!("message" in happened)) return;
     for (const input of inputsFor(this.nodes, node, happened.message, this.#survey.usesPreVote)) {
@@ -260,7 +272,7 @@ class GroupCheck implements GroupResult {
   }
 
   /** Returns the initial voters, if the log states them. */
-  #surveyEvents(events: readonly LogEvent[]): readonly NodeId[] | undefined {
+  #surveyEvents(events: Events): readonly NodeId[] | undefined {
     const survey = this.#survey;
     const started = new Set<NodeId>();
     let voters: readonly NodeId[] | undefined;
@@ -274,8 +286,8 @@ class GroupCheck implements GroupResult {
     survey.hasEarlyResponses = hasRpcs && this.#options.isMerged;
     survey.hasStart = opening !== undefined && "voters" in opening.happened;
     // A sole voter wins its election without a message.
-    const startsAlone = isRecorded && "state" in events[0].happened &&
-      events[0].happened.state.configuration.voters.length === 1;
+    const first = isRecorded ? events.get(0).happened : null;
+    const startsAlone = first !== null && "state" in first && first.state.configuration.voters.length === 1;
     const hasStart = startsAlone || survey.hasStart;
     const appointment = hasRpcs || hasStart ? appointmentIn(events, hasStart) : null;
     if (appointment !== null) survey.appoint(appointment.term, appointment.index);
@@ -315,23 +327,25 @@ class GroupCheck implements GroupResult {
     return voters;
   }
 
-  #findLostTerms(events: readonly LogEvent[]): void {
+  #findLostTerms(events: Events): void {
     // An unreadable last line is only a truncated file.
     const end = this.#options.isMerged
       ? events.length
       : events.findLastIndex((event) => peerMessageOf(event) !== null) + 1;
-    const relevant = events.slice(0, end).filter((event) => isUnreadable(event) || peerMessageOf(event) !== null);
-    const lost = relevant.filter(isUnreadable);
+    const lost = new LazyList(end, (i) => i).filter((i) => isUnreadable(events.get(i)));
     if (lost.length === 0) return;
-    termsOfLostMessages(relevant.map(peerMessageOf)).forEach((term, i) => this.#lostTerms.set(lost[i], term));
+    const relevant = events.slice(0, end).filter((event) => isUnreadable(event) || peerMessageOf(event) !== null);
+    termsOfLostMessages(relevant.map(peerMessageOf)).forEach((term, i) =>
+      this.#lostTerms.set(lost.get(i), { line: events.get(lost.get(i)).line, term })
+    );
   }
 
   /** Lists the rules that gaps turn off for a part of the log, or for a part of the nodes' duties. */
   #allowForGaps(): void {
     if (this.#followerGap !== null) this.#skip(FOLLOWER_RULES, `the log is partial (${this.#followerGap})`);
-    const [first] = this.#lostTerms.keys();
+    const [first] = this.#lostTerms.values();
     if (first === undefined) return;
-    const term = [...this.#lostTerms.values()].reduce((a, b) => Math.max(a, b));
+    const term = [...this.#lostTerms.values()].reduce((max, { term }) => Math.max(max, term), 0);
     const where = this.#options.describeLine(first.line);
     this.#skip(COMPLETE_LOG_RULES, `${where} is unreadable, which matters up to term ${term}`);
     // In a merged log, the line may belong earlier than it was placed.

@@ -7,6 +7,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { findHints } from "./hints/find_hints.ts";
 import { RecordingError } from "../recording/record.ts";
 import type { Deviation, DeviationKind } from "../checks/safety/figure_2.ts";
+import { LazyList } from "../common/lazy_list.ts";
 import { many } from "../common/describe.ts";
 import { checkGroup, type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks } from "./check_group.ts";
 import { FORMATS } from "./formats.ts";
@@ -26,14 +27,22 @@ import {
   splitRuns,
   withOwnVoters,
 } from "./groups.ts";
-import { type Hint, type LogEvent, type LogGroup, messageOf, type NodeNames, peerMessageOf } from "./log_event.ts";
+import {
+  type Events,
+  type Hint,
+  type LogEvent,
+  type LogGroup,
+  messageOf,
+  type NodeNames,
+  peerMessageOf,
+} from "./log_event.ts";
 import { mergeConcatenated } from "./merge.ts";
 
 /** A file, or several merged ones, after parsing. */
 export interface ParsedLog
   extends Pick<GroupOptions, "describeLine" | "exactTerms" | "format" | "gap" | "indexOffset" | "names" | "native"> {
   readonly name: string;
-  readonly events: readonly LogEvent[];
+  readonly events: Events;
   readonly tests: readonly LoggedTest[];
   /** Whether `go test` wrote the log, even if it names no test. */
   readonly hasTestOutput: boolean;
@@ -162,14 +171,14 @@ function checkSection(
     !log.events.some((event) => messageOf(event)?.type === "InstallSnapshot") && showsUnsentEntry(logged);
   const gap = log.gap ?? (lacksSnapshots ? GAPS.noSnapshots : null);
   const merged = log.isMerged || format === "raftfold" ? null : mergeConcatenated(logged);
-  const isRegrouped = merged?.some((event, i) => event !== logged[i]) ?? false;
-  const check = (all: readonly LogEvent[]): readonly CheckedGroup[] => {
+  const isRegrouped = merged !== null && merged !== logged;
+  const check = (all: Events): readonly CheckedGroup[] => {
     const ids = new Set<NodeId>();
     for (const event of all) for (const id of nodesOf(event)) ids.add(id);
     const nodes = [...ids].sort((a, b) => a - b);
     const isStray = ({ happened }: LogEvent): boolean =>
       "voters" in happened && !happened.voters.some((id) => ids.has(id));
-    const events = all.some(isStray) ? all.filter((event) => !isStray(event)) : all;
+    const events = all.filter((event) => !isStray(event));
     if (events !== all && (nodes.length > 0 || (test === null && log.tests.length > 0))) notes.add(STRAY_VOTERS);
     if (nodes.length === 0 && !events.some(({ happened }) => "applied" in happened)) return [];
     if (log.native === null && nodes.length > MAX_NODES) {
@@ -221,16 +230,16 @@ function checkSection(
         "Print the line `raftfold: test NAME` before each one.",
     );
   }
-  const split = (events: readonly LogEvent[]): readonly (readonly LogEvent[])[] =>
+  const split = (events: Events): readonly Events[] =>
     isUnit
       ? splitRows(events)
       : test === null && !logged.some(isStart)
       ? splitRuns(events, isUntitled)
       : splitDeployments(events);
-  let doubts: readonly LogEvent[] = [];
+  let doubts: Events = LazyList.of([]);
   return withOwnVoters(split(merged ?? logged)).flatMap((own, i) => {
     // A doubt about the order also holds for the clusters that follow.
-    const row = doubts.length === 0 ? own : [...doubts, ...own];
+    const row = LazyList.concat([doubts, own]);
     doubts = row.filter(({ happened }) => "doubt" in happened);
     if (!isUnit && !isUntitled && i === 1) {
       notes.add("The cluster is created again in this log. Each one is checked separately.");
@@ -286,7 +295,7 @@ function explainFailure(all: readonly CheckedGroup[], tolerated: ReadonlyMap<str
   // In a table-driven test, the row that failed ends just before the first assertion.
   const [{ test }] = all;
   const failure = test?.assertions.at(0)?.line ?? (test?.outcome === "failed" ? Number.MAX_SAFE_INTEGER : Infinity);
-  const rows = all.filter(({ events }) => events[0].line < failure).reverse();
+  const rows = all.filter(({ events }) => events.get(0).line < failure).reverse();
   const deviations = rows.flatMap(({ result }) => result.deviations).filter(({ line }) => line < failure);
   const isAdjacent = ({ line }: Deviation): boolean => failure - line <= ADJACENT_LINES;
   const isTelling = ({ kind }: Deviation): boolean =>
@@ -295,7 +304,7 @@ function explainFailure(all: readonly CheckedGroup[], tolerated: ReadonlyMap<str
     hintOf(one, tolerated.has(one.kind) ? " Tests that pass show this too." : "");
   // Peers that a test plays answer only when it suits the test.
   const clusters = rows.filter(({ events, isUnit }) =>
-    !isUnit || new Set(events.flatMap((one) => peerMessageOf(one)?.to ?? [])).size > 1
+    !isUnit || new Set(events.map(peerMessageOf).filter((one) => one !== null).map(({ to }) => to)).size > 1
   );
   const searched = clusters.slice(0, MAX_ROWS).flatMap(findHints);
   // Nothing says that this run went wrong, and healthy runs have most of the deviations.
@@ -336,9 +345,9 @@ function hintOf({ cause, input, kind, line, message, reducer }: Deviation, cavea
 function applyErrorHint(row: CheckedGroup | undefined): readonly Hint[] {
   const { line: failure = 0, text = "" } = row?.test?.assertions.at(0) ?? {};
   const server = /apply error: .{0,99}?server[= ](\d+)/.exec(text)?.[1];
-  const events = row?.events.filter(({ line }) => line < failure) ?? [];
+  const events = row?.events.filter(({ line }) => line < failure) ?? LazyList.of([]);
   const at = events.findLastIndex((event) => row?.nameOf(event.node) === server && peerMessageOf(event) !== null);
-  const [request, reply] = [at, at + 1].map((i) => events[i] && peerMessageOf(events[i]));
+  const [request, reply] = [at, at + 1].map((i) => at < 0 ? null : events.map(peerMessageOf).at(i));
   if (request?.type !== "Append" && request?.type !== "InstallSnapshot") return [];
   const verb = reply?.type === "AppendResponse" && O.isSome(reply.hint) ? "rejects" : "gets";
   const [what, cause] = request.type === "Append"
@@ -351,7 +360,7 @@ function applyErrorHint(row: CheckedGroup | undefined): readonly Hint[] {
       "A snapshot must be applied in order with the entries, and must raise lastApplied and the commit index.",
     ];
   const message = `just before the apply error, node ${request.to} ${verb} ${what}`;
-  return [{ kind: "apply-error", message, evidence: [{ line: events[at].line, note: "its last request" }], cause }];
+  return [{ kind: "apply-error", message, evidence: [{ line: events.get(at).line, note: "its last request" }], cause }];
 }
 
 /** Where the steps show nothing wrong, the last one at least says where to look. */

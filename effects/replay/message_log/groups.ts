@@ -7,21 +7,22 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { TINYKV_BOOTSTRAP } from "../checks/safety/survey.ts";
+import { LazyList } from "../common/lazy_list.ts";
 import { pushTo } from "../common/push_to.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
 import { isStatement } from "./statements.ts";
-import { type LogEvent, messageOf, peerMessageOf } from "./log_event.ts";
+import { type Events, type LogEvent, messageOf, peerMessageOf } from "./log_event.ts";
 
 /** Whether the events of a Go test may come from a test that calls `Step` itself, rather than from running servers. */
-export function isUnitTest(format: LogFormat, events: readonly LogEvent[]): boolean {
+export function isUnitTest(format: LogFormat, events: Events): boolean {
   const first = events.map(peerMessageOf).find((message) => message?.type === "RequestVote");
   const isStore = first !== undefined && first.last.index === TINYKV_BOOTSTRAP && first.term > TINYKV_BOOTSTRAP;
   return FORMATS[format].hasUnitTests === true && !isStore;
 }
 
 /** Splits a unit test where it builds its nodes again. */
-export function splitRows(events: readonly LogEvent[]): readonly (readonly LogEvent[])[] {
-  const rows: LogEvent[][] = [[]];
+export function splitRows(events: Events): readonly Events[] {
+  const starts = [0];
   /** The highest term that each node has shown in this row. */
   const terms = new Map<NodeId, number>();
   events.forEach((event, i) => {
@@ -33,17 +34,20 @@ export function splitRows(events: readonly LogEvent[]): readonly (readonly LogEv
     if (
       repeatsTerm || (isStart(event) && terms.has(node)) || ("marker" in happened && happened.marker === "newCluster")
     ) {
-      rows.push([]);
+      starts.push(i);
       terms.clear();
     }
-    rows[rows.length - 1].push(event);
     const message = peerMessageOf(event);
     if (isStart(event)) terms.set(node, 0);
     if (message === null || message.type === "RequestPreVote" || message.type === "RequestPreVoteResponse") return;
     terms.set(message.from, Math.max(message.term, terms.get(message.from) ?? 0));
     terms.set(node, terms.get(node) ?? 0);
   });
-  return rows;
+  return splitAt(events, starts);
+}
+
+function splitAt(events: Events, starts: readonly number[]): readonly Events[] {
+  return starts.map((start, i) => events.slice(start, starts[i + 1]));
 }
 
 /** The events between a campaign and its first delivered request: its sends, and the node's own remarks. */
@@ -53,11 +57,12 @@ const MAX_LOOKAHEAD = 32;
  * Splits a log where the whole cluster is created again. A single node that comes back without its state is a fault,
  * provided that another node stayed up.
  */
-export function splitDeployments(events: readonly LogEvent[]): readonly (readonly LogEvent[])[] {
+export function splitDeployments(events: Events): readonly Events[] {
   const starts = [0];
   const active = new Set<NodeId>();
   let pending: { readonly at: number; readonly restarted: Set<NodeId> } | null = null;
-  for (const [i, event] of events.entries()) {
+  for (let i = 0; i < events.length; i++) {
+    const event = events.get(i);
     const { node } = event;
     if (isFreshStart(event) && active.has(node)) (pending ??= { at: i, restarted: new Set() }).restarted.add(node);
     else if (active.has(node) && !pending?.restarted.has(node) && !mayPrecedeStart(event)) pending = null;
@@ -68,7 +73,7 @@ export function splitDeployments(events: readonly LogEvent[]): readonly (readonl
       pending = null;
     }
   }
-  return starts.map((start, i) => events.slice(start, starts[i + 1]));
+  return splitAt(events, starts);
 }
 
 /**
@@ -76,7 +81,7 @@ export function splitDeployments(events: readonly LogEvent[]): readonly (readonl
  * which two nodes have forgotten what they did. A single node that forgets is a fault, unless the log is known
  * to hold several runs: then a voter that forgets is enough.
  */
-export function splitRuns(events: readonly LogEvent[], hasSeveral = false): readonly (readonly LogEvent[])[] {
+export function splitRuns(events: Events, hasSeveral = false): readonly Events[] {
   const starts = [0];
   /** For each node, the lowest term in which it could still campaign with the initial log, and still vote. */
   const [campaigns, votes] = [new Map<NodeId, number>(), new Map<NodeId, number>()];
@@ -86,8 +91,8 @@ export function splitRuns(events: readonly LogEvent[], hasSeveral = false): read
   const hasStatements = events.some(isStatement);
   const raise = (terms: Map<NodeId, number>, node: NodeId, term: number): unknown =>
     terms.set(node, Math.max(term, terms.get(node) ?? 0));
-  for (const [i, event] of events.entries()) {
-    const message = peerMessageOf(event);
+  for (let i = 0; i < events.length; i++) {
+    const message = peerMessageOf(events.get(i));
     if (message === null) continue;
     if (message.type === "RequestVote" && initial < 0) initial = message.last.index;
     // A run may also begin with a leader.
@@ -123,19 +128,19 @@ export function splitRuns(events: readonly LogEvent[], hasSeveral = false): read
     raise(campaigns, message.from, hasEntries ? Infinity : message.term + 1);
     if (hasEntries) raise(votes, message.from, Infinity);
   }
-  return starts.map((start, i) => events.slice(start, starts[i + 1]));
+  return splitAt(events, starts);
 }
 
 /** A cluster states its voters before its first message, so that statement ends the previous part. Moves it. */
-export function withOwnVoters(parts: readonly (readonly LogEvent[])[]): readonly (readonly LogEvent[])[] {
-  let moved: readonly LogEvent[] = [];
+export function withOwnVoters(parts: readonly Events[]): readonly Events[] {
+  let moved: Events = LazyList.of([]);
   return parts.map((own, i) => {
-    const part = moved.length === 0 ? own : [...moved, ...own];
+    const part = LazyList.concat([moved, own]);
     const end = i === parts.length - 1
       ? part.length
       : part.findLastIndex(({ happened }) => !("voters" in happened)) + 1;
     moved = part.slice(end);
-    return moved.length === 0 ? part : part.slice(0, end);
+    return part.slice(0, end);
   });
 }
 
@@ -170,7 +175,7 @@ export function nodesOf(event: LogEvent): readonly NodeId[] {
  * Splits events by the sets of nodes that talk to each other, or are stated as voters together. A node that talks to
  * nobody is a group only if it leads. If the log `hidesLinks`, all applied commands stay together.
  */
-export function splitGroups(events: readonly LogEvent[], hidesLinks: boolean): readonly (readonly LogEvent[])[] {
+export function splitGroups(events: Events, hidesLinks: boolean): readonly Events[] {
   const parents = new Map<NodeId, NodeId>();
   const rootOf = (node: NodeId): NodeId => {
     let root = node;
@@ -192,19 +197,18 @@ export function splitGroups(events: readonly LogEvent[], hidesLinks: boolean): r
   }
   const roots = new Set([...linked].map(rootOf));
   if (roots.size <= 1) return [events];
-  const groups = new Map<NodeId, LogEvent[]>();
-  for (const event of events) {
-    const { happened } = event;
-    const node = "voters" in happened ? happened.voters[0] : "applied" in happened ? happened.applied.node : event.node;
+  const groups = new Map<NodeId, number[]>();
+  events.forEach(({ happened, node: own }, i) => {
+    const node = "voters" in happened ? happened.voters[0] : "applied" in happened ? happened.applied.node : own;
     // An unreadable line may belong to any group.
-    if (node === 0) { for (const root of roots) pushTo(groups, root, event); }
-    else pushTo(groups, hidesLinks && "applied" in happened ? 0 : rootOf(node), event);
-  }
-  return [...groups.values()];
+    if (node === 0) { for (const root of roots) pushTo(groups, root, i); }
+    else pushTo(groups, hidesLinks && "applied" in happened ? 0 : rootOf(node), i);
+  });
+  return [...groups.values()].map((indexes) => events.select(indexes));
 }
 
 /** The nodes that send messages in a unit test and never receive one. The test itself may be playing them. */
-export function playedNodes(events: readonly LogEvent[]): ReadonlySet<NodeId> {
+export function playedNodes(events: Events): ReadonlySet<NodeId> {
   const receivers = new Set(events.map(({ node }) => node));
-  return new Set(events.flatMap((event) => peerMessageOf(event)?.from ?? []).filter((id) => !receivers.has(id)));
+  return new Set(events.map((event) => peerMessageOf(event)?.from ?? 0).filter((id) => id !== 0 && !receivers.has(id)));
 }

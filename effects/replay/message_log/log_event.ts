@@ -2,6 +2,7 @@
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Header, Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import type { LazyList } from "../common/lazy_list.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import type { TracedStep } from "../checks/safety/figure_2.ts";
 import type { ProofLine, SafetyViolation } from "../checks/safety/rules.ts";
@@ -19,6 +20,11 @@ export function withoutColors(line: string): string {
   return line.includes("\x1b") ? line.replace(/\x1b\[[\d;]{0,20}[mK]/g, "") : line;
 }
 
+/** Copies a part of a line. V8 would otherwise keep the whole chunk of the file for as long as the part is in use. */
+export function detached(text: string): string {
+  return JSON.parse(JSON.stringify(text));
+}
+
 export interface LogEvent {
   /** The node that received, sent or reported something. 0 for events that concern no particular node. */
   readonly node: NodeId;
@@ -27,7 +33,7 @@ export interface LogEvent {
   /** The line, from 1. Merged files are numbered one after the other, so only event order shows what came first. */
   readonly line: number;
   /** The node that wrote the line, if it is not `node`: a handler also logs the response that its caller gets. */
-  readonly writer?: NodeId;
+  readonly writer?: NodeId | undefined;
   /** A line of another node that certainly came first: the one that sends this message, or that has its request. */
   readonly causeLine?: number | undefined;
   /** For a line that may be debug output, the forms of RPC that it resembles. */
@@ -64,6 +70,13 @@ export interface LogEvent {
     /** The node started or restarted in an unknown state, the line is not fully understood, or a test rebuilds its nodes. */
     | { readonly marker: "start" | "restart" | "unreadable" | "newCluster" };
 }
+
+/**
+ * The events of a log, or of a part of it. They are unpacked on each read, so a pass should not keep them.
+ *
+ * @ignore
+ */
+export type Events = LazyList<LogEvent>;
 
 /**
  * The answer of an RPC handler, as it is written.
@@ -211,7 +224,7 @@ export interface LogGroup {
     readonly assertions?: readonly { readonly text: string }[];
   } | null;
   /** In order. */
-  readonly events: readonly LogEvent[];
+  readonly events: Events;
   /** Every node that sends, receives or reports something, in ascending order. */
   readonly nodes: readonly NodeId[];
   /** The voters at the end of the log, as stated or assumed. Null if they may have changed without a statement. */

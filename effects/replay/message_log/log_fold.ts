@@ -50,14 +50,12 @@ export class LogFold {
       if (node === undefined) break; // unreachable: readers emit a node's state before its messages
       const [after, outbox] = this.#step(node, message);
       steps.push({ before: node, message, after, outbox, at, line });
-      if (this.#disk === "instant") inbox.push(...selfAddressed(outbox));
+      for (const effect of this.#disk === "instant" ? outbox : []) {
+        if (effect.type === "Persist") inbox.push(...effect.then.filter(isSelfAddressed));
+      }
       node = after;
     }
     if (node !== undefined) this.#nodes.set(id, node);
     return steps;
   }
-}
-
-function selfAddressed(outbox: Outbox): readonly Message[] {
-  return outbox.flatMap((effect) => effect.type === "Persist" ? effect.then.filter(isSelfAddressed) : []);
 }

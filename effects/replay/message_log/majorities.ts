@@ -5,7 +5,7 @@ import { nodesInWords } from "../../runtime/words.ts";
 import type { Claim, VoterSet } from "../checks/safety/evidence.ts";
 import { MAJORITY_RULES, type SafetyViolation } from "../checks/safety/rules.ts";
 import type { Survey } from "../checks/safety/survey.ts";
-import type { Hint, LogEvent } from "./log_event.ts";
+import type { Events, Hint, LogEvent } from "./log_event.ts";
 import { AssumedVoters, outsidersIn, StatedVoters } from "./voters.ts";
 
 export interface MajorityOptions {
@@ -34,7 +34,7 @@ export class Majorities {
   readonly #endLine: number | null = null;
   #isOff = false;
 
-  constructor(events: readonly LogEvent[], survey: Survey, options: MajorityOptions) {
+  constructor(events: Events, survey: Survey, options: MajorityOptions) {
     const { allowsOutsiders, describeLine, header, isMerged, isRecorded } = options;
     const { appointedTerm, membershipChangeLine: changeLine } = survey;
     const last = events.findLast(({ happened }) => "voters" in happened);

@@ -7,29 +7,36 @@ import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { isMajority, majorityIndex, type VoterSet } from "../checks/safety/evidence.ts";
+import { LazyList } from "../common/lazy_list.ts";
 import { pushTo } from "../common/push_to.ts";
 import { GAPS } from "./gaps.ts";
-import { type LogEvent, MIN_CONCATENATED_EVENTS, peerMessageOf, writerOf } from "./log_event.ts";
+import { entryOf } from "./hints/hint.ts";
+import { type Events, type LogEvent, MIN_CONCATENATED_EVENTS, peerMessageOf, writerOf } from "./log_event.ts";
 
-/** Merges `events` if they are the concatenated logs of several nodes, and returns null otherwise. */
-export function mergeConcatenated(events: readonly LogEvent[]): readonly LogEvent[] | null {
-  const streams = new Map<NodeId, LogEvent[]>();
-  let node = events.map(writerOf).find((id) => id !== 0) ?? 0;
-  for (const event of events) {
-    const writer = writerOf(event);
-    if (writer !== 0 && writer !== node) {
-      if (streams.has(writer)) return null;
-      node = writer;
-    }
-    pushTo(streams, node, event);
+/**
+ * Merges `events` if they are the concatenated logs of several nodes, and returns null otherwise. Returns `events` itself
+ * if that changes nothing.
+ */
+export function mergeConcatenated(events: Events): Events | null {
+  /** The position at which each node's lines begin. */
+  const starts = new Map<NodeId, number>();
+  let node = 0;
+  for (let i = 0; i < events.length; i++) {
+    const writer = writerOf(events.get(i));
+    if (writer === 0 || writer === node) continue;
+    if (starts.has(writer)) return null;
+    starts.set(node = writer, starts.size === 0 ? 0 : i);
   }
-  const isConcatenated = streams.size > 1 && events.length >= MIN_CONCATENATED_EVENTS &&
-    !movesForward([...streams.values()]);
-  return isConcatenated ? mergeStreams([...streams.values()]) : null;
+  const streams = [...starts.values()].map((start, i, all) => events.slice(start, all[i + 1]));
+  if (streams.length < 2 || events.length < MIN_CONCATENATED_EVENTS || movesForward(streams)) return null;
+  const order = mergeOrder(streams);
+  return order.doubt === null && order.positions.every((position, i) => position === i)
+    ? events
+    : inOrder(streams, order);
 }
 
 /** Whether each node's calls continue where the previous node's end. Logs that were joined each go back to the start. */
-function movesForward(streams: readonly (readonly LogEvent[])[]): boolean {
+function movesForward(streams: readonly Events[]): boolean {
   const stageOf = (event: LogEvent | undefined): number => {
     const message = event === undefined ? null : peerMessageOf(event);
     return message === null ? NaN : 2 * message.term + Number(!message.type.includes("Vote"));
@@ -43,19 +50,42 @@ function movesForward(streams: readonly (readonly LogEvent[])[]): boolean {
 }
 
 interface Cursor {
-  readonly events: readonly LogEvent[];
+  readonly events: Events;
+  /** The number of events in earlier streams. */
+  readonly offset: number;
   next: number;
+  /** The next event. Undefined at the end. */
+  head: LogEvent | undefined;
   /** The time of the next event, or of the latest one that has a time. */
   at: number;
 }
 
+/** Positions in the concatenated streams. The position after their end stands for `doubt`. */
+interface Order {
+  readonly positions: Uint32Array;
+  readonly doubt: LogEvent | null;
+}
+
 /** Returns all events in one order that keeps the order of each stream. A node's lines must be in one stream. */
-export function mergeStreams(streams: readonly (readonly LogEvent[])[]): readonly LogEvent[] {
+export function mergeStreams(streams: readonly Events[]): Events {
+  return inOrder(streams, mergeOrder(streams));
+}
+
+function inOrder(streams: readonly Events[], { doubt, positions }: Order): Events {
+  return LazyList.concat([...streams, LazyList.of(doubt === null ? [] : [doubt])]).select(positions);
+}
+
+function mergeOrder(streams: readonly Events[]): Order {
   const causes = new Causes(streams);
-  const cursors = streams.map((events): Cursor => ({ events, next: 0, at: events.at(0)?.at ?? -Infinity }));
-  const owners = new Map(cursors.flatMap((cursor) => cursor.events.map((event) => [writerOf(event), cursor] as const)));
-  const hasEnded = (node: NodeId): boolean => (owners.get(node)?.next ?? 0) === (owners.get(node)?.events.length ?? 0);
-  const headOf = ({ events, next }: Cursor): LogEvent => events[next];
+  let total = 0;
+  const cursors = streams.map((events): Cursor => {
+    const [head, offset] = [events.at(0), (total += events.length) - events.length];
+    return { events, offset, next: 0, head, at: head?.at ?? -Infinity };
+  });
+  const owners = new Map<NodeId, Cursor>();
+  for (const cursor of cursors) for (const event of cursor.events) owners.set(writerOf(event), cursor);
+  const hasEnded = (node: NodeId): boolean => owners.get(node)?.head === undefined;
+  const headOf = ({ events, head, next }: Cursor): LogEvent => head ?? events.get(next);
   // Where times do not decide, lower terms go first, and then acknowledgements: one that arrives late proves less,
   // because its sender may have got the entries since.
   const rankOf = (cursor: Cursor): number => {
@@ -64,8 +94,9 @@ export function mergeStreams(streams: readonly (readonly LogEvent[])[]): readonl
   };
   const earliest = (some: readonly Cursor[]): Cursor =>
     some.reduce((a, b) => b.at < a.at || (b.at === a.at && rankOf(b) < rankOf(a)) ? b : a);
-  const merged: LogEvent[] = [];
-  let hasDoubt = false;
+  const positions = new Uint32Array(total + 1);
+  let count = 0;
+  let firstDoubt: LogEvent | null = null;
   // Such a response counts as acknowledging the last append of its term, so it waits for too much.
   const hasUnpaired = streams.some((events) =>
     events.some(({ happened }) => "gap" in happened && happened.gap === GAPS.unpaired)
@@ -88,16 +119,19 @@ export function mergeStreams(streams: readonly (readonly LogEvent[])[]): readonl
       : ended === 0
       ? "the lines of a node may be missing"
       : `the lines of node ${ended} have ended`;
-    if (doubt !== null && !hasDoubt) merged.push({ at: event.at, line: event.line, node: 0, happened: { doubt } });
-    hasDoubt ||= doubt !== null;
+    if (doubt !== null && firstDoubt === null) {
+      firstDoubt = { at: event.at, line: event.line, node: 0, happened: { doubt } };
+      positions[count++] = total;
+    }
     // A handler's line holds the request and the response.
     do {
-      merged.push(headOf(first));
-      causes.add(first.events[first.next++]);
-    } while (first.events.at(first.next)?.writer !== undefined);
-    first.at = first.events.at(first.next)?.at ?? first.at;
+      causes.add(headOf(first));
+      positions[count++] = first.offset + first.next++;
+      first.head = first.events.at(first.next);
+    } while (first.head?.writer !== undefined);
+    first.at = first.head?.at ?? first.at;
   }
-  return merged;
+  return { positions: positions.subarray(0, count), doubt: firstDoubt };
 }
 
 /** Decides whether the events that a message depends on are merged yet. */
@@ -106,7 +140,8 @@ class Causes {
   /** What each node has received so far, and what it receives in the whole log. */
   readonly #merged = new Map<NodeId, Inbox>();
   readonly #whole = new Map<NodeId, Inbox>();
-  readonly #lines = new Set<number>();
+  /** By line: 1 once it is merged. */
+  readonly #lines: Uint8Array;
   /** Whether the lines are whole calls, so that a node's responses are in the logs of its peers. */
   readonly #hasCalls: boolean;
   /** Whether the lines are RPCs. Their causes are certain, so a circle of messages that wait for each other is a fault. */
@@ -114,13 +149,16 @@ class Causes {
   /** Whether an entry may change the voters, and the log does not state them. */
   readonly #hidesChanges: boolean;
 
-  constructor(streams: readonly (readonly LogEvent[])[]) {
-    const events = streams.flat();
-    this.overview = overviewOf(streams);
+  constructor(streams: readonly Events[]) {
+    const events = LazyList.concat(streams);
+    this.overview = overviewOf(events);
+    let lastLine = 0;
+    for (const { line } of events) lastLine = Math.max(lastLine, line);
+    this.#lines = new Uint8Array(lastLine + 1);
     // Votes go first, because a node's wins show which entries it holds, and may be in any stream.
     const isVote = (event: LogEvent): boolean =>
       "possibleVote" in event.happened || peerMessageOf(event)?.type === "RequestVoteResponse";
-    for (const event of [...events.filter(isVote), ...events]) this.#deliver(this.#whole, event);
+    for (const event of LazyList.concat([events.filter(isVote), events])) this.#deliver(this.#whole, event);
     this.#hasCalls = events.some(({ writer }) => writer !== undefined);
     this.#hidesChanges = this.overview.stated.length === 0 &&
       events.some(({ happened }) => "possibleChange" in happened);
@@ -128,7 +166,7 @@ class Causes {
   }
 
   add(event: LogEvent): void {
-    this.#lines.add(event.line);
+    this.#lines[event.line] = 1;
     this.#deliver(this.#merged, event);
   }
 
@@ -152,7 +190,7 @@ class Causes {
   }
 
   isReady(event: LogEvent): boolean {
-    if (event.causeLine !== undefined) return this.#lines.has(event.causeLine);
+    if (event.causeLine !== undefined) return this.#lines[event.causeLine] === 1;
     const message = peerMessageOf(event);
     const whole = this.#whole.get(message?.from ?? 0);
     if (message === null || (whole === undefined && !this.#hasCalls)) return true;
@@ -206,14 +244,13 @@ interface Overview {
   readonly appointed: ReadonlySet<string>;
 }
 
-function overviewOf(streams: readonly (readonly LogEvent[])[]): Overview {
+function overviewOf(events: Events): Overview {
   const [firstIndexes, voters] = [new Map<number, number>(), new Map<NodeId, Set<NodeId>>()];
-  const messages = streams.flat().flatMap((event) => peerMessageOf(event) ?? []);
+  const messages = events.map(peerMessageOf).filter((message) => message !== null);
   const requests = new Map<string, number[]>();
-  const firstElection = messages.reduce(
-    (min, { term, type }) => type === "RequestVote" ? Math.min(min, term) : min,
-    Infinity,
-  );
+  const campaigns = messages.filter((one) => one.type === "RequestVote");
+  let firstElection = Infinity;
+  for (const { term } of campaigns) firstElection = Math.min(firstElection, term);
   const appointed = new Set<string>();
   for (const message of messages) {
     for (const { index, term } of message.type === "Append" ? message.entries : []) {
@@ -234,12 +271,11 @@ function overviewOf(streams: readonly (readonly LogEvent[])[]): Overview {
   });
   const firstAppended = [...firstIndexes.values()].reduce((a, b) => Math.min(a, b), Infinity);
   const stated = new Map<string, VoterSet>();
-  for (const { happened, line } of streams.flat()) {
+  for (const { happened, line } of events) {
     if ("voters" in happened) stated.set(happened.voters.join(), { ...happened, line });
   }
 
-  const initialIndex =
-    messages.filter((one) => one.type === "RequestVote").find(({ term }) => term === firstElection)?.last.index ?? 0;
+  const initialIndex = campaigns.find(({ term }) => term === firstElection)?.last.index ?? 0;
   return {
     firstIndexes,
     firstAppended,
@@ -258,8 +294,8 @@ class Inbox {
   readonly #voterSets: readonly VoterSet[];
   /** The peers that have reached the node, their vote requests, and the terms that it has won. */
   readonly #facts = new Set<string>();
-  /** For each entry that the node could accept, the lowest term in which it arrived. */
-  readonly #entries = new Map<string, number>();
+  /** By term and index of each entry that the node could accept, the lowest term in which it arrived. */
+  readonly #entries = new Map<number, Map<number, number>>();
   /** By leader and term, the highest index that the node could accept. */
   readonly #held = new Map<string, number>();
   /** By term, the nodes that voted for this one. */
@@ -298,8 +334,8 @@ class Inbox {
         return raise(this.#held, `${from} ${term}`, message.snapshot.index);
       case "Append":
         if (!this.#mayHold(message.prev)) return;
-        for (const key of message.entries.map(keyOf)) {
-          this.#entries.set(key, Math.min(term, this.#entries.get(key) ?? term));
+        for (const entry of message.entries) {
+          entryOf(this.#entries, entry.term, () => new Map()).set(entry.index, Math.min(term, this.#arrival(entry)));
         }
         return raise(this.#held, `${from} ${term}`, message.prev.index + message.entries.length);
       case "AppendResponse": {
@@ -325,7 +361,7 @@ class Inbox {
       case "RequestVote": {
         const { last } = message;
         const hasLast = (inbox: Inbox): boolean =>
-          (inbox.#entries.get(keyOf(last)) ?? term) < term ||
+          inbox.#arrival(last) < term ||
           (last.term < term && inbox.#facts.has(`elected ${last.term}`));
         return whole === undefined || !hasLast(whole) || hasLast(this);
       }
@@ -356,6 +392,10 @@ class Inbox {
     return this.#voterSets.some((set) => isMajority(set, [this.#node, ...peers]));
   }
 
+  #arrival({ index, term }: EntryId): number {
+    return this.#entries.get(term)?.get(index) ?? Infinity;
+  }
+
   #isElected(term: number): boolean {
     return this.#facts.has(`elected ${term}`) || this.#overview.appointed.has(`${this.#node} ${term}`);
   }
@@ -374,7 +414,7 @@ class Inbox {
   /** The node also holds entries that it wrote as leader, and entries that no append carries. */
   #mayHold(entry: EntryId): boolean {
     return entry.index <= Math.max(this.#snapshotIndex, this.#overview.initialIndex) ||
-      this.#entries.has(keyOf(entry)) ||
+      this.#arrival(entry) < Infinity ||
       this.#isElected(entry.term) ||
       entry.index < (this.#overview.firstIndexes.get(entry.term) ?? Infinity);
   }
@@ -382,8 +422,4 @@ class Inbox {
 
 function raise<K>(values: Map<K, number>, key: K, value: number): void {
   values.set(key, Math.max(value, values.get(key) ?? 0));
-}
-
-function keyOf({ index, term }: EntryId): string {
-  return `${index}/${term}`;
 }

@@ -1,7 +1,7 @@
 // Reads, checks and replays whole message logs in any supported format.
 //
-// Each line is parsed once, into events that are kept in memory. The text is not kept: a last pass fetches the lines
-// that the report quotes.
+// Each line is parsed once, into events that are kept in memory in a packed form. The text is not kept: a last pass
+// fetches the lines that the report quotes.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
@@ -10,6 +10,7 @@ import { attemptNow, type Problem } from "../../runtime/problem.ts";
 import { many } from "../common/describe.ts";
 import { previewJson } from "../recording/json_struct.ts";
 import { lastUpTo } from "../common/binary_search.ts";
+import { LazyList } from "../common/lazy_list.ts";
 import type { ReplayHooks } from "./check_group.ts";
 import { checkEvents, type LogStory, type ParsedLog } from "./check_log.ts";
 import { chooseReader, NoMessages, noMessagesError, type Pass } from "./choose_reader.ts";
@@ -20,6 +21,7 @@ import { FORMATS, LINE_TO_ADD } from "./formats.ts";
 import { type LoggedTest, TestReader } from "./test_output.ts";
 import {
   type EventReader,
+  type Events,
   isUnreadable,
   type LogEvent,
   MAX_LINE_CHARS,
@@ -28,6 +30,7 @@ import {
 } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
+import { EventPacker } from "./packed_events.ts";
 import { buildReport, citedLines, type LogReport } from "./report.ts";
 import { STATEMENT_FORMS } from "./statements.ts";
 import { fillSections, writersOf } from "./sections.ts";
@@ -65,7 +68,7 @@ interface ParsedFile {
   readonly reader: EventReader;
   readonly output: TestReader;
   /** Emptied once the sections are filled, which frees the RPCs that were replaced by messages. */
-  events: readonly LogEvent[];
+  events: Events;
   readonly lines: number;
 }
 
@@ -206,20 +209,20 @@ function* parseWith(
 ): Generator<FilePass, ParsedFile> {
   const output = new TestReader(reader, names);
   const lineReader = reader instanceof LogReader ? reader : output;
-  const events: LogEvent[] = [];
+  const packer = new EventPacker();
   let lines = 0;
   yield {
     file: index,
     isStrict: reader instanceof LogReader,
     take: (line) => {
       lines++;
-      for (const event of lineReader.take(line)) events.push(event);
+      for (const event of lineReader.take(line)) packer.push(event);
       return true;
     },
   };
-  for (const event of reader.finish() ?? []) events.push(event);
+  for (const event of reader.finish() ?? []) packer.push(event);
   output.finish();
-  return { name, index, reader, output, events, lines };
+  return { name, index, reader, output, events: packer.events, lines };
 }
 
 /**
@@ -242,8 +245,10 @@ function runsOf(files: readonly ParsedFile[]): readonly (readonly ParsedFile[])[
   );
 }
 
-function appliersIn(events: readonly LogEvent[]): ReadonlySet<NodeId> {
-  return new Set(events.flatMap(({ happened }) => "applied" in happened ? [happened.applied.node] : []));
+function appliersIn(events: Events): ReadonlySet<NodeId> {
+  const nodes = new Set<NodeId>();
+  for (const { happened } of events) if ("applied" in happened) nodes.add(happened.applied.node);
+  return nodes;
 }
 
 function* replayFiles(
@@ -268,8 +273,8 @@ function* replayFiles(
     output,
     offset: offsets[i],
   })));
-  for (const file of files) file.events = [];
-  const events = sections.length === 1 ? sections[0].events : sections.flatMap(({ events }) => events);
+  for (const file of files) file.events = LazyList.of([]);
+  const events = LazyList.concat(sections.map(({ events }) => events));
   const { format } = reader;
   const { native, notes } = reader instanceof LogReader ? describeNative(reader, events) : { native: null, notes: [] };
   const gaps = (withMessages.length > 0 ? withMessages : files).flatMap(({ reader }) =>
@@ -341,7 +346,7 @@ function describeIndexBase({ isCommitAmbiguous, prev }: IndexBase): readonly str
 function describeUnreadable({ describeLine, events, format, isMerged }: ParsedLog): readonly string[] {
   const lines = events.filter(isUnreadable).map(({ line }) => line);
   if (lines.length === 0) return [];
-  const listed = lines.slice(0, MAX_LINES_LISTED).map((line) => isMerged ? describeLine(line) : line).join(", ");
+  const listed = [...lines.slice(0, MAX_LINES_LISTED)].map((line) => isMerged ? describeLine(line) : line).join(", ");
   const where = `${lines.length === 1 ? "line" : "lines"} ${listed}${lines.length > MAX_LINES_LISTED ? ", …" : ""}`;
   return [
     `${many(lines.length, "message")} could be read only in part (${where}), so no hint argues from a missing one.` +
@@ -364,17 +369,15 @@ function shifted(event: LogEvent, offset: number): LogEvent {
     return { ...shift(event), happened: { violation } };
   }
   if (!("step" in happened)) return shift(event);
-  const { afterLine, sent } = happened.step;
-  return {
-    ...shift(event),
-    happened: { step: { ...shift(happened.step), sent: sent.map(shift), afterLine: afterLine + offset } },
-  };
+  const { after, afterLine, before, line, message, node, sent } = happened.step;
+  const step = { node, line, before, message, sent: sent.map(shift), after, afterLine: afterLine + offset };
+  return { ...shift(event), happened: { step: shift(step) } };
 }
 
 /** How to replay a log in this library's format, and remarks on what its author may have forgotten. */
 function describeNative(
   reader: LogReader,
-  events: readonly LogEvent[],
+  events: Events,
 ): Pick<ParsedLog, "native"> & Pick<LogReport, "notes"> {
   const notes = [...reader.ignoredFields].map(([name, line]) =>
     `The unknown field ${previewJson(name)} is ignored, first on line ${line}.`

@@ -20,8 +20,9 @@ import { checkLeader } from "../checks/safety/elections.ts";
 import { initialEvidence } from "../checks/safety/evidence.ts";
 import { type SafetyViolation, violation } from "../checks/safety/rules.ts";
 import { addressed, roleInWords } from "../common/describe.ts";
-import { forEachSent } from "../common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../common/message_origin.ts";
 import { MessageKeys } from "../recording/message_keys.ts";
+import { entryOf } from "./hints/hint.ts";
 import type { LogStep } from "./log_fold.ts";
 
 /** Refused inputs are reported separately, and queue lengths depend on the host. */
@@ -55,17 +56,21 @@ const COMPARED_TYPES: ReadonlySet<string> = new Set([
 
 /** Remembers the latest message of each type that the reducer sent on each link. */
 export class LatestSends {
-  readonly #latest = new Map<string, { readonly message: PeerMessage; readonly line: number }>();
+  /** By receiver. A string key for the link and type would cost more than the reducer's step. */
+  readonly #latest = new Map<NodeId, { readonly message: PeerMessage; readonly line: number }[]>();
 
   add({ line, outbox }: LogStep): void {
     forEachSent(outbox, (message) => {
-      if ("from" in message && message.from !== message.to) this.#latest.set(linkKey(message), { message, line });
+      if (!isFromPeer(message)) return;
+      const sends = entryOf(this.#latest, message.to, () => []);
+      const at = sends.findIndex((one) => isSameKind(one.message, message));
+      sends[at < 0 ? sends.length : at] = { message, line };
     });
   }
 
   /** The reducer's latest message with the same type, sender and receiver. */
   counterpart(logged: PeerMessage): { readonly message: PeerMessage; readonly line: number } | undefined {
-    return this.#latest.get(linkKey(logged));
+    return this.#latest.get(logged.to)?.find(({ message }) => isSameKind(message, logged));
   }
 
   /** Describes what the reducer did in place of sending `logged`. */
@@ -89,8 +94,8 @@ export function unsentMessageViolation(logged: PeerMessage, line: number, inputL
   ]);
 }
 
-function linkKey({ from, to, type }: PeerMessage): string {
-  return `${type} ${from} ${to}`;
+function isSameKind(a: PeerMessage, b: PeerMessage): boolean {
+  return a.from === b.from && a.type === b.type;
 }
 
 /** By Log Matching, the latest committed entries imply the others. Checking only these keeps elections cheap. */

@@ -1,26 +1,30 @@
 // Combines the files of one run into one sequence of events for each test.
 import type { NodeId } from "../../../core/entry.ts";
 import { countUpTo } from "../common/binary_search.ts";
+import { LazyList } from "../common/lazy_list.ts";
 import { type ResolvedRpcs, resolveRpcs } from "./foreign/resolve_rpcs.ts";
-import { type LogEvent, writerOf } from "./log_event.ts";
+import { type Events, type LogEvent, writerOf } from "./log_event.ts";
 import { mergeStreams } from "./merge.ts";
 import type { Section, TestReader } from "./test_output.ts";
 
 /** A file's events and what its test runner says about them. Its lines follow line `offset` of the combined log. */
 export interface LogFile {
-  readonly events: readonly LogEvent[];
+  readonly events: Events;
   readonly output: TestReader;
   readonly offset: number;
 }
 
 export interface FilledSection extends Omit<Section, "line"> {
-  readonly events: readonly LogEvent[];
+  readonly events: Events;
 }
 
 /** The nodes that wrote a file. Calls that all come from one node, to several others, were logged by that caller. */
-export function writersOf(events: readonly LogEvent[]): ReadonlySet<NodeId> {
-  const writers = new Set(events.map(writerOf).filter((id) => id !== 0));
-  const callers = new Set(events.flatMap(({ happened }) => "rpc" in happened ? [happened.rpc.from] : []));
+export function writersOf(events: Events): ReadonlySet<NodeId> {
+  const [writers, callers] = [new Set<NodeId>(), new Set<NodeId>()];
+  for (const event of events) {
+    if (writerOf(event) !== 0) writers.add(writerOf(event));
+    if ("rpc" in event.happened) callers.add(event.happened.rpc.from);
+  }
   return writers.size > 1 && callers.size === 1 && events.every(isWholeCallOrNoRpc) ? callers : writers;
 }
 
@@ -34,10 +38,10 @@ export function fillSections(
   files: readonly LogFile[],
 ): Omit<ResolvedRpcs, "runs"> & { readonly sections: readonly FilledSection[] } {
   const isMerged = files.length > 1;
-  const parts = new Map<string | number, Omit<Section, "line"> & { events: readonly LogEvent[] }>();
+  const parts = new Map<string | number, Omit<Section, "line"> & { events: Events }>();
   for (const { events: logged, offset, output: { sections } } of files) {
     const events = isMerged ? withCallerAsWriter(logged) : logged;
-    const upTo = (line: number): number => countUpTo(events.length, (at) => events[at].line, line + offset);
+    const upTo = (line: number): number => countUpTo(events.length, (at) => events.get(at).line, line + offset);
     const occurrences = new Map<string, number>();
     sections.forEach((section, i) => {
       // Each node prints the same markers, except in the tests that run without it.
@@ -45,13 +49,13 @@ export function fillSections(
       occurrences.set(name, (occurrences.get(name) ?? 0) + 1);
       const key = !isMerged ? i : section.test === null ? "" : `${occurrences.get(name)} ${name}`;
       const own = events.slice(upTo(section.line), upTo(sections[i + 1]?.line ?? Infinity));
-      const part = parts.get(key) ?? { ...section, events: [] };
-      parts.set(key, { ...part, events: part.events.concat(own) });
+      const part = parts.get(key) ?? { ...section, events: LazyList.of([]) };
+      parts.set(key, { ...part, events: LazyList.concat([part.events, own]) });
     });
   }
   const stated = Object.assign({}, ...files.map(({ output }) => output.statedBase));
   const { runs, ...rest } = resolveRpcs([...parts.values()].map(({ events }) => events), stated, files[0].output.isGo);
-  const streamsOf = (events: readonly LogEvent[]): readonly (readonly LogEvent[])[] =>
+  const streamsOf = (events: Events): readonly Events[] =>
     files.map(({ offset }, i) =>
       events.filter(({ line }) => line > offset && line <= (files[i + 1]?.offset ?? Infinity))
     );
@@ -62,7 +66,7 @@ export function fillSections(
   return { ...rest, sections };
 }
 
-function withCallerAsWriter(events: readonly LogEvent[]): readonly LogEvent[] {
+function withCallerAsWriter(events: Events): Events {
   const writers = writersOf(events);
   return events.map((event) => {
     const { happened, node } = event;

@@ -1,6 +1,7 @@
 // Reads the lines with which a program states what its messages do not show: its voters, and what each node applies.
 import type { NodeId } from "../../../core/entry.ts";
-import type { LogEvent } from "./log_event.ts";
+import { cached } from "./foreign/fields.ts";
+import { detached, type LogEvent } from "./log_event.ts";
 
 /** A statement follows a prefix, or is a structured logger's message. After any other quote, it is data or source code. */
 const STATEMENT = /^([^"'`]{0,500}?|.{0,500}?\b(?:msg|message)"?[:=] ?")raftfold: (voters|applied)\b/;
@@ -9,6 +10,9 @@ const APPLIED = /^(\S{1,255})\s+(\d{1,15})(?:\s+(.*))?$/s;
 /** Threads that print at the same time can lose a line break. */
 const NEXT_LINE = /raftfold: (?:voters|applied) |"request": ?\{"/;
 const MAX_VOTERS_CHARS = 10_000;
+
+/** Every node applies the same text. */
+const sharedText = cached(detached);
 
 export const STATEMENT_FORMS = "`raftfold: voters NODE NODE…` or `raftfold: applied NODE INDEX TEXT`";
 
@@ -34,7 +38,9 @@ export function statementOf(line: string, idOf: (name: string) => NodeId): State
   const [, node, index, text = ""] = APPLIED.exec(rest) ?? [];
   return {
     prefix,
-    happened: node === undefined ? null : { applied: { node: idOf(node), index: Number(index), text } },
+    happened: node === undefined
+      ? null
+      : { applied: { node: idOf(node), index: Number(index), text: sharedText(text) } },
   };
 }
 

@@ -8,6 +8,7 @@ import type { TracedState, TracedStep } from "../checks/safety/figure_2.ts";
 import type { StatedBase } from "./foreign/index_base.ts";
 import { LineShapes } from "./line_shapes.ts";
 import {
+  detached,
   type EventReader,
   type Hint,
   isUnreadable,
@@ -74,7 +75,7 @@ const FAILURE_REPORT = /^E {3}|^\s*(?:error: )?AssertionError\b/;
 const CAPTURED_LOG = /^-{3,200} Captured log \w{1,20} -{3,200}$/;
 const TEST_END = /^ {0,40}--- (PASS|FAIL|SKIP): (\S{1,500})/;
 const ASSERTION = /^\s{1,40}[\w.-]{1,100}\.go:\d{1,9}: /;
-const CRASH = /^(?:panic|fatal error): |^.{0,100}\[fatal\] /;
+const CRASH = /^(?:panic|fatal error): |\[fatal\] (?<=^.{0,100}\[fatal\] )/;
 const HANG = /^panic: test timed out|all goroutines are asleep/;
 const STATED_BASE = /raftfold: (?:first-index=([01])|commit=(index|count))\b/;
 const TRACE = /raft-(before|sent|after) (?:id=(\d{1,6}) )?/;
@@ -83,7 +84,10 @@ const STATE =
 const INPUT = /MsgType:Msg(\w{1,40}) To:\d+ From:(\d+) Term:\d+ LogTerm:\d+ Index:\d+/;
 
 /** A call of `Step` that has not returned yet. */
-interface OpenStep extends Pick<TracedStep, "before" | "line"> {
+interface OpenStep {
+  readonly line: number;
+  /** The state, as printed. */
+  readonly before: string;
   /** Null if the step cannot be checked, because its input is of no interest or some of its lines are unreadable. */
   message: TracedStep["message"] | null;
   /** The start of the input, which a nested call repeats. */
@@ -128,7 +132,8 @@ export class TestReader {
   readonly #byName = new Map<string, LoggedTest>();
   readonly #parallel = new Set<LoggedTest>();
   readonly #steps = new Map<NodeId, OpenStep>();
-  readonly #states = new Map<NodeId, TracedState>();
+  /** The latest state of each node, as printed. */
+  readonly #states = new Map<NodeId, string>();
   #line = 0;
   #isVerbose = false;
   /** The latest line that was neither a message nor a test's. */
@@ -370,13 +375,14 @@ export class TestReader {
     // Without -v, only failed tests are named, and only when they end.
     if (known === undefined) this.sections[this.sections.length - 1].isMixed ||= this.tests.length > 0;
     const test = known ?? this.#add(name);
-    test.name = name;
+    test.name = detached(name);
     test.outcome = outcome;
     this.#parallel.delete(test);
     [this.#current, this.#continues] = [test, null];
   }
 
-  #add(name: string): LoggedTest {
+  #add(title: string): LoggedTest {
+    const name = detached(title);
     const test: LoggedTest = {
       name,
       line: this.#line,
@@ -421,8 +427,8 @@ export class TestReader {
       return [...this.#reader.take(""), unreadable(line)];
     }
     STATE.lastIndex = start;
-    const state = kind === "sent" ? null : stateOf(STATE.exec(text));
-    const rest = text.slice(state === null ? start : STATE.lastIndex);
+    const printed = kind === "sent" ? undefined : STATE.exec(text)?.[0];
+    const rest = text.slice(start + (printed?.length ?? 0));
     const events = kind === "after"
       ? this.#reader.take("")
       : this.#readMessage(text.slice(0, text.indexOf("raft-")) + rest, node, kind === "sent");
@@ -436,20 +442,25 @@ export class TestReader {
       return [{ node, at: events[0].at, line, happened: { sent: message } }];
     }
     if (kind === "after") this.#steps.delete(node);
-    if (state === null || isLost || (kind === "after" && rest.includes("{"))) {
+    if (printed === undefined || isLost || (kind === "after" && rest.includes("{"))) {
       return [...events.filter((event) => !isUnreadable(event)), unreadable(line)];
     }
     const previous = this.#states.get(node);
+    const state = printed === previous ? previous : detached(printed);
     this.#states.set(node, state);
     if (kind === "after") {
       if (open === undefined || open.message === null) return [];
-      const step = { ...open, message: open.message, node, after: state, afterLine: line };
+      const step = new PrintedStep(node, open.message, open, state, line);
       return [{ node, at: null, line, happened: { step } }];
     }
     this.#steps.set(node, { before: state, line, message, input, sent: [], nested: 0 });
-    const isRebuilt = previous !== undefined && (state.term < previous.term || state.last < previous.last);
+    const isRebuilt = previous !== undefined && previous !== state && isBehind(stateOf(state), stateOf(previous));
     return isRebuilt ? [{ node, at: null, line, happened: { marker: "newCluster" } }, ...events] : events;
   }
+}
+
+function isBehind(state: TracedState, previous: TracedState): boolean {
+  return state.term < previous.term || state.last < previous.last;
 }
 
 function lastPartOf(name: string): string {
@@ -470,14 +481,45 @@ function outputOfJson(text: string): string {
   }
 }
 
-function stateOf(fields: RegExpExecArray | null): TracedState | null {
-  if (fields === null) return null;
-  const [term, vote, lead, elapsed, commit, last] = fields.slice(2, 8).map(Number);
+/** A step that keeps its states as text, which is much smaller, and parses them on each read. */
+class PrintedStep implements TracedStep {
+  readonly line: number;
+  readonly sent: TracedStep["sent"];
+  readonly #before: string;
+  readonly #after: string;
+
+  constructor(
+    readonly node: NodeId,
+    readonly message: TracedStep["message"],
+    { before, line, sent }: OpenStep,
+    after: string,
+    readonly afterLine: number,
+  ) {
+    this.line = line;
+    this.sent = sent.slice(); // without the room that the array has reserved
+    this.#before = before;
+    this.#after = after;
+  }
+
+  get before(): TracedState {
+    return stateOf(this.#before);
+  }
+
+  get after(): TracedState {
+    return stateOf(this.#after);
+  }
+}
+
+/** `text` must match {@linkcode STATE}. */
+function stateOf(text: string): TracedState {
+  STATE.lastIndex = 0;
+  const [, role, ...fields] = STATE.exec(text) ?? [];
+  const [term, vote, lead, elapsed, commit, last] = fields.slice(0, 6).map(Number);
   const pairs = (list: string): readonly (readonly [number, number])[] =>
     [...list.matchAll(/\b(\d{1,15})[/:](\d{1,15})\b/g)].map(([, a, b]) => [Number(a), Number(b)]);
-  const entries = pairs(fields[8]).map(([index, term]): EntryId => ({ index, term }));
+  const entries = pairs(fields[6]).map(([index, term]): EntryId => ({ index, term }));
   return {
-    role: ROLES[fields[1].toLowerCase()],
+    role: ROLES[role.toLowerCase()],
     term,
     vote,
     lead: Number.isNaN(lead) ? null : lead,
@@ -485,6 +527,6 @@ function stateOf(fields: RegExpExecArray | null): TracedState | null {
     commit,
     last,
     entries,
-    match: new Map(pairs(fields[9])),
+    match: new Map(pairs(fields[7])),
   };
 }

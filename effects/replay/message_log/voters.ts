@@ -5,7 +5,7 @@ import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Append, PeerMessage } from "../../../core/message.ts";
 import type { Claim, VoterSet } from "../checks/safety/evidence.ts";
 import { entryOf, isFromLeader } from "./hints/hint.ts";
-import { type LogEvent, peerMessageOf } from "./log_event.ts";
+import { type Events, type LogEvent, peerMessageOf } from "./log_event.ts";
 
 /** A first leader that took office without an election. The entries up to `index` need no acknowledgement. */
 export interface Appointment {
@@ -18,7 +18,7 @@ export interface Appointment {
  * from before it, and every follower gets the log from its start. Unless `hasStart` says so, it must also look like a
  * cluster, and not like a test that calls a handler with made-up requests.
  */
-export function appointmentIn(events: readonly LogEvent[], hasStart: boolean): Appointment | null {
+export function appointmentIn(events: Events, hasStart: boolean): Appointment | null {
   let first: PeerMessage | undefined;
   let opening: Append | undefined;
   /** For each follower of the first leader, the lowest previous index that it was sent. */
@@ -81,7 +81,7 @@ export class StatedVoters {
   readonly #campaigns = new Campaigns();
 
   /** `isOrdered` is false in a merged log, where the place of a statement says nothing. */
-  constructor(events: readonly LogEvent[], isOrdered: boolean) {
+  constructor(events: Events, isOrdered: boolean) {
     let [commit, lastIndex] = [0, 0];
     const responders = new Set<NodeId>();
     for (const event of events) {
@@ -169,7 +169,7 @@ export class AssumedVoters {
   readonly #commits = new Map<number, number>();
 
   /** The majority rules stop at `endLine`. */
-  constructor(events: readonly LogEvent[], appointedTerm: number, endLine: number | null) {
+  constructor(events: Events, appointedTerm: number, endLine: number | null) {
     const seen = new Set<NodeId>();
     for (const event of events) {
       const [{ happened, line }, message] = [event, peerMessageOf(event)];
@@ -232,7 +232,7 @@ export class AssumedVoters {
 }
 
 /** The nodes that send only a leader's messages, and never get a request. A test may have made them up. */
-export function outsidersIn(events: readonly LogEvent[]): ReadonlySet<NodeId> {
+export function outsidersIn(events: Events): ReadonlySet<NodeId> {
   const [leaders, members] = [new Set<NodeId>(), new Set<NodeId>()];
   for (const event of events) {
     const message = peerMessageOf(event);

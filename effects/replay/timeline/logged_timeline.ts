@@ -80,10 +80,10 @@ const TRIGGERS: Readonly<Partial<Record<MessageType, readonly MessageType[]>>> =
 
 export function buildLoggedTimeline(story: LogStory): LoggedTimeline {
   const builder = new StepBuilder();
-  const events = story.groups.flatMap((group) => group.events.map((event) => ({ event, group })));
+  const events = story.groups.flatMap((group) => Array.from(group.events, (event) => ({ event, group })));
   // Groups can run side by side. Lines give their order unless the events were merged.
   const isInLineOrder = story.groups.every(({ events }) =>
-    events.every(({ line }, i) => line >= (events[i - 1]?.line ?? 0))
+    events.every(({ line }, i) => i === 0 || line >= events.get(i - 1).line)
   );
   if (isInLineOrder) events.sort((a, b) => a.event.line - b.event.line);
   for (const { event, group } of events) builder.take(event, group);

@@ -1,5 +1,6 @@
 /** Shows what the foreign readers and the checker make of some lines. */
 import type { Message } from "../../../core/message.ts";
+import { LazyList } from "../../../effects/replay/common/lazy_list.ts";
 import { ForeignReader } from "../../../effects/replay/message_log/foreign/foreign_reader.ts";
 import { resolveRpcs } from "../../../effects/replay/message_log/foreign/resolve_rpcs.ts";
 import { NodeNames } from "../../../effects/replay/message_log/log_event.ts";
@@ -22,8 +23,10 @@ export function eventsIn(lines: readonly string[]): readonly string[] {
           ? ` after ${message.prev.index} to ${message.prev.index + message.entries.length}`
           : "") +
         (message.type === "AppendResponse" ? ` index ${message.index}` : "");
-  const { runs: [events] } = resolveRpcs([[...lines.flatMap((line) => reader.take(line)), ...reader.finish()]]);
-  return events.map(({ happened, node }) => {
+  const { runs: [events] } = resolveRpcs([
+    LazyList.of([...lines.flatMap((line) => reader.take(line)), ...reader.finish()]),
+  ]);
+  return [...events].map(({ happened, node }) => {
     const name = names.nameOf(node);
     if ("message" in happened) return `${name} gets ${describe(happened.message, "from")}`;
     if ("sent" in happened) return `${name} sends ${describe(happened.sent, "to")}`;

@@ -59,7 +59,12 @@ export function checkVoteRequest(before: Evidence, { from, last, term, to }: Req
     ),
   ];
   if (assumptions.restarted.includes(from)) return [evidence, lost];
-  const [after, twice] = castVote(updateNode(evidence, from, term, { campaign: { ...last, line } }), from, from, term);
+  const [after, twice] = castVote(
+    updateNode(evidence, from, term, { campaign: { index: last.index, term: last.term, line } }),
+    from,
+    from,
+    term,
+  );
   const cause = `Node ${from} already has an entry of term ${term}, ${CAUSES.sameTerm}`;
   return [after, [
     ...twice.map((found) => last.index > 0 && last.term === term ? { ...found, cause } : found),
@@ -95,11 +100,11 @@ export function checkGrantedVote(before: Evidence, { from, term, to }: Header): 
   return [after, [...twice, stale]];
 }
 
-/** Records that candidate `to` may count the vote of `from`. */
+/** Records that candidate `to` may count the vote of `from`. Unlike a spread, `concat` reserves no spare room. */
 export function creditVote(evidence: Evidence, { from, term, to }: Header): Evidence {
   const { votesFrom } = nodeFacts(evidence, to, term);
   if (votesFrom.some(({ node }) => node === from)) return evidence;
-  return updateNode(evidence, to, term, { votesFrom: [...votesFrom, { node: from, line: evidence.line }] });
+  return updateNode(evidence, to, term, { votesFrom: votesFrom.concat({ node: from, line: evidence.line }) });
 }
 
 export function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, term: number): CheckResult {
@@ -108,7 +113,7 @@ export function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, t
   if (votedFor.some(({ node }) => node === candidate)) return [evidence, []];
   const name = (node: NodeId): string => node === voter ? "itself" : `node ${node}`;
   return [
-    updateNode(evidence, voter, term, { votedFor: [...votedFor, { node: candidate, line }] }),
+    updateNode(evidence, voter, term, { votedFor: votedFor.concat({ node: candidate, line }) }),
     votedFor.slice(0, 1).map((first) =>
       violation(
         "two-votes",

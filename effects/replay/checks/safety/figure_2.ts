@@ -148,8 +148,9 @@ export class StepChecker {
   readonly #cast = new Map<NodeId, Pick<TracedState, "term" | "vote">>();
   readonly #states = new Map<NodeId, TracedState>();
 
-  check(step: TracedStep): readonly Deviation[] {
-    const { after, afterLine, before, message, node } = step;
+  check(traced: TracedStep): readonly Deviation[] {
+    const { after, afterLine, before, message, node } = traced;
+    const step = { ...traced, before, after }; // `traced` may parse its states on each read
     const deviations: Deviation[] = [];
     const report: Report = (kind, text, line = afterLine, reducer) => {
       const input = { line: step.line, note: `the state of node ${node}, and its input` };

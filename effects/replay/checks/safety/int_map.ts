@@ -9,46 +9,49 @@ const BRANCHING_FACTOR = 16;
  * @ignore
  */
 export interface IntMap<A> {
+  /** The lowest key that it covers. A subtree covers no more than it must, so large keys do not make the tree deep. */
+  readonly start: number;
   /** The number of keys that each slot covers. Slots hold values if it is 1, and subtrees otherwise. */
   readonly span: number;
   /** Sparse, with at most 16 elements. */
   readonly slots: readonly (A | IntMap<A> | undefined)[];
 }
 
-export const EMPTY_MAP: IntMap<never> = { span: 1, slots: [] };
+export const EMPTY_MAP: IntMap<never> = { start: 0, span: 1, slots: [] };
 
 export function lookup<A>(map: IntMap<A> | undefined, key: number): A | undefined {
-  while (map !== undefined && map.span > 1) {
-    const slot = Math.floor(key / map.span);
-    key -= slot * map.span;
-    map = map.slots[slot] as IntMap<A> | undefined;
+  while (map !== undefined && key >= map.start) {
+    if (map.span === 1) return map.slots[key - map.start] as A | undefined;
+    map = map.slots[Math.floor((key - map.start) / map.span)] as IntMap<A> | undefined;
   }
-  return map?.slots[key] as A | undefined;
+  return undefined;
 }
 
 export function insert<A>(map: IntMap<A> | undefined, key: number, value: A): IntMap<A> {
-  let root = map ?? EMPTY_MAP;
-  while (key >= root.span * BRANCHING_FACTOR) {
-    root = { span: root.span * BRANCHING_FACTOR, slots: root.slots.length === 0 ? [] : [root] };
-  }
-  const { span } = root;
-  const slot = Math.floor(key / span);
-  const slots = root.slots.slice();
-  slots[slot] = span === 1 ? value : insert(slots[slot] as IntMap<A> | undefined, key - slot * span, value);
-  return { span, slots };
+  const isEmpty = map === undefined || map.slots.length === 0;
+  const { span: ownSpan, start: other } = isEmpty ? { span: 1, start: key } : map;
+  let span = ownSpan;
+  while (startOf(key, span) !== startOf(other, span)) span *= BRANCHING_FACTOR;
+  const start = startOf(key, span);
+  const slots = isEmpty || span > ownSpan ? [] : map.slots.slice();
+  if (span > ownSpan) slots[Math.floor((other - start) / span)] = map;
+  const slot = Math.floor((key - start) / span);
+  slots[slot] = span === 1 ? value : insert(slots[slot] as IntMap<A> | undefined, key, value);
+  return { start, span, slots };
+}
+
+/** The start of the tree with this span that covers `key`. */
+function startOf(key: number, span: number): number {
+  return key - key % (span * BRANCHING_FACTOR);
 }
 
 /** Yields the entries with keys up to `max`, highest key first. */
-export function* descending<A>(
-  map: IntMap<A> | undefined,
-  max = Infinity,
-  offset = 0,
-): Generator<readonly [number, A]> {
+export function* descending<A>(map: IntMap<A> | undefined, max = Infinity): Generator<readonly [number, A]> {
   if (map === undefined) return;
-  const { slots, span } = map;
-  for (let slot = Math.min(slots.length - 1, Math.floor((max - offset) / span)); slot >= 0; slot--) {
+  const { slots, span, start } = map;
+  for (let slot = Math.min(slots.length - 1, Math.floor((max - start) / span)); slot >= 0; slot--) {
     if (slots[slot] === undefined) continue;
-    if (span === 1) yield [offset + slot, slots[slot] as A];
-    else yield* descending(slots[slot] as IntMap<A>, max, offset + slot * span);
+    if (span === 1) yield [start + slot, slots[slot] as A];
+    else yield* descending(slots[slot] as IntMap<A>, max);
   }
 }

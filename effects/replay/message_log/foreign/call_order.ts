@@ -3,8 +3,11 @@
 // Such a log shows a follower that acknowledges entries before it gets them. A leader that merely sends entries again
 // is harmless: the follower has received them before.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
+import { LazyList } from "../../common/lazy_list.ts";
 import { GAPS } from "../gaps.ts";
-import { type LogEvent, messageOf } from "../log_event.ts";
+import { HeldEntries } from "../held_entries.ts";
+import { entryOf } from "../hints/hint.ts";
+import { type Events, type LogEvent, messageOf } from "../log_event.ts";
 import { endOf } from "./pair_responses.ts";
 
 /** What one follower has shown in one leader's term. */
@@ -17,38 +20,49 @@ interface Progress {
 }
 
 /** Returns the events of one group, followed by a gap if their order shows one. */
-export function withOrderChecked(events: readonly LogEvent[]): readonly LogEvent[] {
+export function withOrderChecked(events: Events): Events {
   const order = new CallOrder(events);
   for (const event of events) {
     const gap = order.take(event);
-    if (gap !== null) return [...events, { node: 0, at: null, line: event.line, happened: { gap } }];
+    if (gap !== null) {
+      return LazyList.concat([events, LazyList.of([{ node: 0, at: null, line: event.line, happened: { gap } }])]);
+    }
   }
   return events;
 }
 
 class CallOrder {
+  /** By `term leader follower`. */
   readonly #progress = new Map<string, Progress>();
-  /** `node index/term` for each entry that has reached a node. */
-  readonly #held = new Set<string>();
+  /** The entries that have reached each node. */
+  readonly #held = new HeldEntries();
   readonly #snapshots = new Map<NodeId, number>();
-  /** `node term` for each leader, which holds the entries of its term without receiving them. */
-  readonly #leaders = new Set<string>();
+  readonly #events: Events;
+  #leaders: ReadonlySet<string> | undefined;
   /** The highest index that any append or snapshot carries. Index 1 may be a bootstrap entry, which is never sent. */
   #maxIndex = 1;
 
-  constructor(events: readonly LogEvent[]) {
-    for (const message of events.map(messageOf)) {
-      if (message?.type === "Append") this.#leaders.add(`${message.from} ${message.term}`);
-    }
+  constructor(events: Events) {
+    this.#events = events;
+  }
+
+  /** A leader holds the entries of its term without receiving them. */
+  #leads(node: NodeId, term: number): boolean {
+    this.#leaders ??= new Set(
+      this.#events.map(messageOf).map((message) => message?.type === "Append" ? `${message.from} ${message.term}` : ""),
+    );
+    return this.#leaders.has(`${node} ${term}`);
   }
 
   take(event: LogEvent): string | null {
     const [{ happened }, message] = [event, messageOf(event)];
     if (message?.type !== "Append" && message?.type !== "InstallSnapshot") return null;
     const { from, term, to } = message;
-    const key = `${term} ${from} ${to}`;
-    const progress = this.#progress.get(key) ?? { confirmed: 0, received: 0, uncertain: Infinity };
-    this.#progress.set(key, progress);
+    const progress = entryOf(
+      this.#progress,
+      `${term} ${from} ${to}`,
+      () => ({ confirmed: 0, received: 0, uncertain: Infinity }),
+    );
     const [prev, last] = [message.type === "Append" ? message.prev.index : 0, endOf(message)];
     if (last > prev) this.#maxIndex = Math.max(this.#maxIndex, last);
     const reply = "message" in happened ? happened.reply : undefined;
@@ -60,12 +74,10 @@ class CallOrder {
     else {
       if (Math.min(message.commit, prev) > this.#maxIndex) return GAPS.neverSent;
       if (prev >= progress.uncertain) return GAPS.failedCall;
-      for (const { index, term } of message.entries) {
-        const entry = `${to} ${index}/${term}`;
-        const isNew = !this.#held.has(entry) && !this.#leaders.has(`${to} ${term}`) &&
-          index > (this.#snapshots.get(to) ?? 0);
-        if (isNew && index <= progress.confirmed) return GAPS.outOfOrder;
-        this.#held.add(entry);
+      for (const entry of message.entries) {
+        const isLate = entry.index <= progress.confirmed && entry.index > (this.#snapshots.get(to) ?? 0);
+        if (isLate && !this.#held.has(to, entry) && !this.#leads(to, entry.term)) return GAPS.outOfOrder;
+        this.#held.add(to, entry);
       }
     }
     progress.confirmed = Math.max(progress.confirmed, prev);
@@ -75,18 +87,18 @@ class CallOrder {
 }
 
 /** Whether some node shows an entry that it neither wrote nor got in an append, as it would after a snapshot. */
-export function showsUnsentEntry(events: readonly LogEvent[]): boolean {
-  const known = new Set<string>();
+export function showsUnsentEntry(events: Events): boolean {
+  const [led, held] = [new Set<string>(), new HeldEntries()];
   return events.some((event) => {
     const [{ happened }, message] = [event, messageOf(event)];
     if (message?.type !== "Append" && message?.type !== "RequestVote") return false;
     const { from, term, to } = message;
     const lacks = (node: NodeId, entry: EntryId): boolean =>
-      entry.term > 0 && !known.has(`${node} ${entry.term}`) && !known.has(`${node} ${entry.index}/${entry.term}`);
+      entry.term > 0 && !led.has(`${node} ${entry.term}`) && !held.has(node, entry);
     if (message.type === "RequestVote") return lacks(from, message.last);
-    known.add(`${from} ${term}`);
+    led.add(`${from} ${term}`);
     if ("reply" in happened && happened.reply?.isPositive === false) return false;
-    for (const entry of message.entries) known.add(`${to} ${entry.index}/${entry.term}`);
+    for (const entry of message.entries) held.add(to, entry);
     return lacks(to, message.prev);
   });
 }

@@ -8,7 +8,10 @@ export type Reading = Pick<LogEvent, "happened" | "node">;
 export type FieldValue = string | Uint8Array | Fields;
 
 /** The values of each field by normalized name. A repeated field has several values. */
-export type Fields = Map<string, FieldValue[]>;
+export interface Fields extends Map<string, FieldValue[]> {
+  /** Set by the first `pick` in `rpc_fields.ts`, after which the fields must not change. */
+  byMeaning?: readonly (readonly FieldValue[] | undefined)[];
+}
 
 /** A struct and its position in the line. */
 export interface Struct {
@@ -43,8 +46,24 @@ export const normalizeName: (name: string) => string = cached((name) => name.rep
 
 const UTF_8 = new TextEncoder();
 
-/** The bytes are shared. The copy moves a short payload into the heap, where it needs no allocation of its own. */
-export const utf8Of: (text: string) => Uint8Array = cached((text) => UTF_8.encode(text).slice());
+/** The bytes are shared. */
+export const utf8Of: (text: string) => Uint8Array = cached((text) =>
+  /^[ -~]*$/.test(text) ? bytesOfCodes(text) : UTF_8.encode(text)
+);
+
+/** Short payloads share a buffer, because a buffer of its own would double the size of each. */
+const POOL_BYTES = 8_192;
+let pool = { bytes: new Uint8Array(POOL_BYTES), used: 0 };
+
+/** One byte for each character. */
+export function bytesOfCodes(text: string): Uint8Array {
+  if (pool.used + text.length > POOL_BYTES) {
+    pool = { bytes: new Uint8Array(Math.max(POOL_BYTES, text.length)), used: 0 };
+  }
+  const bytes = pool.bytes.subarray(pool.used, pool.used += text.length);
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
+}
 
 export function textField(fields: Fields, name: string): string | undefined {
   const value = fields.get(name)?.[0];

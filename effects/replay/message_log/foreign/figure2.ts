@@ -13,7 +13,7 @@ import {
 import type { Append, Header } from "../../../../core/message.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { GAPS } from "../gaps.ts";
-import { type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField, utf8Of } from "./fields.ts";
+import { cached, type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField, utf8Of } from "./fields.ts";
 import type { LoggedRpc, RpcForm, RpcRequest, RpcResponse } from "../logged_rpc.ts";
 import { canonical, isNull, lookUp, NAMES, type Names, natural, pick, signed } from "./rpc_fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";
@@ -70,7 +70,8 @@ type IdOf = (name: string) => NodeId;
 export function readRpc(text: string, structs: readonly Struct[], idOf: IdOf, termOffset: number): LoggedRpc | null {
   if (structs.length === 0 || structs.some(({ fields }) => isOtherCall(fields))) return null;
   const prefix = text.slice(Math.max(0, structs[0].start - 500), structs[0].start).replace(TIMESTAMP, "");
-  const parts = structs.flatMap(({ fields, start }, i) => findParts(fields, [], start, i === 0 ? prefix : ""));
+  const parts: Part[] = [];
+  structs.forEach(({ fields, start }, i) => parts.push(...findParts(fields, [], start, i === 0 ? prefix : "")));
   const [request, second] = parts.filter(({ kind }) => kind !== "response");
   if (second !== undefined || parts.length > (request === undefined ? 1 : 2)) throw MALFORMED;
   const first = request ?? parts[0];
@@ -104,21 +105,25 @@ export function readRpc(text: string, structs: readonly Struct[], idOf: IdOf, te
   const isCall = hasFailed || response !== null;
   if (!isCall && following !== undefined && pick(following, NAMES.term) !== undefined) throw MALFORMED;
   const isEnvelope = slot !== undefined && envelopes.length > 1;
-  const rpc: LoggedRpc = {
+  // A literal with all fields is much faster than a spread, and there is one for every line.
+  return {
     form: isCall ? (isEnvelope ? "envelope" : "call") : formOf(structs) === "message" ? "message" : "loose",
     from,
     to,
-    request: content.request,
     response: hasFailed ? null : response,
     id: lookUp(envelopes, NAMES.id),
     stage: hasFailed ? "failed" : !isCall ? stage : outcome === undefined ? "delivered" : "returned",
     isSequential: isHashicorp(fields),
     lacksResponse: !isCall && envelopes.some((one) => pick(one, NAMES.request) !== undefined),
+    request: content.request,
+    isChunk: content.isChunk,
     isIncomplete: content.isIncomplete,
     noEntries: content.noEntries,
+    omitsPrev: content.omitsPrev,
+    hasNegativeTerm: content.hasNegativeTerm,
+    entryKinds: content.entryKinds,
+    gap: content.gap,
   };
-  // A literal with the usual fields is much smaller and faster than a spread, and there is one for every line.
-  return Object.assign(rpc, content);
 }
 
 /** The form that the outer fields of a line announce, even if the rest is not understood. */
@@ -165,7 +170,7 @@ function findParts(raw: Fields, outer: readonly Fields[], start: number, label: 
 
 /** Reads `{from, to, term, args: {…}}`, in which only the envelope has the term, as one struct. */
 function withFlatArguments(fields: Fields): Fields {
-  const [content] = pick(fields, NAMES.body) ?? [];
+  const content = pick(fields, NAMES.body)?.[0];
   const isSplit = content instanceof Map && pick(content, NAMES.term) === undefined &&
     pick(fields, NAMES.term) !== undefined && pick(fields, NAMES.response) === undefined;
   return isSplit ? new Map([...[...fields].filter(([, [value]]) => value !== content), ...content]) : fields;
@@ -174,7 +179,7 @@ function withFlatArguments(fields: Fields): Fields {
 /** Reads `prevLog: {index, term}` as `prevIndex` and `prevTerm`, and the last entry likewise. */
 function withFlatPositions(fields: Fields): Fields {
   for (const side of ["prev", "last"] as const) {
-    const [position] = pick(fields, NAMES[side]) ?? [];
+    const position = pick(fields, NAMES[side])?.[0];
     if (!(position instanceof Map)) continue;
     const [index, term] = [pick(position, NAMES.entryIndex), position.get("term")];
     if (index === undefined || term === undefined) continue;
@@ -271,8 +276,8 @@ function routeOf({ envelopes, fields, kind }: Part, prefix: string, idOf: IdOf, 
   if (isNumbered) [from, to] = [from, to].map((name) => name?.replace(/^[A-Za-z]+[-_]?(\d+):?$/, "$1"));
   const group = lookUp(envelopes, NAMES.group);
   const nodeOf = (name: string | undefined): NodeId => {
-    if (name === undefined || !/^[^\p{C}]{1,255}$/u.test(name)) throw MALFORMED;
-    return idOf((group === undefined ? "" : `${group.replace(/\W/g, "")}/`) + name.replace(/:$/, ""));
+    if (name === undefined) throw MALFORMED;
+    return idOf(group === undefined ? nodeName(name) : `${group.replace(/\W/g, "")}/${nodeName(name)}`);
   };
   const route = { from: nodeOf(from), to: nodeOf(to), isFromSender, isSent };
   // A sender that never sets its id appears to call itself. One that names both ends may really do so.
@@ -280,6 +285,11 @@ function routeOf({ envelopes, fields, kind }: Part, prefix: string, idOf: IdOf, 
   if (route.from === route.to && !namesBothEnds) throw MALFORMED;
   return route;
 }
+
+const nodeName = cached((text) => {
+  if (!/^[^\p{C}]{1,255}$/u.test(text)) throw MALFORMED;
+  return text.replace(/:$/, "");
+});
 
 function isHashicorp(fields: Fields): boolean {
   return fields.has("protocolversion") || fields.has("rpcheader") || fields.has("prevlogentry");
@@ -290,12 +300,16 @@ function hashicorpSender(fields: Fields): string | undefined {
   const header = fields.get("rpcheader")?.[0];
   const values = (header instanceof Map ? header : fields).get("id") ?? pick(fields, NAMES.sender) ?? [];
   if (values.length > 1) return String.fromCharCode(...values.slice(0, 255).map(Number));
+  return typeof values[0] === "string" ? decodedId(values[0]) : undefined;
+}
+
+const decodedId = cached((base64) => {
   try {
-    return typeof values[0] === "string" ? atob(values[0]) : undefined;
+    return atob(base64);
   } catch {
     return undefined;
   }
-}
+});
 
 // ---- Requests ----
 
@@ -339,14 +353,15 @@ function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: st
   const log = entriesOf(listed ?? [], prev, header.term, isHashicorp(fields), termOffset);
   const { entries, entryKinds, gap } = log;
   if (isHashicorp(fields) && prev.index + entries.length + commit === 0) return heartbeat;
-  const hasOtherStruct = [...fields].some(([name, [value]]) => value instanceof Map && name !== "rpcheader");
+  const hasOtherStruct = (): boolean =>
+    [...fields].some(([name, [value]]) => value instanceof Map && name !== "rpcheader");
   return {
     request: { type: "Append", from, to, term, prev: log.prev, entries, commit },
-    isIncomplete: pick(fields, NAMES.commit) === undefined || (listed === undefined && hasOtherStruct),
+    isIncomplete: pick(fields, NAMES.commit) === undefined || (listed === undefined && hasOtherStruct()),
     noEntries: listed === undefined ? "omitted" : listed.length === 0 ? "printed" : undefined,
-    ...gap !== undefined && { gap },
-    ...omitsPrev && { omitsPrev },
-    ...entryKinds !== undefined && { entryKinds },
+    gap,
+    omitsPrev,
+    entryKinds,
   };
 }
 
@@ -359,7 +374,7 @@ function entriesOf(
 ): Pick<Append, "entries" | "prev"> & Pick<LoggedRpc, "entryKinds" | "gap"> {
   if (values.length === 0) return { prev: written, entries: NO_ENTRIES };
   const structs = values.filter((value) => value instanceof Map).map(withNamedFields);
-  const isElided = values.some((value) => ELIDED.test(typeof value === "string" ? value : canonical(value)));
+  const isElided = values.some((value) => !(value instanceof Map) && ELIDED.test(canonical(value)));
   // A brace in an unquoted command breaks the list into pieces.
   if (structs.length > 0 && structs.length < values.length) throw MALFORMED;
   if (isElided && values.some((value) => value !== "Object")) throw MALFORMED;
@@ -395,10 +410,12 @@ function entryKindOf(entry: Fields): "change" | number | null {
   return /^\d{1,3}$/.test(type) ? Number(type) : null;
 }
 
+const namesChange = cached((name) => CHANGE_NAME.test(name) || CHANGE_COMMAND.test(name));
+
 function suggestsChange(fields: Fields): boolean {
   for (const [name, [value]] of fields) {
     if (isNull(value) || (typeof value === "string" && /^(?:false|0|)$/i.test(value))) continue;
-    if (CHANGE_NAME.test(name) || CHANGE_COMMAND.test(name)) return true;
+    if (namesChange(name)) return true;
     if (value instanceof Map) {
       if (suggestsChange(value)) return true;
     } else if (

@@ -269,7 +269,7 @@ function findInFields(fields: Fields, depth: number): Fields | null {
   for (const [value] of fields.values()) {
     const found = value instanceof Map
       ? findInFields(value, depth + 1)
-      : typeof value === "string"
+      : typeof value === "string" && value.includes(":")
       ? findProtobuf(value, parseJsonObjects(value), depth + 1)
       : null;
     if (found !== null) return found;

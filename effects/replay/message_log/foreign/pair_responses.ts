@@ -2,7 +2,9 @@
 //
 // A response in the paper names neither its request nor an index. It is paired by the id that it repeats, by the index
 // that it reports, or because only one request on its link is still unanswered.
+import type { LazyList } from "../../common/lazy_list.ts";
 import { pushTo } from "../../common/push_to.ts";
+import { entryOf } from "../hints/hint.ts";
 import type { LoggedRpc, RpcRequest, RpcResponse } from "../logged_rpc.ts";
 
 /** What is known about the request that a response answers. */
@@ -33,12 +35,12 @@ function kindOf({ type }: RpcRequest): RpcResponse["answers"] {
  * `usualOffset` is what was added to the indexes of the requests.
  */
 export function pairResponses(
-  rpcs: readonly LoggedRpc[],
+  rpcs: LazyList<LoggedRpc>,
   isOrdered: boolean,
   usualOffset: number,
-): ReadonlyMap<number, Pairing> {
-  if (rpcs.every(({ request }) => request !== null)) return new Map();
-  const [byId, byTerm] = [new Map<string, number[]>(), new Map<string, number[]>()];
+): readonly (Pairing | undefined)[] {
+  if (rpcs.every(({ request }) => request !== null)) return [];
+  const [byId, byTerm] = [new Map<string, Map<string, number[]>>(), new Map<string, number[]>()];
   const hasDeliveries = rpcs.some(({ request, stage }) => request !== null && stage === "delivered");
   const isListed = ({ stage }: LoggedRpc): boolean => stage === "delivered" || !hasDeliveries;
   /** For each link and term, the position of the first request with each end. */
@@ -46,7 +48,7 @@ export function pairResponses(
   rpcs.forEach((rpc, at) => {
     const { from, id, request, to } = rpc;
     if (request === null || !isListed(rpc)) return;
-    if (id !== undefined) pushTo(byId, `${from} ${to} ${id}`, at);
+    if (id !== undefined) pushTo(entryOf(byId, `${from} ${to}`, () => new Map()), id, at);
     const key = `${from} ${to} ${request.term}`;
     pushTo(byTerm, `${key} ${kindOf(request)}`, at);
     const known = ends.get(key) ?? new Map<number, number>();
@@ -54,10 +56,10 @@ export function pairResponses(
   });
   const offset = ackOffset(rpcs, ends, usualOffset);
   const endAt = (at: number): number => {
-    const { request } = rpcs[at];
+    const { request } = rpcs.get(at);
     return request === null ? 0 : endOf(request);
   };
-  const pairings = new Map<number, Pairing>();
+  const pairings = new Array<Pairing | undefined>(rpcs.length);
   /** The unanswered requests on each link, for the responses that are sent and for those that arrive. */
   const pending = new Map<string, number[]>();
   const doubted = new Set<string>();
@@ -65,8 +67,8 @@ export function pairResponses(
     const { answers, index, term, verdict } = response;
     const link = `${to} ${from}`;
     // A node that restarts may use an id again.
-    const sameId = byId.get(`${link} ${id}`)?.slice(-MAX_CANDIDATES) ?? [];
-    const sameTerm = sameId.filter((one) => rpcs[one].request?.term === term);
+    const sameId = byId.get(link)?.get(String(id))?.slice(-MAX_CANDIDATES) ?? [];
+    const sameTerm = sameId.filter((one) => rpcs.get(one).request?.term === term);
     const known = sameTerm.length > 0 ? sameTerm : sameId;
     const exact = known.findLast((one) => one < at) ?? known.at(0);
     if (exact !== undefined) return { at: exact, index: endAt(exact), isBound: false };
@@ -74,7 +76,7 @@ export function pairResponses(
     // A voter that still has a leader refuses without adopting the term.
     const fitting = isOrdered
       ? open.filter((one) => {
-        const { request } = rpcs[one];
+        const { request } = rpcs.get(one);
         return request !== null && (answers ?? kindOf(request)) === kindOf(request) &&
           (term === 0 || request.term === term || (!verdict && (request.term < term || answers === "vote")));
       })
@@ -94,7 +96,7 @@ export function pairResponses(
   };
   rpcs.forEach((rpc, at) => {
     const { from, request, response, to } = rpc;
-    if (request === null && response !== null) pairings.set(at, pair(rpc, response, at));
+    if (request === null && response !== null) pairings[at] = pair(rpc, response, at);
     if (request === null || response !== null || !isListed(rpc)) return;
     for (const key of [`${from} ${to} sent`, `${from} ${to} delivered`]) {
       pushTo(pending, key, at);
@@ -106,17 +108,20 @@ export function pairResponses(
 
 /** What to add to a reported index to get the end of an append. Null if the field means something else. */
 function ackOffset(
-  rpcs: readonly LoggedRpc[],
+  rpcs: LazyList<LoggedRpc>,
   ends: ReadonlyMap<string, ReadonlyMap<number, number>>,
   usual: number,
 ): number | null {
-  const acks = rpcs.flatMap(({ from, request, response, to }, at) =>
-    request === null && response?.verdict && response.index !== null
-      ? [{ ...response.index, at, ends: ends.get(`${to} ${from} ${response.term}`) }]
-      : []
-  );
-  const fits = (offset: number): number =>
-    acks.filter(({ at, ends, value }) => (ends?.get(value + offset) ?? at) < at).length;
-  const best = [usual, usual - 1, usual + 1].reduce((best, offset) => fits(offset) > fits(best) ? offset : best);
-  return 2 * fits(best) >= acks.length ? best : acks[0].isMatch ? usual : null;
+  const offsets = [usual, usual - 1, usual + 1].map((value) => ({ value, fits: 0 }));
+  let acks = 0;
+  let isMatch: boolean | undefined;
+  rpcs.forEach(({ from, request, response, to }, at) => {
+    if (request !== null || !response?.verdict || response.index === null) return;
+    const known = ends.get(`${to} ${from} ${response.term}`);
+    for (const offset of offsets) if ((known?.get(response.index.value + offset.value) ?? at) < at) offset.fits++;
+    acks++;
+    isMatch ??= response.index.isMatch;
+  });
+  const best = offsets.reduce((best, offset) => offset.fits > best.fits ? offset : best);
+  return 2 * best.fits >= acks ? best.value : isMatch ? usual : null;
 }

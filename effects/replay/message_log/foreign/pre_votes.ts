@@ -1,4 +1,5 @@
 // Finds the responses to pre-votes in a log where only the requests say that they are pre-votes.
+import type { LazyList } from "../../common/lazy_list.ts";
 import type { LoggedRpc } from "../logged_rpc.ts";
 
 /** The number of requests on one link that are considered for a response. */
@@ -16,7 +17,7 @@ interface Link {
  * Marks each response that may answer a pre-vote as such. If it may also answer a real request, it gets `mayVoteIn`.
  * `isOrdered` means that one order holds for all nodes.
  */
-export function withPreVotesMarked(rpcs: readonly LoggedRpc[], isOrdered: boolean): readonly LoggedRpc[] {
+export function withPreVotesMarked(rpcs: LazyList<LoggedRpc>, isOrdered: boolean): LazyList<LoggedRpc> {
   if (
     !rpcs.some(({ request }) => request?.type === "RequestPreVote") ||
     rpcs.some(({ response }) => response?.answers === "preVote")
@@ -40,23 +41,28 @@ export function withPreVotesMarked(rpcs: readonly LoggedRpc[], isOrdered: boolea
   };
   const isCountable = !hasDuplicates(rpcs, isOrdered);
   if (!isOrdered) requests.forEach(addRequest);
-  return rpcs.map((rpc) => {
+  /** The `mayVoteIn` of each marked response, by its position. */
+  const marks = new Map<number, readonly number[]>();
+  rpcs.forEach((rpc, at) => {
     const { from, response, stage, to } = rpc;
     if (isOrdered && isRequest(rpc)) addRequest(rpc);
-    if (response === null || !isResponse(rpc)) return rpc;
+    if (response === null || !isResponse(rpc)) return;
     const link = linkOf(`${to} ${from} ${stage}`);
     const fits = (term: number): boolean =>
       !response.verdict || (echoesTerms ? term === response.term : term >= response.term);
     const [preVotes, votes] = [link.preVotes.filter(fits), link.votes.filter(fits)];
     if (isCountable && --link.unanswered === 0) [link.preVotes, link.votes] = [[], []];
-    if (preVotes.length === 0 || (!response.verdict && votes.includes(response.term))) return rpc;
+    if (preVotes.length === 0 || (!response.verdict && votes.includes(response.term))) return;
     // One pre-vote explains only one grant. The oldest one could explain the fewest others.
     const oldest = preVotes.reduce((a, b) => Math.min(a, b));
     const isUsed = isCountable && response.verdict &&
       (echoesTerms || (isOrdered && (votes.length === 0 || oldest === response.term)));
     if (isUsed && link.unanswered !== 0) link.preVotes.splice(link.preVotes.indexOf(oldest), 1);
-    const mayVoteIn = response.verdict ? votes.filter((term) => isOrdered || term === response.term) : [];
-    return { ...rpc, response: { ...response, answers: "preVote", mayVoteIn } };
+    marks.set(at, response.verdict ? votes.filter((term) => isOrdered || term === response.term) : []);
+  });
+  return rpcs.map((rpc, at) => {
+    const [{ response }, mayVoteIn] = [rpc, marks.get(at)];
+    return response && mayVoteIn ? { ...rpc, response: { ...response, answers: "preVote", mayVoteIn } } : rpc;
   });
 }
 
@@ -69,7 +75,7 @@ function isResponse({ request, response }: LoggedRpc): boolean {
 }
 
 /** Whether some link delivers more responses than requests. Counting them then proves nothing. */
-function hasDuplicates(rpcs: readonly LoggedRpc[], isOrdered: boolean): boolean {
+function hasDuplicates(rpcs: LazyList<LoggedRpc>, isOrdered: boolean): boolean {
   const open = new Map<string, number>();
   for (const { from, request, stage, to } of rpcs) {
     if (stage !== "delivered") continue;

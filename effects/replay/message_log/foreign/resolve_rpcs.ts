@@ -4,9 +4,11 @@ import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import { requestOfOldTerm } from "../../checks/safety/figure_2.ts";
+import { LazyList } from "../../common/lazy_list.ts";
 import { pushTo } from "../../common/push_to.ts";
 import { GAPS } from "../gaps.ts";
 import {
+  type Events,
   isUnreadable,
   type LogEvent,
   MIN_CONCATENATED_EVENTS,
@@ -16,10 +18,11 @@ import {
 } from "../log_event.ts";
 import { type IndexBase, inferIndexBase, renumbered, type StatedBase } from "./index_base.ts";
 import { type LoggedRpc, RPC_FORMS, type RpcForm, type RpcRequest, type RpcResponse } from "../logged_rpc.ts";
+import { EventPacker } from "../packed_events.ts";
 import { endOf, type Pairing, pairResponses } from "./pair_responses.ts";
 import { withPreVotesMarked } from "./pre_votes.ts";
 
-type Events = readonly LogEvent[];
+type Rpcs = LazyList<LoggedRpc>;
 
 export interface ResolvedRpcs {
   /** The events of each test, in the order in which they were given. */
@@ -37,10 +40,8 @@ function rpcOf({ happened }: LogEvent): LoggedRpc | undefined {
   return "rpc" in happened ? happened.rpc : undefined;
 }
 
-function rpcsIn(runs: readonly Events[]): readonly LoggedRpc[] {
-  const rpcs: LoggedRpc[] = [];
-  for (const events of runs) for (const { happened } of events) if ("rpc" in happened) rpcs.push(happened.rpc);
-  return rpcs;
+function rpcsIn(runs: readonly Events[]): Rpcs {
+  return LazyList.concat(runs.map((events) => events.map(rpcOf).filter((rpc) => rpc !== undefined)));
 }
 
 export function messagesIn({ request, response }: LoggedRpc): number {
@@ -59,28 +60,55 @@ export function resolveRpcs(runs: readonly Events[], stated: StatedBase = {}, is
       ignored: { messages: 0, lines: 0 },
     };
   }
-  const isMessage = messageFilter(all);
-  const showsPrev = all.some(({ omitsPrev, request }) => request?.type === "Append" && !omitsPrev);
+  const kinds = kindsOf(all);
+  const withoutDebugLines = messageFilter(kinds);
+  const showsPrev = kinds.some(({ omitsPrev, request }) => request?.type === "Append" && !omitsPrev);
+  const hasOmissions = kinds.some(({ gap, omitsPrev }) => omitsPrev || gap === GAPS.noLastEntry);
   const leftOvers = new LeftOvers(isGo);
-  const kept = runs.map((events) => {
-    const own = resolveOmissions(events.flatMap(isMessage), showsPrev);
+  const kept = runs.map(withoutDebugLines).map((events) => {
+    const own = hasOmissions ? resolveOmissions(events, showsPrev) : events;
     return own.length >= MIN_CONCATENATED_EVENTS && isGroupedByNode(own) ? own : leftOvers.remove(own);
   });
   const rpcs = kept.map((events) => rpcsIn([events]));
-  const base = inferIndexBase(rpcs.map((some) => some.flatMap(({ request }) => request ?? [])), stated);
-  const translations = kept.map((events) => new Translation(events, base));
-  const used = rpcs.flat();
-  const count = (some: readonly LoggedRpc[]): number => some.reduce((sum, rpc) => sum + messagesIn(rpc), 0);
+  const base = inferIndexBase(rpcs.map((some) => some.map(({ request }) => request)), stated);
+  const packer = new EventPacker();
+  const translations = kept.map((events) => {
+    // The pairings of one test are freed before the next test needs its own.
+    const { events: translated, hasInexactTerms } = new Translation(events, base, packer);
+    return { events: translated, hasInexactTerms };
+  });
+  const used = LazyList.concat(rpcs);
+  const voters = LazyList.concat(runs).map(({ happened }) => "voters" in happened ? happened.voters : null);
+  const isAllUsed = used.length === all.length;
   return {
     runs: translations.map(({ events }) => events),
     base,
     hasInexactTerms: translations.some(({ hasInexactTerms }) => hasInexactTerms),
-    gap: gapOf(
-      used,
-      runs.flatMap((events) => events.flatMap(({ happened }) => "voters" in happened ? [happened.voters] : [])),
-    ),
-    ignored: { messages: count(all) - count(used), lines: all.length - used.length },
+    gap: gapOf(isAllUsed ? kinds : kindsOf(used), [...voters.filter((ids) => ids !== null)]),
+    ignored: { messages: isAllUsed ? 0 : countMessages(all) - countMessages(used), lines: all.length - used.length },
   };
+}
+
+function countMessages(rpcs: Rpcs): number {
+  let count = 0;
+  for (const rpc of rpcs) count += messagesIn(rpc);
+  return count;
+}
+
+/**
+ * One RPC of each kind on each link. Most questions about a log's conventions have the same answer for these few as for
+ * all of them: the ones that read only the fields that `isAlike` compares.
+ */
+function kindsOf(rpcs: Rpcs): readonly LoggedRpc[] {
+  const isAlike = (a: LoggedRpc, b: LoggedRpc): boolean =>
+    a.from === b.from && a.form === b.form && a.stage === b.stage && a.request?.type === b.request?.type &&
+    (a.request?.term === 0) === (b.request?.term === 0) && (a.response === null) === (b.response === null) &&
+    a.noEntries === b.noEntries && a.omitsPrev === b.omitsPrev && a.gap === b.gap;
+  const byReceiver = new Map<NodeId, LoggedRpc[]>();
+  for (const rpc of rpcs) {
+    if (!byReceiver.get(rpc.to)?.some((one) => isAlike(one, rpc))) pushTo(byReceiver, rpc.to, rpc);
+  }
+  return [...byReceiver.values()].flat();
 }
 
 /**
@@ -89,8 +117,7 @@ export function resolveRpcs(runs: readonly Events[], stated: StatedBase = {}, is
  * empty logs, and no append of an earlier term involves the candidate.
  */
 function resolveOmissions(events: Events, showsPrev: boolean): Events {
-  if (!rpcsIn([events]).some(({ gap, omitsPrev }) => omitsPrev || gap === GAPS.noLastEntry)) return events;
-  const appends = rpcsIn([events]).flatMap(({ request }) => request?.type === "Append" ? [request] : []);
+  const appends = events.map((event) => rpcOf(event)?.request).filter((request) => request?.type === "Append");
   const startsEmpty = showsPrev && appends.at(0)?.prev.term === 0;
   const firstTerms = new Map<number, number>();
   for (const { entries, from, prev, term, to } of appends) {
@@ -114,8 +141,8 @@ function hasLeaderInTermZero(rpcs: readonly LoggedRpc[]): boolean {
 
 /** Whether a node leads term 0, and the log has another value for "no term". Otherwise 0 could mean either. */
 export function countsTermsFromZero(files: readonly Events[]): boolean {
-  const rpcs = rpcsIn(files);
-  return rpcs.some(({ hasNegativeTerm }) => hasNegativeTerm) && hasLeaderInTermZero(rpcs);
+  const hasNegativeTerm = files.some((events) => events.some((event) => rpcOf(event)?.hasNegativeTerm));
+  return hasNegativeTerm && hasLeaderInTermZero(kindsOf(rpcsIn(files)));
 }
 
 function gapOf(rpcs: readonly LoggedRpc[], statedVoters: readonly (readonly NodeId[])[]): string | null {
@@ -138,11 +165,10 @@ function gapOf(rpcs: readonly LoggedRpc[], statedVoters: readonly (readonly Node
 
 /** The events of each file without its debug output. A file that has no complete form of its own gets that of the others. */
 export function withoutDebugOutput(files: readonly Events[]): readonly Events[] {
-  const common = messageFilter(rpcsIn(files));
-  return files.map((events) => {
-    const rpcs = rpcsIn([events]);
-    return events.flatMap((completeForm(rpcs) ?? "loose") === "loose" ? common : messageFilter(rpcs));
-  });
+  const kinds = files.map((events) => kindsOf(rpcsIn([events])));
+  return files.map((events, i) =>
+    messageFilter((completeForm(kinds[i]) ?? "loose") === "loose" ? kinds.flat() : kinds[i])(events)
+  );
 }
 
 /** The first form in which the log has both requests and responses. */
@@ -153,30 +179,36 @@ function completeForm(rpcs: readonly LoggedRpc[]): RpcForm | undefined {
 }
 
 /** Returns a function that removes debug output. A line that imitates the log's messages is a damaged one instead. */
-function messageFilter(rpcs: readonly LoggedRpc[]): (event: LogEvent) => Events {
+function messageFilter(rpcs: readonly LoggedRpc[]): (events: Events) => Events {
   const form = completeForm(rpcs);
-  if (form === undefined) return (event) => [event];
+  if (form === undefined) return (events) => events;
   const members = new Set(rpcs.flatMap(({ from, request, to }) => request === null ? [] : [from, to]));
   const types = new Set(rpcs.flatMap((rpc) => rpc.form === form ? [rpc.request?.type] : []));
-  return (event) => {
-    const [{ line, resembles }, rpc] = [event, rpcOf(event)];
+  const isKept = (event: LogEvent): boolean => {
+    const [{ resembles }, rpc] = [event, rpcOf(event)];
     const isDebug = resembles?.includes(form) === false && !resembles.includes("envelope");
-    if (rpc === undefined) return isUnreadable(event) && isDebug ? [] : [event];
+    if (rpc === undefined) return !(isUnreadable(event) && isDebug);
     // A node's calls to itself say nothing that its other calls do not, and a client gets only responses.
-    if (rpc.form === form) return rpc.from === rpc.to || !members.has(rpc.to) ? [] : [event];
+    if (rpc.form === form) return rpc.from !== rpc.to && members.has(rpc.to);
     const isUnlogged = rpc.request?.type === "InstallSnapshot" && !types.has(rpc.request.type);
     return isUnlogged ||
-        (rpc.stage !== "sent" && (resembles?.includes(form) || (form === "envelope" && rpc.lacksResponse)))
-      ? [unreadable(line)]
-      : [];
+      (rpc.stage !== "sent" && (resembles?.includes(form) || (form === "envelope" && rpc.lacksResponse === true)));
   };
+  return (events) =>
+    events.filter(isKept).map((event) => (rpcOf(event)?.form ?? form) === form ? event : unreadable(event.line));
 }
 
 /** Whether several nodes wrote the lines, one node after the other. */
 function isGroupedByNode(events: Events): boolean {
-  const writers = events.map(writerOf).filter((id) => id !== 0);
-  const changes = writers.filter((id, i) => id !== writers[i - 1]).length;
-  return changes > 1 && changes === new Set(writers).size && writers.length > 2 * changes;
+  const writers = new Set<NodeId>();
+  let [latest, lines] = [0, 0];
+  for (const writer of events.map(writerOf)) {
+    if (writer === 0) continue;
+    if (writer !== latest && writers.has(writer)) return false;
+    writers.add(latest = writer);
+    lines++;
+  }
+  return writers.size > 1 && lines > 2 * writers.size;
 }
 
 /** The nodes of a finished test may still log during the next one. */
@@ -224,44 +256,51 @@ class LeftOvers {
 class Translation {
   readonly events: Events;
   hasInexactTerms = false;
-  readonly #rpcs: readonly LoggedRpc[];
-  readonly #lines: readonly number[];
-  readonly #pairings: ReadonlyMap<number, Pairing>;
-  /** The responses that have lines of their own, by the position of their request. */
-  readonly #responses = new Map<number, RpcResponse>();
+  readonly #rpcs: Rpcs;
+  readonly #lines: LazyList<number>;
+  readonly #pairings: readonly (Pairing | undefined)[];
+  /** For each request, the position of its response if that has a line of its own, or -1. */
+  readonly #responses: Int32Array;
   /** The first line on which each message with an id is sent. */
   readonly #sends = new Map<string, number>();
   /** The kinds of request on each link in each term. */
   readonly #asked = new Set<string>();
   readonly #changes: ReadonlyMap<number, readonly EntryId[]>;
 
-  constructor(logged: Events, base: IndexBase) {
+  constructor(logged: Events, base: IndexBase, packer: EventPacker) {
     const events = logged.filter(({ happened }) => "rpc" in happened);
     this.#lines = events.map(({ line }) => line);
     const isOrdered = !isGroupedByNode(events);
-    this.#rpcs = withPreVotesMarked(rpcsIn([events]), isOrdered).map((rpc) => {
+    this.#rpcs = withPreVotesMarked(events.map(rpcOf) as Rpcs, isOrdered).map((rpc) => {
       const request = rpc.request && renumbered(rpc.request, base);
       return request === rpc.request ? rpc : { ...rpc, request };
     });
     this.#pairings = pairResponses(this.#rpcs, isOrdered, base.prev);
     this.#changes = possibleChanges(this.#rpcs);
+    this.#responses = new Int32Array(events.length).fill(-1);
     this.#rpcs.forEach((rpc, at) => {
       const { from, id, request, response, stage, to } = rpc;
-      const asked = this.#pairings.get(at)?.at ?? -1;
-      // A handler may drop a request, so only an id ties it to a refusal of a later term.
-      const isCertain = id !== undefined || (response?.term ?? 0) <= (this.#rpcs[asked]?.request?.term ?? 0);
-      if (response !== null && asked >= 0 && isCertain) this.#responses.set(asked, response);
+      const asked = this.#pairings[at]?.at ?? -1;
+      if (response !== null && asked >= 0) {
+        // A handler may drop a request, so only an id ties it to a refusal of a later term.
+        const isCertain = id !== undefined || response.term <= (this.#rpcs.get(asked).request?.term ?? 0);
+        if (isCertain) this.#responses[asked] = at;
+      }
       if (request !== null) this.#asked.add(`${from} ${to} ${request.term} ${"last" in request}`);
       if (stage === "sent" && id !== undefined && !this.#sends.has(keyOf(rpc))) {
-        this.#sends.set(keyOf(rpc), this.#lines[at]);
+        this.#sends.set(keyOf(rpc), this.#lines.get(at));
       }
     });
     let next = 0;
-    this.events = logged.flatMap((event) => "rpc" in event.happened ? this.#translate(event, next++) : [event]);
+    const start = packer.events.length;
+    for (const event of logged) {
+      for (const one of "rpc" in event.happened ? this.#translate(event, next++) : [event]) packer.push(one);
+    }
+    this.events = packer.events.slice(start);
   }
 
-  #translate({ at: time, line }: LogEvent, at: number): Events {
-    const rpc = this.#rpcs[at];
+  #translate({ at: time, line }: LogEvent, at: number): readonly LogEvent[] {
+    const rpc = this.#rpcs.get(at);
     const { from, gap, isIncomplete, isSequential, request, response, stage, to } = rpc;
     const event = (node: number, happened: LogEvent["happened"]): LogEvent => ({ node, at: time, line, happened });
     if (request === null) return response === null ? [] : this.#translateResponse(at, response, event);
@@ -275,8 +314,8 @@ class Translation {
     if (stage === "failed") {
       return [event(from, { sent: request }), event(from, { remark: { type: "unreachable", peer: to } }), ...remarks];
     }
-    const answer = response ?? this.#responses.get(at);
-    const happened = answer === undefined
+    const answer = response ?? (this.#responses[at] < 0 ? null : this.#rpcs.get(this.#responses[at]).response);
+    const happened = answer === null
       ? { message: request }
       : { message: request, reply: replyOf(request, answer, response !== null) };
     if (response === null) return [{ node: to, at: time, line, happened, causeLine: this.#sendOf(rpc) }, ...remarks];
@@ -289,29 +328,30 @@ class Translation {
   }
 
   #sendOf(rpc: LoggedRpc): number | undefined {
-    return rpc.id === undefined ? undefined : this.#sends.get(keyOf(rpc));
+    return rpc.id === undefined || this.#sends.size === 0 ? undefined : this.#sends.get(keyOf(rpc));
   }
 
   #translateResponse(
     at: number,
     response: RpcResponse,
     event: (node: number, happened: LogEvent["happened"]) => LogEvent,
-  ): Events {
-    const [rpc, pairing] = [this.#rpcs[at], this.#pairings.get(at)];
+  ): readonly LogEvent[] {
+    const [rpc, pairing] = [this.#rpcs.get(at), this.#pairings[at]];
     const { from, stage, to } = rpc;
-    const paired = this.#rpcs[pairing?.at ?? -1];
+    const asked = pairing?.at ?? -1;
+    const paired = asked < 0 ? undefined : this.#rpcs.get(asked);
     const request = paired?.request ?? null;
     const message = request === null
       ? this.#unpairedAnswer(rpc, response, pairing?.index ?? 0)
-      : answerTo(request, response, paired.isChunk);
-    if (message === null) return [unreadable(this.#lines[at])];
+      : answerTo(request, response, paired?.isChunk);
+    if (message === null) return [unreadable(this.#lines.get(at))];
     if (stage === "sent") return [event(from, { sent: message })];
-    const causeLine = this.#sendOf(rpc) ?? this.#lines[pairing?.at ?? -1];
+    const causeLine = this.#sendOf(rpc) ?? (asked < 0 ? undefined : this.#lines.get(asked));
     const possibleVotes = rpc.id !== undefined && request !== null ? [] : response.mayVoteIn ?? [];
     const isUnsure = pairing?.isBound && message.type === "AppendResponse" && O.isNone(message.hint);
     return [
       Object.assign(event(to, { message }), { causeLine }),
-      ...request === null ? [] : checkTerms(request, response, this.#lines[at]).map((one) => event(to, one)),
+      ...request === null ? [] : checkTerms(request, response, this.#lines.get(at)).map((one) => event(to, one)),
       ...possibleVotes.map((term) => ({ ...event(to, { possibleVote: { from, to, term } }), writer: to })),
       ...isUnsure ? [event(0, { gap: GAPS.unpaired, keepsMajorityRules: true })] : [],
     ];
@@ -335,7 +375,7 @@ class Translation {
  * The entries that may change the membership, by the position of the first RPC that carries each. Numeric types 0 and 1
  * are usually a command and a leader's empty entry, so they count only if entries with data have both.
  */
-function possibleChanges(rpcs: readonly LoggedRpc[]): ReadonlyMap<number, readonly EntryId[]> {
+function possibleChanges(rpcs: Rpcs): ReadonlyMap<number, readonly EntryId[]> {
   const found = new Map<string, { readonly at: number; readonly entry: EntryId; readonly kind: "change" | number }>();
   rpcs.forEach(({ entryKinds, request }, at) =>
     entryKinds?.forEach((kind, i) => {

@@ -1,14 +1,23 @@
 // The names that implementations give to the fields of Figure 2, and how their values are read.
+import { pushTo } from "../../common/push_to.ts";
 import { type Fields, type FieldValue, MALFORMED } from "./fields.ts";
 
-/** Normalized field names, each with its rank. If a struct has several of them, the lowest rank counts. */
-export type Names = ReadonlyMap<string, number>;
+/** The normalized names that a field with one meaning may have. If a struct has several of them, the first counts. */
+export interface Names extends ReadonlySet<string> {
+  readonly meaning: number;
+}
+
+/** For each name, its meanings and its rank among their names. */
+const MEANINGS = new Map<string, { readonly meaning: number; readonly rank: number }[]>();
+let meaningCount = 0;
 
 /** A pattern is a sequence of parts, and `|` separates the alternatives for one part. */
 function names(...patterns: readonly string[]): Names {
   const expand = (pattern: string): readonly string[] =>
     pattern.split(" ").reduce((heads, part) => heads.flatMap((head) => part.split("|").map((end) => head + end)), [""]);
-  return new Map(patterns.flatMap(expand).map((name, rank) => [name, rank]));
+  const [ranks, meaning] = [new Map(patterns.flatMap(expand).map((name, rank) => [name, rank])), meaningCount++];
+  ranks.forEach((rank, name) => pushTo(MEANINGS, name, { meaning, rank }));
+  return Object.assign(new Set(ranks.keys()), { meaning });
 }
 
 /** The length of a log is the index of its last entry, counted from 1. */
@@ -64,16 +73,22 @@ export const NAMES = {
   preVote: names("prevote|isprevote"),
 } as const;
 
-export function pick(fields: Fields, names: Names): readonly FieldValue[] | undefined {
-  let best: string | undefined;
-  let lowest = 0;
-  for (const name of fields.keys()) {
-    const rank = names.get(name);
-    if (rank === undefined || (best !== undefined && rank >= lowest)) continue;
-    best = name;
-    lowest = rank;
-  }
-  return best === undefined ? undefined : fields.get(best);
+export function pick(fields: Fields, { meaning }: Names): readonly FieldValue[] | undefined {
+  // Reading one RPC asks about a hundred such questions.
+  return (fields.byMeaning ??= byMeaning(fields))[meaning];
+}
+
+function byMeaning(fields: Fields): NonNullable<Fields["byMeaning"]> {
+  const found = new Array<readonly FieldValue[] | undefined>(meaningCount);
+  const ranks = new Array<number>(meaningCount);
+  fields.forEach((values, name) => {
+    for (const { meaning, rank } of MEANINGS.get(name) ?? []) {
+      if (found[meaning] !== undefined && ranks[meaning] < rank) continue;
+      found[meaning] = values;
+      ranks[meaning] = rank;
+    }
+  });
+  return found;
 }
 
 function unwrapped(value: FieldValue): FieldValue {
@@ -92,7 +107,8 @@ export function lookUp(structs: readonly Fields[], names: Names): string | undef
 
 /** Text that is the same for equal values, whatever the order of their fields and the form of the empty ones. */
 export function canonical(value: FieldValue): string {
-  if (!(value instanceof Map)) return typeof value === "string" ? value : UTF_8.decode(value);
+  if (typeof value === "string") return value;
+  if (!(value instanceof Map)) return UTF_8.decode(value);
   const fields = [...value].map(([name, values]) => `${name}:${values.map(canonical).join(" ")}`);
   return `{${fields.filter((field) => !field.endsWith(":")).sort().join(" ")}}`;
 }
@@ -103,11 +119,12 @@ export function isNull(value: FieldValue | undefined): boolean {
 
 /** A missing field is 0. A null is -1, the other common way to say "none". Throws {@linkcode MALFORMED}. */
 export function signed(fields: Fields, names: Names): number {
-  const [value] = pick(fields, names) ?? ["0"];
-  if (isNull(value)) return -1;
-  const text = canonical(unwrapped(value));
-  if (!/^-?\d{1,15}n?$/.test(text)) throw MALFORMED;
-  return parseInt(text);
+  const values = pick(fields, names);
+  if (values === undefined) return 0;
+  const text = values.length === 0 ? "" : canonical(unwrapped(values[0]));
+  if (/^-?\d{1,15}n?$/.test(text)) return parseInt(text);
+  if (isNull(values[0])) return -1;
+  throw MALFORMED;
 }
 
 /** `offset` is added unless the field is missing. */

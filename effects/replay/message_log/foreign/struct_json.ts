@@ -1,7 +1,16 @@
 // Finds the JSON objects in a log line and converts them to {@linkcode Fields}.
 import { objectEnd } from "../native/json_objects.ts";
 import { isObject } from "../../recording/json_struct.ts";
-import { cached, type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct } from "./fields.ts";
+import {
+  bytesOfCodes,
+  cached,
+  type Fields,
+  type FieldValue,
+  MALFORMED,
+  MAX_DEPTH,
+  normalizeName,
+  type Struct,
+} from "./fields.ts";
 
 /** A log prefix may contain objects of its own. */
 const MAX_OBJECTS = 4;
@@ -9,13 +18,16 @@ const MAX_OBJECTS = 4;
 /** Parses the JSON objects in `line`. Throws {@linkcode MALFORMED} for invalid JSON that looks like a message. */
 export function parseJsonObjects(line: string): readonly Struct[] {
   const structs: Struct[] = [];
+  if (!line.includes("{")) return structs;
   const starts = /\{\s*"/g;
   for (let i = 0; i < MAX_OBJECTS; i++) {
     const start = starts.exec(line)?.index;
     if (start === undefined) break;
-    starts.lastIndex = objectEnd(line, start) ?? line.length;
+    // Usually the first object ends the line, and parsing it proves that.
+    const rest = i === 0 && line.endsWith("}") && !line.includes("} ", start) ? parse(line.slice(start)) : null;
+    starts.lastIndex = (rest === null ? objectEnd(line, start) : null) ?? line.length;
     const text = line.slice(start, starts.lastIndex);
-    const json = parse(text);
+    const json = rest ?? parse(text);
     if (isObject(json)) structs.push({ start, fields: toFields(json, 0) });
     else if (/^\{\s*"(?:(?:msg_?)?type":\s*(?:\d|"Msg)|request":\s*\{"term"|src":\s*"\w+",\s*"dest")/i.test(text)) {
       throw MALFORMED;
@@ -40,7 +52,9 @@ export function elementsOf(line: string): readonly string[] | null {
 function parse(text: string): unknown {
   try {
     // Node ids are 64-bit integers, which JSON.parse would round.
-    return JSON.parse(text.replace(/("(?:to|from|src|dest)":\s*)(\d{16,20})\b/gi, '$1"$2"'));
+    return JSON.parse(
+      /:\s*\d{16}/.test(text) ? text.replace(/("(?:to|from|src|dest)":\s*)(\d{16,20})\b/gi, '$1"$2"') : text,
+    );
   } catch {
     return null;
   }
@@ -50,7 +64,8 @@ function toFields(json: Readonly<Record<string, unknown>>, depth: number): Field
   const fields: Fields = new Map();
   if (depth > MAX_DEPTH) return fields;
   for (const key in json) {
-    const [name, value] = [normalizeName(key), json[key]];
+    const name = normalizeName(key);
+    const value = json[key];
     if (value === null) fields.set(name, []);
     else if (name === "data" && typeof value === "string") fields.set(name, [payloadOf(value)]);
     else fields.set(name, Array.isArray(value) ? value.map((one) => toValue(one, depth)) : [toValue(value, depth)]);
@@ -59,7 +74,7 @@ function toFields(json: Readonly<Record<string, unknown>>, depth: number): Field
 }
 
 function toValue(json: unknown, depth: number): FieldValue {
-  if (!Array.isArray(json)) return isObject(json) ? toFields(json, depth + 1) : String(json);
+  if (!Array.isArray(json)) return isObject(json) ? toFields(json, depth + 1) : `${json}`;
   return new Map([["", depth > MAX_DEPTH ? [] : json.map((one) => toValue(one, depth + 1))]]);
 }
 
@@ -68,8 +83,7 @@ const payloadOf = cached(fromBase64);
 /** Go encodes bytes as base64. Anything else was written by hand and is taken literally. */
 function fromBase64(text: string): Uint8Array {
   try {
-    const binary = atob(text);
-    return new Uint8Array(binary.length).map((_, i) => binary.charCodeAt(i));
+    return bytesOfCodes(atob(text));
   } catch {
     return new TextEncoder().encode(text);
   }

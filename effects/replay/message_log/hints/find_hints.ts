@@ -3,7 +3,7 @@
 // Lost messages, partitions and a log that stops in mid-flight are all normal. So a hint needs a pattern that repeats,
 // and most hints also need it to last until the end of the log. A failed test lowers the thresholds.
 import { FORMATS } from "../formats.ts";
-import { type Hint, isUnreadable, type LogGroup, peerMessageOf } from "../log_event.ts";
+import { type Hint, isUnreadable, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
 import { findCommitHints } from "./follower_commit.ts";
 import { findElectionHints } from "./elections.ts";
 import { findHandlerHints, isHandlerHint } from "./handlers.ts";
@@ -19,9 +19,7 @@ export function findHints(group: LogGroup): readonly Hint[] {
   const logged = new Set(group.events.map(({ node }) => node));
   const played = new Set([...group.played, ...group.nodes.filter((node) => !logged.has(node))]);
   // The lines of merged files are not in event order, so the finders get positions, from 1, as line numbers.
-  const events = group.events.map((event, i) =>
-    event.line === i + 1 ? event : { node: event.node, at: event.at, line: i + 1, happened: event.happened }
-  );
+  const events = group.events.map(({ at, happened, node }, i): LogEvent => ({ node, at, line: i + 1, happened }));
   const finders = showsAbsence(group)
     ? [findHandlerHints, findLeaderChangeHints, findElectionHints, findReplicationHints]
     : [];
@@ -34,7 +32,7 @@ export function findHints(group: LogGroup): readonly Hint[] {
   return (hints.some(isHandlerHint) ? hints.filter(isHandlerHint) : hints)
     .slice(0, MAX_HINTS)
     .map((hint) => {
-      const notes = new Map(hint.evidence.map(({ line, note }) => [group.events[line - 1].line, note]));
+      const notes = new Map(hint.evidence.map(({ line, note }) => [group.events.get(line - 1).line, note]));
       return { ...hint, evidence: [...notes].map(([line, note]) => ({ line, note })) };
     });
 }
@@ -45,7 +43,7 @@ function showsAbsence({ events, format, gap }: LogGroup): boolean {
   if (!FORMATS[format].hasWholeCalls) return true;
   // Without times or complete causes, merging cannot restore the order of the nodes' messages.
   const isUnordered = gap !== null &&
-    events.some(({ at, line }, i) => at === null && line < (events[i - 1]?.line ?? 0));
+    events.some(({ at, line }, i) => at === null && i > 0 && line < events.get(i - 1).line);
   // Every handler of an RPC returns a response, so a log without any has left them out.
   return !isUnordered &&
     events.some((event) => "remark" in event.happened || peerMessageOf(event)?.type.endsWith("Response"));

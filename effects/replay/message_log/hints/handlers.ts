@@ -3,11 +3,14 @@
 // These hints argue from the order of one node's lines. They are not violations, because threads may log in another
 // order than they run, and a node may restart without a line that says so.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import type { Append, PeerMessage, RequestVote } from "../../../../core/message.ts";
+import type { PeerMessage, RequestVote } from "../../../../core/message.ts";
 import { describePosition, isNewer } from "../../checks/safety/leader_logs.ts";
+import type { LazyList } from "../../common/lazy_list.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
+import { pushTo } from "../../common/push_to.ts";
 import { GAPS } from "../gaps.ts";
-import { type Hint, type LogGroup, messageOf, type Reply } from "../log_event.ts";
+import { HeldEntries } from "../held_entries.ts";
+import { type Events, type Hint, type LogEvent, type LogGroup, messageOf, type Reply } from "../log_event.ts";
 import { entryOf, hasFailed, hint, isFromLeader, nodesIn, type Quote } from "./hint.ts";
 
 /** The kinds of these hints, the most likely root cause first, each with its usual cause. */
@@ -62,14 +65,7 @@ interface Rejection {
 type Report = (kind: Kind, min: number, key: unknown, message: string, quotes: readonly Quote[]) => void;
 
 export function findHandlerHints(group: LogGroup): readonly Hint[] {
-  const calls = new Map<NodeId, Call[]>();
-  for (const { happened, line, node } of group.events) {
-    if (!("message" in happened) || happened.reply === undefined || !isFromPeer(happened.message)) continue;
-    const request = happened.message;
-    if (request.type !== "RequestPreVote") {
-      entryOf(calls, node, () => []).push({ request, reply: happened.reply, line });
-    }
-  }
+  const calls = callsByNode(group.events);
   if (calls.size === 0) return [];
   const found = new Map<Kind, { readonly keys: Set<unknown>; readonly first: Hint; readonly min: number }>();
   const report: Report = (kind, min, key, message, quotes) =>
@@ -83,13 +79,7 @@ export function findHandlerHints(group: LogGroup): readonly Hint[] {
   for (const [node, own] of calls) {
     const name = nodesIn(group, node);
     checkTerms(name, own, report);
-    checkAppends(
-      name,
-      own.filter((call): call is Call<Append> => call.request.type === "Append"),
-      run,
-      report,
-      rejections,
-    );
+    checkAppends(name, own, run, report, rejections);
     checkVotes(name, own, run, report);
   }
   // Later rejections follow retries, which look like other causes.
@@ -105,26 +95,41 @@ export function findHandlerHints(group: LogGroup): readonly Hint[] {
   }).slice(0, 1);
 }
 
+function callsByNode(events: Events): ReadonlyMap<NodeId, LazyList<Call>> {
+  const indexes = new Map<NodeId, number[]>();
+  events.forEach((event, i) => void (callOf(event) !== null && pushTo(indexes, event.node, i)));
+  return new Map([...indexes].map(([node, own]) => [node, events.select(own).map(callOf) as LazyList<Call>]));
+}
+
+function callOf({ happened, line }: LogEvent): Call | null {
+  if (!("message" in happened) || happened.reply === undefined || !isFromPeer(happened.message)) return null;
+  return happened.message.type === "RequestPreVote" ? null : { request: happened.message, reply: happened.reply, line };
+}
+
 /** What all messages of a group show together. */
 class Run {
   readonly leaders = new Map<number, NodeId>();
   readonly candidates = new Map<number, Set<NodeId>>();
   /** For each node, the terms in which it got a vote or led. It may hold entries of those that it never sent. */
   readonly supported = new Map<NodeId, Set<number>>();
-  /** By `node index`, the term of each entry that a node wrote and sent as leader. */
-  readonly written = new Map<string, number>();
+  /** By node and index, the term of each entry that the node wrote and sent as leader. */
+  readonly written = new Map<NodeId, number[]>();
   /** The least by which a reported match index exceeds the end of its append, which is the field's convention. */
   matchOffset = Infinity;
+  /** The first vote request of the lowest term. */
+  readonly firstCampaign: RequestVote | undefined;
 
   constructor(readonly group: LogGroup) {
     for (const event of group.events) {
       const [message, { happened }] = [messageOf(event), event];
       if (message === null) continue;
-      if (message.type === "RequestVote") entryOf(this.candidates, message.term, () => new Set()).add(message.from);
+      if (message.type === "RequestVote") {
+        entryOf(this.candidates, message.term, () => new Set()).add(message.from);
+        if (message.term < (this.firstCampaign?.term ?? Infinity)) this.firstCampaign = message;
+      }
       if (isFromLeader(message)) this.leaders.set(message.term, message.from);
       for (const { index, term } of message.type === "Append" ? message.entries : []) {
-        const key = `${message.from} ${index}`;
-        if (term === message.term && !this.written.has(key)) this.written.set(key, term);
+        if (term === message.term) entryOf(this.written, message.from, () => [])[index] ??= term;
       }
       const reply = "message" in happened ? happened.reply : undefined;
       if (message.type === "RequestVoteResponse" ? message.granted : isFromLeader(message)) {
@@ -137,7 +142,7 @@ class Run {
   }
 }
 
-function checkTerms(node: string, calls: readonly Call[], report: Report): void {
+function checkTerms(node: string, calls: LazyList<Call>, report: Report): void {
   let [highest, previous]: (Call | undefined)[] = [];
   for (const call of calls) {
     const { line, reply, request } = call;
@@ -173,7 +178,7 @@ function checkTerms(node: string, calls: readonly Call[], report: Report): void 
 
 function checkAppends(
   node: string,
-  calls: readonly Call<Append>[],
+  calls: LazyList<Call>,
   run: Run,
   report: Report,
   rejections: Rejection[],
@@ -181,9 +186,10 @@ function checkAppends(
   /** In the current term: the highest acknowledged index, and the latest accepted append that ends before it. */
   let [term, acked, ackLine, shorterLine, commit] = [0, 0, 0, 0, 0];
   /** The terms of the entries that the node has accepted, and the latest append that covered one of them again. */
-  const held = new Map<number, number>();
+  const held: number[] = [];
   let overlap: { readonly line: number; readonly index: number; readonly isConflict: boolean } | null = null;
   for (const { line, reply, request } of calls) {
+    if (request.type !== "Append") continue;
     const [{ prev }, end] = [request, request.prev.index + request.entries.length];
     if (request.term < term || reply.term > request.term) continue;
     const isFirst = request.term > term;
@@ -197,10 +203,10 @@ function checkAppends(
       // A later match shows that the node stored the overlapping entries correctly.
       if (overlap?.isConflict && prev.index >= overlap.index) overlap = null;
       for (const { index, term } of request.entries) {
-        const written = run.written.get(`${request.to} ${index}`) ?? Infinity;
-        const own = held.get(index) ?? (written < request.term ? written : undefined);
+        const written = run.written.get(request.to)?.[index] ?? Infinity;
+        const own = held[index] ?? (written < request.term ? written : undefined);
         if (own !== undefined && !overlap?.isConflict) overlap = { line, index, isConflict: own !== term };
-        held.set(index, term);
+        held[index] = term;
       }
       if (end >= acked) [acked, ackLine, shorterLine] = [end, line, 0];
       else shorterLine = line;
@@ -228,14 +234,14 @@ function checkAppends(
 }
 
 /** A refusal may be due to a campaign whose requests were all lost, so it must repeat after the last leader. */
-function checkVotes(node: string, calls: readonly Call[], run: Run, report: Report): void {
+function checkVotes(node: string, calls: LazyList<Call>, run: Run, report: Report): void {
   /** An upper bound on the node's last entry, unless it has led. */
   let last: EntryId = { index: 0, term: 0 };
   let vote: Call<RequestVote> | undefined;
   /** The terms of the unexplained refusals since the node's last vote. */
   const unexplained = new Set<number>();
   const refusals = new Map<string, number>();
-  const id = calls[0].request.to;
+  const id = calls.get(0).request.to;
   const ledTerms = [...run.supported.get(id) ?? []];
   const lastLeader = [...run.leaders.keys()].reduce((a, b) => Math.max(a, b), 0);
   for (const { line, reply, request } of calls) {
@@ -277,36 +283,34 @@ function checkVotes(node: string, calls: readonly Call[], run: Run, report: Repo
 /** A handler that trims its request before it is logged misplaces the entries of only some appends. */
 function checkEntryIndexes({ events }: LogGroup, report: Report): void {
   const misplaced = events.filter(({ happened }) => "gap" in happened && happened.gap === GAPS.misplacedEntries);
+  if (misplaced.length === 0) return;
   const appends = events.map(messageOf).filter((message) => message?.type === "Append" && message.entries.length > 0);
-  if (misplaced.length === 0 || 2 * misplaced.length <= appends.length) return;
+  if (2 * misplaced.length <= appends.length) return;
   const text = `in ${misplaced.length} of ${appends.length} appends, the entries do not start after the previous index`;
-  report("misplaced-entries", 1, 0, text, [[misplaced[0].line, "the first one"]]);
+  report("misplaced-entries", 1, 0, text, [[misplaced.get(0).line, "the first one"]]);
 }
 
 /** Checks the positions that leaders and candidates report for their own logs. */
-function checkPositions({ group, leaders, supported }: Run, report: Report): void {
-  /** By `leader's term, index`: the term of the entry there, and the line that shows it. */
+function checkPositions({ firstCampaign: first, group, leaders, supported }: Run, report: Report): void {
+  /** By the leader's term and an index: the term of the entry there, and the line that shows it. */
   const terms = new Map<number, Map<number, { readonly term: number; readonly line: number }>>();
-  const received = new Set<string>();
+  const received = new HeldEntries();
   /** The nodes whose logs are known from their first entry on. */
   const known = new Set<NodeId>();
-  const campaigns = group.events.map(messageOf).filter((message) => message?.type === "RequestVote");
-  const first = campaigns.toSorted((a, b) => a.term - b.term).at(0);
-  const lastIndexes = new Set(campaigns.map(({ last }) => last.index));
   // All nodes may start with the entries of the first candidate.
   const isInitial = ({ index, term }: EntryId): boolean => term === first?.last.term && index <= first.last.index;
   for (const event of group.events) {
     const [{ line }, message] = [event, messageOf(event)];
     if (message === null) continue;
     const { from, term, to } = message;
-    if (message.type === "InstallSnapshot") received.add(`${to} ${message.snapshot.index}/${message.snapshot.term}`);
+    if (message.type === "InstallSnapshot") received.add(to, message.snapshot);
     if (message.type === "Append" && (message.prev.term === 0 || isInitial(message.prev))) known.add(to).add(from);
     const own = message.type === "RequestVote" && leaders.get(term) === from ? [message.last] : [];
     for (const entry of message.type === "Append" ? message.entries : own) {
       if (entry.term > 0) {
         entryOf(entryOf(terms, term, () => new Map()), entry.index, () => ({ term: entry.term, line }));
       }
-      if (message.type === "Append" && lastIndexes.has(entry.index)) received.add(`${to} ${entry.index}/${entry.term}`);
+      if (message.type === "Append") received.add(to, entry);
     }
   }
 
@@ -317,8 +321,7 @@ function checkPositions({ group, leaders, supported }: Run, report: Report): voi
     const { from, term } = message;
     if (message.type === "RequestVote" && (group.gap === null || (message.last.term >= term && term > firstTerm))) {
       const { last } = message;
-      const key = `${from} ${last.index}/${last.term}`;
-      const isKnown = isInitial(last) || received.has(key) || (!known.has(from) && last.term < term) ||
+      const isKnown = isInitial(last) || received.has(from, last) || (!known.has(from) && last.term < term) ||
         last.term < firstTerm ||
         (last.term < term && (!leaders.has(last.term) || supported.get(from)?.has(last.term)) && last.index > 0);
       const text = `${nodesIn(group, from)} campaigns in term ${term} with a log that ends at ${

@@ -71,7 +71,7 @@ export function isFromLeader(message: Message): message is Append | Heartbeat | 
 
 /** The value for `key`, which is created on first use. */
 export function entryOf<K, V>(map: Map<K, V>, key: K, create: () => V): V {
-  const value = map.get(key) ?? create();
-  map.set(key, value);
+  let value = map.get(key);
+  if (value === undefined) map.set(key, value = create());
   return value;
 }

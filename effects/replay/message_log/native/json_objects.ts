@@ -4,6 +4,11 @@ import { reasonOf } from "../../../runtime/problem.ts";
 import { MAX_LINE_CHARS } from "../log_event.ts";
 import { previewJson } from "../../recording/json_struct.ts";
 
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const OPEN_BRACE = 0x7b;
+const CLOSE_BRACE = 0x7d;
+
 /** An object and the line on which it starts. */
 export interface JsonObject {
   readonly value: Readonly<Record<string, unknown>>;
@@ -72,15 +77,16 @@ export class JsonObjectSplitter {
 /** The position after the object that opens at `start`, or null if it does not close. */
 export function objectEnd(text: string, start: number): number | null {
   for (let at = start, depth = 0; at < text.length; at++) {
-    if (text[at] === '"') at = closingQuote(text, at);
-    else if (text[at] === "{") depth++;
-    else if (text[at] === "}" && --depth === 0) return at + 1;
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) at = closingQuote(text, at);
+    else if (code === OPEN_BRACE) depth++;
+    else if (code === CLOSE_BRACE && --depth === 0) return at + 1;
   }
   return null;
 }
 
 function closingQuote(text: string, opening: number): number {
   let at = opening + 1;
-  while (at < text.length && text[at] !== '"') at += text[at] === "\\" ? 2 : 1;
+  while (at < text.length && text.charCodeAt(at) !== QUOTE) at += text.charCodeAt(at) === BACKSLASH ? 2 : 1;
   return at;
 }

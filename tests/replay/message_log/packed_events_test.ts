@@ -1,0 +1,101 @@
+/** Packing loses nothing of an event, and a large log keeps objects only for its entries. */
+import { assertEquals, assertLess } from "@std/assert";
+import * as O from "fp-ts/lib/Option.js";
+import { entryAt, type Message, proposal } from "../../../core/mod.ts";
+import { ForeignReader } from "../../../effects/replay/message_log/foreign/foreign_reader.ts";
+import type { LogEvent } from "../../../effects/replay/message_log/log_event.ts";
+import { EventPacker } from "../../../effects/replay/message_log/packed_events.ts";
+import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
+import { LeftOut } from "../../../effects/replay/recording/payload.ts";
+import { longTest } from "../../long.ts";
+import { times } from "../../times.ts";
+import { printRuns, randomConvention } from "../conventions/conventions.ts";
+import { simulate } from "../conventions/homemade_raft.ts";
+import { randomFrom } from "../conventions/runs.ts";
+import { LARGE_FORMATS, largeLog } from "../safety/large_logs.ts";
+
+function assertRoundTrip(events: readonly LogEvent[]): void {
+  const packer = new EventPacker();
+  for (const event of events) packer.push(event);
+  assertEquals([...packer.events].map(withoutUndefined), events.map(withoutUndefined));
+}
+
+function withoutUndefined(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutUndefined);
+  if (!(value instanceof Object) || value.constructor !== Object) return value;
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined);
+  return Object.fromEntries(fields.map(([name, field]) => [name, withoutUndefined(field)]));
+}
+
+longTest("events that differ in one field are unpacked as they were", () => {
+  const header = { from: 1, to: 2, term: 3 };
+  const append = (data: Uint8Array, index = 1): Message => {
+    const entries = [entryAt(proposal(data), index, 3)];
+    return { type: "Append", ...header, prev: { index: index - 1, term: 2 }, entries, commit: 0 };
+  };
+  const heartbeat = { type: "Heartbeat", ...header, commit: 4, read: O.none } as const;
+  const messages: readonly Message[] = [
+    ...[Uint8Array.of(0), new LeftOut(1, O.none), Uint8Array.of(1)].map((data) => append(data)),
+    ...[0, 4_097, 2 ** 31 + 1].map((index) => append(Uint8Array.of(1), index)),
+    ...[O.none, O.some({ index: 1, term: 2 }), O.some({ index: 2, term: 2 })]
+      .map((hint): Message => ({ type: "AppendResponse", ...header, index: 5, hint })),
+    ...[heartbeat, { ...heartbeat, waivesLease: true }, { ...heartbeat, read: O.some(1) }],
+    ...[true, false].map((transfer): Message => ({
+      type: "RequestVote",
+      ...header,
+      last: { index: 1, term: 2 },
+      transfer,
+    })),
+    { type: "Campaign" },
+  ];
+  const reply = { term: 4, isPositive: true, match: 0, isOnSameLine: true };
+  const replies = [reply, { ...reply, match: null }, { ...reply, isPositive: false }, {
+    ...reply,
+    isOnSameLine: false,
+  }];
+  const happenings: readonly LogEvent["happened"][] = [
+    ...messages.map((message) => ({ message })),
+    ...replies.map((reply) => ({ message: heartbeat, reply })),
+    ...[{ sent: heartbeat }, { sent: heartbeat, isDropped: true as const }, { voters: [1, 2] }],
+  ];
+  const variants: readonly Partial<LogEvent>[] = [{}, { at: 0.5 }, { writer: 1 }, { causeLine: 7 }, { resembles: [] }];
+  assertRoundTrip(
+    variants.flatMap((fields) =>
+      happenings.map((happened, i) => ({ node: 2, at: null, line: i + 1, happened, ...fields }))
+    ),
+  );
+});
+
+longTest("the RPCs of any convention are unpacked as they were", () => {
+  for (let seed = 0; seed < times(30, 6); seed++) {
+    const [random, reader] = [randomFrom(seed), new ForeignReader()];
+    const run = simulate("", seed, { sizes: [3, 5], preVote: "voter's term" });
+    const lines = printRuns([run], { ...randomConvention(random), entryTypes: [0, 2] }, random).flat();
+    assertRoundTrip(lines.flatMap((line) => reader.take(line)));
+  }
+});
+
+/** Adds the objects that two readings of a value have in common. Only those can be stored. */
+function addShared(a: unknown, b: unknown, shared: Set<unknown>): void {
+  if (!(a instanceof Object && b instanceof Object)) return;
+  if (a === b) shared.add(a);
+  if (!(a instanceof Uint8Array)) {
+    for (const [name, value] of Object.entries(a)) addShared(value, Reflect.get(b, name), shared);
+  }
+}
+
+// The other formats keep an object for each line that is not a message between nodes.
+const MESSAGE_FORMATS = LARGE_FORMATS.filter((format) => !/native|tinykv-trace|-log$/.test(format));
+
+longTest("a checked log keeps a few objects for each entry, and none for each message", async () => {
+  for (const format of MESSAGE_FORMATS) {
+    const lines = [...largeLog(format, 5_000)];
+    const [{ nodes, report, story }] = await replayLogs([{ name: format, open: () => [lines] }]);
+    assertEquals([report.skippedLines, report.violations], [0, []], format);
+    const [{ events }, shared] = [story.groups[0], new Set()];
+    events.forEach((event, i) => addShared(event, events.get(i), shared));
+    // An entry, its data and its list. etcd also logs the proposal, which takes five.
+    const perEntry = /etcd-(?:text|json)/.test(format) ? 8 : 3;
+    assertLess(shared.size, perEntry * [...nodes.values()][0].log.length + 50, format);
+  }
+});
