@@ -1,12 +1,13 @@
 /** Membership changes, pre-votes, unusual starts and early ends get no correct run blamed, and hide no bug. */
 import { assert, assertEquals, assertGreater } from "@std/assert";
+import { COMPLETE_LOG_RULES } from "../../../effects/replay/checks/safety/rules.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../either.ts";
 import { longTest } from "../../long.ts";
 import { times } from "../../times.ts";
 import { type Convention, PLAIN, printRuns, randomConvention, reportOn } from "./conventions.ts";
 import { type Extensions, simulate } from "./homemade_raft.ts";
-import { randomFrom, type Run } from "./runs.ts";
+import { randomFrom, type Run, scriptedRun } from "./runs.ts";
 
 type OneOf = <const A>(options: readonly A[]) => A;
 
@@ -106,9 +107,45 @@ longTest("a run that stops when two nodes apply different commands gets that vio
   assertGreater(diverged, 3);
 });
 
-longTest("the violations of one test hide none of a later test", async () => {
-  const [noisy, later] = [simulate("commits with a minority", 0), simulate("votes twice", 0)];
-  const { violations } = await reportOn([...Array(11).fill(noisy), later], { ...PLAIN, runner: "marker" });
-  assertGreater(violations.length, 99);
-  assertEquals(violations.find(({ test }) => test === "test_11")?.rule, "two-votes");
+longTest("one file in its true order is checked in full, even if its calls are grouped by receiver", async () => {
+  for (let seed = 0; seed < times(100, 10); seed++) {
+    const usual = randomConvention(randomFrom(seed));
+    // Only a named test may make up a leader, and Node's runner names it afterwards.
+    const runner = usual.runner === null || usual.runner === "Node" ? "marker" : usual.runner;
+    const convention: Convention = { ...usual, form: "calls", files: "one", runner };
+    const report = await reportOn([scriptedRun(seed)], convention);
+    const reasons = report.skippedRules.map(({ reason }) => reason);
+    assertEquals([...findingsOf(report), ...reasons], [], JSON.stringify({ seed, ...convention }));
+  }
+});
+
+longTest("a rule that a damaged log violates is not listed as skipped", () => {
+  let partial = 0;
+  for (let seed = 0; seed < times(20, 4); seed++) {
+    const convention: Convention = { ...randomConvention(randomFrom(seed)), syntax: "JSON", hasDebugLines: false };
+    const run = simulate(seed % 2 === 0 ? "counts refusals" : "commits with a minority", seed);
+    const [lines] = printRuns([run], { ...convention, files: "one", runner: null }, randomFrom(0));
+    // The damage turns rules off for the first terms, and the bug shows in later ones.
+    const { skippedRules, violations } = right(checkLog(lines.with(9, lines[9].slice(0, -5))));
+    const skipped = skippedRules.flatMap(({ rules }) => rules);
+    assertEquals(violations.filter(({ rule }) => skipped.includes(rule)).slice(0, 1), [], `seed ${seed}`);
+    if (skipped.length > 0 && violations.some(({ rule }) => COMPLETE_LOG_RULES.includes(rule))) partial++;
+  }
+  assertGreater(partial, 1);
+});
+
+longTest("a test gets the same kinds of violation after noisy tests as alone", async () => {
+  const noisy = simulate("commits with a minority", 0);
+  for (let seed = 0; seed < times(8, 2); seed++) {
+    const run = simulate(seed % 2 === 0 ? "votes twice" : "skips the up-to-date check", seed);
+    const usual = randomConvention(randomFrom(seed));
+    const convention: Convention = { ...usual, files: "one", runner: usual.runner === "Go" ? "Go" : "marker" };
+    const rulesIn = ({ violations }: LogReport, name: string): ReadonlySet<string> =>
+      new Set(violations.filter(({ test }) => test === name).map(({ rule }) => rule));
+    const alone = rulesIn(await reportOn([run], convention), "test_0");
+    const together = await reportOn([...Array(12).fill(noisy), run], convention);
+    assertGreater(alone.size, 0, `seed ${seed}`);
+    assertGreater(together.violations.length, 99, `seed ${seed}`);
+    assertEquals(rulesIn(together, "test_12"), alone, `seed ${seed}`);
+  }
 });

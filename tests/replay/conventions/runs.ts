@@ -5,14 +5,19 @@ import {
   type Append,
   bootstrap,
   DEFAULT_OPTIONS,
+  type Entry,
+  entryAt,
+  type EntryId,
   type Message,
   type Node,
+  ORIGIN,
   type PeerMessage,
   proposal,
   type RequestPreVote,
   type RequestVote,
   step,
 } from "../../../core/mod.ts";
+import { isNewer } from "../../../effects/replay/checks/safety/leader_logs.ts";
 import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
 import { LogFold } from "../../../effects/replay/message_log/log_fold.ts";
 import type { Reducer } from "../../../effects/replay/mod.ts";
@@ -101,6 +106,32 @@ export function randomRun(seed: number, reducer: Reducer = step, resends = true)
     }
   }
   return deliveries;
+}
+
+/**
+ * A test that calls one node after the other, each with a later election and the winner's entries. Its calls are in
+ * their true order, although they are grouped by receiver. It ends with a heartbeat of a leader that it made up.
+ */
+export function scriptedRun(seed: number): Run {
+  const random = randomFrom(seed);
+  const [run, logs]: [Delivery[], Record<number, readonly Entry[]>] = [[], { 1: [], 2: [], 3: [] }];
+  const call = (request: Call["request"], isAccepted: boolean): unknown =>
+    run.push({ call: { id: run.length + 1, request, term: request.term, isAccepted }, isResponse: false });
+  const lastOf = (node: number): EntryId => logs[node].at(-1) ?? ORIGIN;
+  let to = 1 + random(3);
+  for (let term = 1; term <= 3; term++) {
+    to = 1 + to % 3;
+    const from = 1 + (to + random(2)) % 3;
+    const isGranted = !isNewer(lastOf(to), lastOf(from));
+    call({ type: "RequestVote", from, to, term, last: lastOf(from), transfer: false }, isGranted);
+    for (let appends = isGranted ? 1 + random(3) : 0; appends > 0; appends--) {
+      const entries = [...logs[from], entryAt(proposal(Uint8Array.of(0x61 + term)), logs[from].length + 1, term)];
+      logs[to] = logs[from] = entries;
+      call({ type: "Append", from, to, term, prev: ORIGIN, entries, commit: 0 }, true);
+    }
+  }
+  call({ type: "Append", from: 5, to, term: 9, prev: ORIGIN, entries: [], commit: 0 }, true);
+  return run;
 }
 
 function fault(name: string): Reducer {
