@@ -107,6 +107,19 @@ longTest("a run that stops when two nodes apply different commands gets that vio
   assertGreater(diverged, 3);
 });
 
+longTest("a first entry of the first leader's own term does not show how a candidate counts its log", async () => {
+  const run = simulate("", 42, { sizes: [2, 5], firstEntry: [3, 2] });
+  const convention: Convention = { ...PLAIN, indexes: "from 0", entryTypes: [0, 2] };
+  const end = run.findIndex((one) => "call" in one && "last" in one.call.request && one.call.request.last.index > 1);
+  assertEquals((await reportOn([run.slice(0, end + 1)], convention)).violations, []);
+});
+
+longTest("responses that are merged before their leader's first append count as answers", async () => {
+  const run = simulate("", 163, { sizes: [4, 2], isAppointed: true });
+  const convention: Convention = { ...PLAIN, form: "matchIndex", files: "per node", statesFacts: true };
+  assertEquals(findingsOf(await reportOn([run], convention)), []);
+});
+
 longTest("one file in its true order is checked in full, even if its calls are grouped by receiver", async () => {
   for (let seed = 0; seed < times(100, 10); seed++) {
     const usual = randomConvention(randomFrom(seed));

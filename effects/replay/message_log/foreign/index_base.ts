@@ -109,7 +109,8 @@ function lastEntriesFit(runs: readonly Requests[], prevOffset: number, offset: n
     for (const { from, last, term } of requests) {
       const index = last.index + offset - prevOffset;
       if (last.term === 0) continue;
-      if (bases.has(`${from} ${term} ${index}`)) score++;
+      // An entry of the term that a candidate seeks is one that all nodes start with, and not the first that it writes.
+      if (last.term < term && bases.has(`${from} ${term} ${index}`)) score++;
       // The nodes may start with entries that no append carries.
       if (last.index === initial) continue;
       if (!led.has(`${from} ${last.term}`) && !received.has(from, { index, term: last.term })) score--;

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../../../core/message.ts";
 import { FORMATS } from "../formats.ts";
-import type { Hint, LogEvent, LogGroup } from "../log_event.ts";
+import { type Hint, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { reignsOf } from "./campaigns.ts";
 import {
@@ -76,7 +76,10 @@ export function findReplicationHints(group: LogGroup): readonly Hint[] {
   const reign = reignsOf(group.events).at(-1);
   if (reign === undefined || group.played.has(reign.leader)) return [];
   const leader = new Leader(group, reign.leader, reign.term, reign.line);
-  for (const event of group.events) if (event.line >= reign.line) leader.take(event);
+  for (const event of group.events) {
+    if (event.line >= reign.line) leader.take(event);
+    else leader.countEarlyResponse(event);
+  }
   return leader.diagnose();
 }
 
@@ -105,6 +108,15 @@ class Leader {
     this.id = id;
     this.term = term;
     this.#firstLine = line;
+  }
+
+  /** Merging can put rejections before the leader's first append. */
+  countEarlyResponse(event: LogEvent): void {
+    const message = peerMessageOf(event);
+    const isAnswer = message?.type === "AppendResponse" || message?.type === "HeartbeatResponse";
+    if (isAnswer && message.to === this.id && message.term === this.term) {
+      this.#follower(message.from).missingResponses--;
+    }
   }
 
   take({ happened, line, node }: LogEvent): void {
