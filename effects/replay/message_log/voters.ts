@@ -224,8 +224,12 @@ export class AssumedVoters {
     const hasJoined = (id: NodeId): boolean =>
       (this.#firstTerms.get(id) ?? 0) <= term || !(this.hasChanges || this.#newcomers.has(id));
     // A node that falls silent may be partitioned, so only an entry suggests a removal.
-    if (!this.hasChanges || lastIndex < first) return { voters: this.voters.filter(hasJoined) };
-    if (kind === "election") return { voters: this.#campaigns.askedBy(claim) };
+    if (!this.hasChanges) return { voters: this.voters.filter(hasJoined) };
+    const asked = this.#campaigns.askedBy(claim);
+    // A node may already campaign because of a change that this leader has not received.
+    const isKnown = (id: NodeId): boolean => hasJoined(id) && (!this.#newcomers.has(id) || asked.includes(id));
+    if (lastIndex < first) return { voters: this.voters.filter(isKnown) };
+    if (kind === "election") return { voters: asked };
     const isSettled = (this.#commits.get(term) ?? 0) >= last && term >= this.#changeTerm;
     return { voters: isSettled ? this.voters.filter((id) => this.#remaining.has(id)) : [leader] };
   }

@@ -120,6 +120,24 @@ longTest("responses that are merged before their leader's first append count as 
   assertEquals(findingsOf(await reportOn([run], convention)), []);
 });
 
+longTest("a vote that overtakes the unflagged answer to its pre-vote is not a second vote", async () => {
+  const run = simulate("", 803, { sizes: [5, 3], preVote: "voter's term", firstEntry: [1, 1] });
+  const convention: Convention = { ...PLAIN, form: "matchIndex", statesFacts: true };
+  assertEquals(findingsOf(await reportOn([run.slice(0, 150)], convention)), []);
+});
+
+longTest("a growing cluster without its voters gets no finding about a majority but the request to state them", () => {
+  const convention: Convention = { ...PLAIN, entryTypes: [0, 2] };
+  for (const [seed, extensions] of [[1084, {}], [772, { preVote: "voter's term", firstEntry: [1, 0] }]] as const) {
+    const run = simulate("", seed, { sizes: [3, 5], ...extensions });
+    for (let end = 10; end < 200; end += 5) {
+      const { hints, violations } = reportOnFailure(run.slice(0, end), convention);
+      const others = hints.filter(({ kind }) => kind === "commit-stalled");
+      assertEquals(findingsOf({ hints: others, violations }), [], `${end} of seed ${seed}`);
+    }
+  }
+});
+
 longTest("one file in its true order is checked in full, even if its calls are grouped by receiver", async () => {
   for (let seed = 0; seed < times(100, 10); seed++) {
     const usual = randomConvention(randomFrom(seed));

@@ -56,7 +56,7 @@ export function withPreVotesMarked(rpcs: LazyList<LoggedRpc>, isOrdered: boolean
     // One pre-vote explains only one grant. The oldest one could explain the fewest others.
     const oldest = preVotes.reduce((a, b) => Math.min(a, b));
     const isUsed = isCountable && response.verdict &&
-      (echoesTerms || (isOrdered && (votes.length === 0 || oldest === response.term)));
+      (echoesTerms || (isOrdered && votes.length === 0));
     if (isUsed && link.unanswered !== 0) link.preVotes.splice(link.preVotes.indexOf(oldest), 1);
     marks.set(at, response.verdict ? votes.filter((term) => isOrdered || term === response.term) : []);
   });

@@ -357,7 +357,8 @@ class Leader {
       followers.every(({ unanswered }) => unanswered.count === 0);
     // A handler logs its response even if that never arrives.
     const minStale = this.#waitsForHeartbeat && !hasWaited(group) ? 12 : this.#min(3, 12);
-    const isCommittable = group.nodes.length > 2 && this.#replicated >= this.#ownIndex;
+    // If the voters may have changed, the size of a majority is unknown.
+    const isCommittable = group.voters !== null && group.nodes.length > 2 && this.#replicated >= this.#ownIndex;
     if (isCommittable && this.#commit < this.#replicated && (isSettled || stale.count >= minStale)) {
       return [hint(
         "commit-stalled",
