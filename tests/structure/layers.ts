@@ -53,6 +53,7 @@ const REPLAY_LAYERS = [
   "message_log/gaps.ts",
   "message_log/logged_rpc.ts",
   "message_log/log_event.ts",
+  "message_log/packed_events.ts",
   "message_log/statements.ts",
   "message_log/native/",
   "message_log/foreign/",

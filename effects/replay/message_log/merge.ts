@@ -10,7 +10,7 @@ import { isMajority, majorityIndex, type VoterSet } from "../checks/safety/evide
 import { LazyList } from "../common/lazy_list.ts";
 import { pushTo } from "../common/push_to.ts";
 import { GAPS } from "./gaps.ts";
-import { entryOf } from "./hints/hint.ts";
+import { entryOf } from "../common/entry_of.ts";
 import { type Events, type LogEvent, MIN_CONCATENATED_EVENTS, peerMessageOf, writerOf } from "./log_event.ts";
 
 /**

@@ -10,7 +10,7 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import { isSameEntry } from "../checks/invariants/entries.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import { LeftOut } from "../recording/payload.ts";
-import { entryOf } from "./hints/hint.ts";
+import { entryOf } from "../common/entry_of.ts";
 import { detached, type Events, type LogEvent } from "./log_event.ts";
 import type { LoggedRpc, RpcRequest } from "./logged_rpc.ts";
 

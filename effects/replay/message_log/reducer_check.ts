@@ -22,7 +22,7 @@ import { type SafetyViolation, violation } from "../checks/safety/rules.ts";
 import { addressed, roleInWords } from "../common/describe.ts";
 import { forEachSent, isFromPeer } from "../common/message_origin.ts";
 import { MessageKeys } from "../recording/message_keys.ts";
-import { entryOf } from "./hints/hint.ts";
+import { entryOf } from "../common/entry_of.ts";
 import type { LogStep } from "./log_fold.ts";
 
 /** Refused inputs are reported separately, and queue lengths depend on the host. */

@@ -1,6 +1,6 @@
 // Reads the lines with which a program states what its messages do not show: its voters, and what each node applies.
 import type { NodeId } from "../../../core/entry.ts";
-import { cached } from "./foreign/fields.ts";
+import { cached } from "../common/cached.ts";
 import { detached, type LogEvent } from "./log_event.ts";
 
 /** A statement follows a prefix, or is a structured logger's message. After any other quote, it is data or source code. */

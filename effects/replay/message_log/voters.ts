@@ -4,7 +4,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Append, PeerMessage } from "../../../core/message.ts";
 import type { Claim, VoterSet } from "../checks/safety/evidence.ts";
-import { entryOf, isFromLeader } from "./hints/hint.ts";
+import { entryOf } from "../common/entry_of.ts";
+import { isFromLeader } from "./hints/hint.ts";
 import { type Events, type LogEvent, peerMessageOf } from "./log_event.ts";
 
 /** A first leader that took office without an election. The entries up to `index` need no acknowledgement. */

@@ -5,8 +5,8 @@
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { GAPS } from "../gaps.ts";
-import { HeldEntries } from "../held_entries.ts";
-import { entryOf } from "../hints/hint.ts";
+import { HeldEntries } from "../../common/held_entries.ts";
+import { entryOf } from "../../common/entry_of.ts";
 import { type Events, type LogEvent, messageOf } from "../log_event.ts";
 import { endOf } from "./pair_responses.ts";
 

@@ -1,4 +1,5 @@
 // The syntax-independent form of a logged struct, and what the readers of all formats make of a line.
+import { cached } from "../../common/cached.ts";
 import type { LogEvent } from "../log_event.ts";
 
 /** An event before it gets its line and time. */
@@ -24,22 +25,6 @@ export const MAX_DEPTH = 12;
 
 /** Thrown for a line that starts like a message but cannot be read. One instance, because stack traces are slow. */
 export const MALFORMED: Error = new Error("malformed message");
-
-const MAX_CACHED = 1_024;
-const MAX_CACHED_CHARS = 256;
-
-/** Remembers the latest results of `compute`. A log repeats its field names on every line, and each payload for every follower. */
-export function cached<A>(compute: (text: string) => A): (text: string) => A {
-  const results = new Map<string, A>();
-  return (text) => {
-    const known = results.get(text);
-    if (known !== undefined) return known;
-    const result = compute(text);
-    if (results.size === MAX_CACHED) results.clear();
-    if (text.length <= MAX_CACHED_CHARS) results.set(text, result);
-    return result;
-  };
-}
 
 /** Maps `log_term`, `log-term`, `logTerm` and `LogTerm` to the same name. */
 export const normalizeName: (name: string) => string = cached((name) => name.replace(/[_-]/g, "").toLowerCase());

@@ -13,7 +13,8 @@ import {
 import type { Append, Header } from "../../../../core/message.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { GAPS } from "../gaps.ts";
-import { cached, type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField, utf8Of } from "./fields.ts";
+import { cached } from "../../common/cached.ts";
+import { type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField, utf8Of } from "./fields.ts";
 import type { LoggedRpc, RpcForm, RpcRequest, RpcResponse } from "../logged_rpc.ts";
 import { canonical, isNull, lookUp, NAMES, type Names, natural, pick, signed } from "./rpc_fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";

@@ -5,7 +5,7 @@
 // nobody is chosen.
 import type { EntryId } from "../../../../core/entry.ts";
 import { LazyList } from "../../common/lazy_list.ts";
-import { HeldEntries } from "../held_entries.ts";
+import { HeldEntries } from "../../common/held_entries.ts";
 import type { RpcRequest } from "../logged_rpc.ts";
 
 /** What the lines `raftfold: first-index=0` and `raftfold: commit=index` state. */

@@ -4,7 +4,7 @@
 // that it reports, or because only one request on its link is still unanswered.
 import type { LazyList } from "../../common/lazy_list.ts";
 import { pushTo } from "../../common/push_to.ts";
-import { entryOf } from "../hints/hint.ts";
+import { entryOf } from "../../common/entry_of.ts";
 import type { LoggedRpc, RpcRequest, RpcResponse } from "../logged_rpc.ts";
 
 /** What is known about the request that a response answers. */

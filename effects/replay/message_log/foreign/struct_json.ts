@@ -1,9 +1,9 @@
 // Finds the JSON objects in a log line and converts them to {@linkcode Fields}.
 import { objectEnd } from "../native/json_objects.ts";
 import { isObject } from "../../recording/json_struct.ts";
+import { cached } from "../../common/cached.ts";
 import {
   bytesOfCodes,
-  cached,
   type Fields,
   type FieldValue,
   MALFORMED,

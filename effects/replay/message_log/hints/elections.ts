@@ -5,8 +5,8 @@ import { type Hint, type LogEvent, type LogGroup, messageOf, type RefusalReason 
 import { isNewer } from "../../checks/safety/leader_logs.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } from "./campaigns.ts";
+import { entryOf } from "../../common/entry_of.ts";
 import {
-  entryOf,
   hasFailed,
   hasWaited,
   hint,

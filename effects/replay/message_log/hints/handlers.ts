@@ -9,9 +9,10 @@ import type { LazyList } from "../../common/lazy_list.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { pushTo } from "../../common/push_to.ts";
 import { GAPS } from "../gaps.ts";
-import { HeldEntries } from "../held_entries.ts";
+import { HeldEntries } from "../../common/held_entries.ts";
 import { type Events, type Hint, type LogEvent, type LogGroup, messageOf, type Reply } from "../log_event.ts";
-import { entryOf, hasFailed, hint, isFromLeader, nodesIn, type Quote } from "./hint.ts";
+import { entryOf } from "../../common/entry_of.ts";
+import { hasFailed, hint, isFromLeader, nodesIn, type Quote } from "./hint.ts";
 
 /** The kinds of these hints, the most likely root cause first, each with its usual cause. */
 const CAUSES = {

@@ -68,10 +68,3 @@ export function majorityOf(voters: number): number {
 export function isFromLeader(message: Message): message is Append | Heartbeat | InstallSnapshot {
   return message.type === "Append" || message.type === "Heartbeat" || message.type === "InstallSnapshot";
 }
-
-/** The value for `key`, which is created on first use. */
-export function entryOf<K, V>(map: Map<K, V>, key: K, create: () => V): V {
-  let value = map.get(key);
-  if (value === undefined) map.set(key, value = create());
-  return value;
-}

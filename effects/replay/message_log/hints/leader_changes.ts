@@ -2,7 +2,8 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import { type Hint, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
 import { campaignOf, type Reign, reignsOf } from "./campaigns.ts";
-import { entryOf, hasFailed, hint, isDefaultLog, isFromLeader, nodesIn, type Quote } from "./hint.ts";
+import { entryOf } from "../../common/entry_of.ts";
+import { hasFailed, hint, isDefaultLog, isFromLeader, nodesIn, type Quote } from "./hint.ts";
 
 /** Leader changes that are further apart than this, on average, are routine. */
 const MAX_MEAN_TERM_MS = 300_000;

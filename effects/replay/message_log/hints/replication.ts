@@ -6,8 +6,8 @@ import { FORMATS } from "../formats.ts";
 import { type Hint, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { reignsOf } from "./campaigns.ts";
+import { entryOf } from "../../common/entry_of.ts";
 import {
-  entryOf,
   hasFailed,
   hasWaited,
   hint,

@@ -1,0 +1,8 @@
+// A helper for maps whose values have a default.
+
+/** The value for `key`, which is created on first use. */
+export function entryOf<K, V>(map: Map<K, V>, key: K, create: () => V): V {
+  let value = map.get(key);
+  if (value === undefined) map.set(key, value = create());
+  return value;
+}
