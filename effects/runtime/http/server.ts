@@ -1,7 +1,7 @@
 // Binds a `Request` to `Response` function to a port, in Deno, Node and Bun.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
-import type { Clock } from "../clock/clock.ts";
+import type { Cancel, Clock } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import type { Problem } from "../problem.ts";
@@ -79,6 +79,7 @@ class RunningServer implements HttpServer {
   /** Previous listeners that are still draining their requests. */
   readonly #draining = new Map<HttpListener, Promise<void>>();
   #isClosed = false;
+  #cancelRebind: Cancel | undefined;
   readonly listening: Promise<Either<Problem, Address>>;
 
   /** Throws if the port cannot be bound. */
@@ -100,6 +101,7 @@ class RunningServer implements HttpServer {
 
   close({ graceMs = GRACE_MS } = {}): Promise<void> {
     this.#isClosed = true;
+    this.#cancelRebind?.();
     this.#end();
     const { clock, service } = this.#parts;
     service?.streams.close();
@@ -144,7 +146,7 @@ class RunningServer implements HttpServer {
       if (this.#server !== server) return;
       const { port } = server.addr;
       this.#end();
-      this.#parts.clock.after(BIND_RETRY_MS, () => this.#rebind(port));
+      this.#cancelRebind = this.#parts.clock.after(BIND_RETRY_MS, () => this.#rebind(port));
     });
   }
 
@@ -159,7 +161,6 @@ class RunningServer implements HttpServer {
 
   /** Retries until the bind succeeds: the OS takes a moment to release the port. */
   #rebind(port: number): void {
-    if (this.#isClosed) return;
     const { clock, logger } = this.#parts;
     try {
       this.#watch(this.#server = this.#last = this.#serve(port));
@@ -167,7 +168,7 @@ class RunningServer implements HttpServer {
       if (!(error instanceof Error && "code" in error && error.code === "EADDRINUSE")) {
         logger.log("error", "The HTTP server cannot bind its port; retrying.", { error: String(error) });
       }
-      clock.after(BIND_RETRY_MS, () => this.#rebind(port));
+      this.#cancelRebind = clock.after(BIND_RETRY_MS, () => this.#rebind(port));
     }
   }
 }
