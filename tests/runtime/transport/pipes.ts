@@ -181,7 +181,11 @@ function pipeTransport(network: PipeNetwork, limits: TransportLimits, address: A
       const own = O.isSome(local.address) ? local.address : O.some(address);
       const context = { ...newContext(local, handler, limits), address: own };
       const listener = network.listenAt(address, () => {});
-      const former = pipe(O.fromNullable(local.formerAddress), O.chain((at) => O.fromEither(parseAddress(at))));
+      const former = pipe(
+        O.fromNullable(local.formerAddress),
+        O.filter((at) => at !== address),
+        O.chain((at) => O.fromEither(parseAddress(at))),
+      );
       return Promise.resolve(E.right(new OpenTcpTransport(context, network, listener, former)));
     },
   };
