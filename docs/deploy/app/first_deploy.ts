@@ -7,8 +7,11 @@ const EPHEMERAL_VERSION = 7;
 /** Removes each old voter that has stopped, as long as there are more than `expect` voters. */
 export function removeStoppedOldVoters(member: ClusterMember, expect: number): void {
   const timer = setInterval(async () => {
-    const voters = member.node.status().members.filter(({ part }) => part === "voter");
-    const old = voters.find(({ connected, version = EPHEMERAL_VERSION }) => !connected && version < EPHEMERAL_VERSION);
+    const { clusterVersion = 0, members } = member.node.status();
+    if (clusterVersion >= EPHEMERAL_VERSION) return;
+    const voters = members.filter(({ part }) => part === "voter");
+    // A voter that stopped before this process started has no known version.
+    const old = voters.find(({ connected, version = 0 }) => !connected && version < EPHEMERAL_VERSION);
     if (old === undefined || voters.length <= expect) return;
     console.error(`Removing node ${old.id}:`, await member.node.changeMembers({ remove: [old.id] }));
   }, 2_000);

@@ -55,6 +55,8 @@ spec:
           # Not /health, which fails without a quorum: a restart would not help then.
           livenessProbe: { tcpSocket: { port: 8080 }, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, periodSeconds: 2, timeoutSeconds: 3 }
+          # Requests still arrive for a moment after a pod is deleted.
+          lifecycle: { preStop: { sleep: { seconds: 5 } } }
           resources:
             requests: { cpu: 250m, memory: 512Mi }
             limits: { memory: 512Mi }

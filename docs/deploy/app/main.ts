@@ -24,6 +24,9 @@ const store = await replicate(
   },
 );
 
-const server = Deno.serve({ port: 8000 }, async () => Response.json(await store.dispatch("visits")));
+const server = Deno.serve(
+  { port: 8000, onError: (error) => new Response(`${error}`, { status: 503 }) },
+  async () => Response.json(await store.dispatch("visits")),
+);
 await store.stopped;
 await server.shutdown();
