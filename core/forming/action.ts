@@ -21,7 +21,7 @@ type StartAction =
   | { readonly type: "Search" }
   /** Reports a `Round` after at most `ms`. */
   | { readonly type: "Ask"; readonly probes: readonly Probe[]; readonly ms: number }
-  /** Reports a `Round` when every probe has ended. */
+  /** Reports a `Round` when every probe has ended, or goes to an address that keeps timing out. */
   | { readonly type: "Probe"; readonly probes: readonly Probe[] }
   | { readonly type: "Wait"; readonly state: "Proposing" | "Joining"; readonly reason: string; readonly ms: number }
   /** Stores the place, the founders' incarnations, and as `sawCluster` whether the node is not a founder. */

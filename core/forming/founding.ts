@@ -122,7 +122,12 @@ function sharedCandidates(state: Searching, sightings: readonly Sighting[], shar
   const isIpv6 = ({ address }: Sighting): boolean => address.startsWith("[");
   const versions = new Set(answered(found).map(isIpv6));
   const silent = found.find((one) => !one.answer && (versions.size === 0 || versions.has(isIpv6(one))));
-  if (silent !== undefined) return E.left(`every address of ${shared} must answer, and ${silent.address} has not`);
+  if (silent !== undefined) {
+    return E.left(
+      `every address of ${shared} must answer, and ${silent.address} has not; if it is gone for good, remove it from ` +
+        "that name (in Kubernetes, force-delete its pod)",
+    );
+  }
   const distinct = new Map(answered(found).map((one) => [one.answer.incarnation, one]));
   const gone = [...proposed].find(([incarnation]) => !distinct.has(incarnation))?.[1];
   if (gone !== undefined) {

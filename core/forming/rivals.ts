@@ -33,7 +33,12 @@ export function tickRivals(state: Running, elapsedMs: number): Running {
 export function metStranger(before: Running, address: Address, clusterId: Option<string>): Running {
   const state = withLead(before, address, REFUSED_MS);
   if (O.isNone(clusterId)) return state;
-  return withRival(state, clusterId.value, { ...rivalOf(state, clusterId.value, address), remainingMs: REFUSED_MS });
+  const known = rivalOf(state, clusterId.value, address);
+  // If probes reach the cluster, they also notice soon that it is gone, whichever of the two came last.
+  return withRival(state, clusterId.value, {
+    ...known,
+    remainingMs: O.isSome(known.standing) ? PROBED_MS : REFUSED_MS,
+  });
 }
 
 function rivalOf({ rivals }: Running, clusterId: string, address: Address): Rival {

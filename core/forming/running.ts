@@ -11,7 +11,7 @@ import { type Answered, answered, type ProbeAnswer, type ProbeRequest, type Visi
 import { metStranger, PROBED_MS, sightedNode, standingOf, tickRivals } from "./rivals.ts";
 import { firstStage, mayStartOver } from "./start.ts";
 import { idle, isSoleFounder, type Running } from "./state.ts";
-import { surveyed, tickSurvey } from "./survey.ts";
+import { surveyed, tickSurvey, watchesFounder } from "./survey.ts";
 import { idOf, inOrder, isSoleVoter, isUsed, leads, memberOf, ownAddress, withLead } from "./view.ts";
 
 /** The remedy for a node whose data is lost or unusable. */
@@ -67,8 +67,10 @@ export function stepRunning(state: Running, event: NodeEvent, view: View): Formi
 }
 
 /** Whether only the calm survey waits for the time. While all members answer, a tick each second is then enough. */
-export function isAtRest({ leads, leavers, rivals, stage, wasProbed }: Running): boolean {
-  return stage.type === "Member" && !wasProbed && leads.size + leavers.size + rivals.size === 0;
+export function isAtRest(state: Running): boolean {
+  const { leads, leavers, rivals, stage, wasProbed } = state;
+  return stage.type === "Member" && !wasProbed && leads.size + leavers.size + rivals.size === 0 &&
+    !watchesFounder(state);
 }
 
 /** Follows up a visitor that meant this founder, and whose cluster began with the same list or a longer one. */

@@ -258,8 +258,10 @@ function join(before: Searching, [ours, ...rivals]: readonly (readonly Answered[
 }
 
 /** The remedy for ephemeral members without a leader. */
-export const LOST_MAJORITY = "Start a majority of the voters with their data. If that data is gone, scale to zero, " +
-  "wait until every process has ended, and start again with empty directories or from a backup";
+export const LOST_MAJORITY =
+  "If no other process has a leader either, start a majority of the voters with their data. " +
+  "If that data is gone, scale to zero, wait until every process has ended, and start again with empty directories or " +
+  "from a backup";
 
 function metCluster(state: Searching): FormingStep<Searching> {
   const { answer, contacts } = state;

@@ -110,6 +110,7 @@ function run(config: Config, found: Opened): FormingStep {
     sinceSurveyMs: Infinity,
     wasProbed: false,
     leads: new Map(),
+    vacantMs: 0,
     rivals: new Map(),
     joiners: new Map(),
     foundAddress: O.none,

@@ -108,6 +108,8 @@ export interface Running {
   readonly wasProbed: boolean;
   /** Addresses to survey besides the listed ones, and for how much longer. */
   readonly leads: ReadonlyMap<Address, number>;
+  /** For how long this node has known that the sole founder was removed, and that no member has its address. */
+  readonly vacantMs: number;
   /** By cluster id. */
   readonly rivals: ReadonlyMap<string, Rival>;
   /** The processes that could join, by the seed that led to them in the last survey. */

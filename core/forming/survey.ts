@@ -6,6 +6,7 @@ import { type Address, isStatic } from "./addresses.ts";
 import { ownRequest } from "./ephemeral.ts";
 import type { View } from "./observation.ts";
 import { type Answered, joinerOf, type Probe, standsForOthers } from "./probe.ts";
+import { LISTEN_MS } from "./start.ts";
 import { countDown, type Running } from "./state.ts";
 import { idOf, isUsed, memberOf, ownAddress, sharedName } from "./view.ts";
 
@@ -14,12 +15,20 @@ const CALM_INTERVAL_MS = 10_000;
 const URGENT_INTERVAL_MS = 1_000;
 const LEAVING_INTERVAL_MS = 100;
 
+/**
+ * An empty process at the address of a removed sole founder would found a second cluster, unless a member reaches it while
+ * it listens. Nobody dials that address any more, so it is visited, for as long as an operator may need to start it again.
+ */
+const WATCH_INTERVAL_MS = LISTEN_MS / 3;
+const WATCH_MS = 3_600_000;
+
 export function tickSurvey(before: Running, view: View, elapsedMs: number): FormingStep {
   const state: Running = {
     ...before,
     isComplete: before.isComplete || isComplete(before, view),
     sinceSurveyMs: before.sinceSurveyMs + elapsedMs,
     leads: countDown(before.leads, elapsedMs),
+    vacantMs: isVacant(before, view) ? Math.min(before.vacantMs + elapsedMs, WATCH_MS) : 0,
   };
   if (state.sinceSurveyMs < intervalMs(state, view)) return [state, []];
   return [{ ...state, sinceSurveyMs: 0, wasProbed: false }, [
@@ -35,8 +44,20 @@ function isComplete(state: Running, view: View): boolean {
     state.config.seeds.every((seed) => known.includes(seed));
 }
 
-function intervalMs({ leads, rivals, stage, wasProbed }: Running, { members }: View): number {
+/** Whether the list is only the address of a sole founder, and neither it nor a successor there is a member. */
+function isVacant({ config: { seeds } }: Running, { founders, members }: View): boolean {
+  return seeds.length === 1 &&
+    [...founders].every(([id, at]) => at === seeds[0] && !members.some((one) => one.id === id || one.address === at));
+}
+
+export function watchesFounder({ vacantMs }: Running): boolean {
+  return vacantMs > 0 && vacantMs < WATCH_MS;
+}
+
+function intervalMs(state: Running, { members }: View): number {
+  const { leads, rivals, stage, wasProbed } = state;
   if (stage.type === "Leaving") return LEAVING_INTERVAL_MS;
+  if (watchesFounder(state)) return WATCH_INTERVAL_MS;
   const isUrgent = wasProbed || stage.type === "Rejoining" || leads.size > 0 || rivals.size > 0 ||
     members.some(({ isConnected }) => !isConnected);
   return isUrgent ? URGENT_INTERVAL_MS : CALM_INTERVAL_MS;
@@ -59,7 +80,8 @@ function probesOf(state: Running, view: View): readonly Probe[] {
   const listed = [...others, ...missing.map(({ address }) => address)];
   const from = ownAddress(state, view);
   // The shared name may be that of a sole founder, which has returned empty at an IP address that nobody dials.
-  const visited = missing.length > 0 || state.rivals.size > 0 ? listed : listed.filter((name) => name !== shared);
+  const isInDoubt = missing.length > 0 || state.rivals.size > 0 || watchesFounder(state);
+  const visited = isInDoubt ? listed : listed.filter((name) => name !== shared);
   // A visit is never returned, or two deployments that a stale name has brought together would never forget each other.
   return [...new Set([...listed, ...leads.keys()])].map((name) =>
     visited.includes(name) && O.isSome(from) && O.isSome(view.clusterId)
@@ -73,10 +95,13 @@ export function surveyed(before: Running, view: View, name: Address, answers: re
   const actions = answers.flatMap((one) => locate(view, one));
   if (!before.config.seeds.includes(name)) return [before, actions];
   const joiners = new Map(before.joiners).set(name, answers.flatMap(({ answer }) => joinerOf(answer) ?? []));
+  // A process that finds a member under the founder's name asks that member, so the name needs no watch.
+  const leadsToMember = answers.some(({ answer }) => memberOf(view, idOf(view, answer.incarnation)) !== undefined);
+  const state = { ...before, joiners, vacantMs: leadsToMember && watchesFounder(before) ? WATCH_MS : before.vacantMs };
   const address = newAddress(before, view, name, answers);
   return address === undefined
-    ? [{ ...before, joiners }, actions]
-    : [{ ...before, joiners, foundAddress: O.some(address) }, [{ type: "Announce", id: view.id, address }, ...actions]];
+    ? [state, actions]
+    : [{ ...state, foundAddress: O.some(address) }, [{ type: "Announce", id: view.id, address }, ...actions]];
 }
 
 /** A member that goes by its IP address gets a new one when its container restarts, and a removed one has none. */

@@ -361,6 +361,37 @@ table("the survey", [
   ["that member has never run", inNode(surveyed(joiner(C)), UNMET), ""],
 ]);
 
+const SUCCESSORS = members({}, {}, {}).members!.slice(1);
+const VACANT = { id: 2, founders: listOf(A), members: SUCCESSORS };
+const BY_NAME = { ...VACANT, founders: listOf(SHARED) };
+const WATCHING = { ...seeds(SHARED), vacantMs: 1 };
+const UNWATCHED = "sinceSurveyMs = 100";
+
+table("the address of a removed sole founder", [
+  ["is visited every 100 ms", inNode(tick(100), VACANT, seeds(A)), "Survey", `to: ${A}`],
+  ["not more often", inNode(tick(99), VACANT, seeds(A)), "", "vacantMs = 99"],
+  ["also under a name", inNode(tick(100), BY_NAME, seeds(SHARED)), "Survey", `to: ${SHARED}`],
+  ["for an hour", inNode(tick(100), VACANT, { ...seeds(A), vacantMs: 3_599_899 }), "Survey"],
+  ["and no longer", inNode(tick(100), VACANT, { ...seeds(A), vacantMs: 3_599_999 }), "", "vacantMs = 3600000"],
+  ["not if the list has grown", inNode(tick(100), VACANT, seeds(A, B)), "", UNWATCHED],
+  ["or names another address", inNode(tick(100), VACANT, seeds(B)), "", UNWATCHED],
+  ["not among several founders", inNode(tick(100), { ...VACANT, founders: listOf(A, B) }, seeds(A)), "", UNWATCHED],
+  ["not while the founder is a member elsewhere", inNode(tick(100), { founders: listOf(D) }, seeds(D)), "", UNWATCHED],
+  [
+    "or once a successor has its address",
+    inNode(tick(100), { ...VACANT, founders: listOf(B) }, { ...seeds(B), vacantMs: 1 }),
+    "",
+    "vacantMs = 0",
+  ],
+  [
+    "the watch ends if the name leads to a member",
+    inNode(surveyed(empty(D, {}, SHARED), node(C, {}, SHARED)), BY_NAME, WATCHING),
+    "",
+    "vacantMs = 3600000",
+  ],
+  ["not to a stranger", inNode(surveyed(node(D, {}, SHARED)), BY_NAME, WATCHING), ""],
+]);
+
 const older = (more: Partial<Standing> = {}, answer: Partial<ProbeAnswer> = {}, name = C): NodeEvent =>
   surveyed(
     node(C, { standing: standing({ clusterId: "other", foundedAt: 49, met: ["ours"], ...more }), ...answer }, name),
@@ -428,6 +459,14 @@ table("two clusters", [
   ["it does", inNode(older({}, {}, SHARED), UNCHANGED, AGED), STOPS],
   ["a refused peer is followed up", inNode(stranger()), "", "45000"],
   ["one with the same founders is a rival", inNode(stranger("other")), "", "rivals ="],
+  [
+    "a refusal does not prolong a rival that probes reach",
+    inNode(stranger("other"), {}, {
+      rivals: new Map([["other", { ...OTHER, remainingMs: 1, standing: O.some(standing({})) }]]),
+    }),
+    "",
+    "remainingMs: 10000",
+  ],
   ["a rival raises the alarm", inNode(tick(5_000), {}, rival({})), "RaiseAlarm", "ageMs: 5000"],
   ["until it is forgotten", inNode(tick(5_001), {}, rival({})), "", "rivals = {}"],
 ]);
@@ -437,6 +476,7 @@ Deno.test("forming: a member is at rest unless a rule waits for the time", () =>
     LISTENING,
     { wasProbed: true },
     { leads: new Map([[D, 1]]) },
+    { vacantMs: 1 },
     { leavers: new Map([[2, 1]]), leads: new Map([[D, 1]]) },
     { rivals: new Map([["theirs", OTHER]]), leads: new Map([[D, 1]]) },
   ];

@@ -1,6 +1,7 @@
 // Sole founders and processes that start over, on the real TCP transport with simulated sockets, disks and time.
 import { assert, assertEquals, assertGreater, assertRejects, assertStringIncludes } from "@std/assert";
 import { spy } from "@std/testing/mock";
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
 import * as raft from "../../../mod.ts";
@@ -22,7 +23,7 @@ const add = (sum: number, by: number): number => sum + by;
 const addressOf = (n: number): string => `node-${n}:1`;
 
 type Handle = Pick<raft.ClusterMember, "close"> & {
-  readonly node: Pick<raft.ClusterMember["node"], "barrier" | "status">;
+  readonly node: Pick<raft.ClusterMember["node"], "barrier" | "changeMembers" | "status">;
 };
 
 class Machines {
@@ -101,8 +102,15 @@ const KV: Partial<RaftKvSettings> = {
 
 for (const [name, start] of Object.entries(ENTRY_POINTS)) {
   longTest(`an emptied sole founder of ${name} never leads a second cluster`, async () => {
-    const cases = [[1, 1_000, true], [1, 40, true], [1, 40, false], [undefined, 40, true]] as const;
-    for (const [id, electionMs, fastFailover] of cases) {
+    const cases: [id: number | undefined, electionMs: number, fastFailover: boolean, isRemoved?: boolean][] = [
+      [1, 1_000, true],
+      [1, 40, true],
+      [1, 40, false],
+      [undefined, 40, true],
+      [1, 1_000, true, true],
+      [undefined, 1_000, false, true],
+    ];
+    for (const [id, electionMs, fastFailover, isRemoved] of cases) {
       await using m = new Machines();
       const timing = { electionMs, fastFailover, heartbeatMs: electionMs / 4 };
       const launch = (n: number) => m.own(start({ ...m.options(n), id: n === 1 ? id : undefined, ...timing }));
@@ -112,6 +120,10 @@ for (const [name, start] of Object.entries(ENTRY_POINTS)) {
       await m.clock.waitFor(first.close());
       m.disks.delete(1);
       await m.clock.advance(3_000);
+      if (isRemoved) {
+        right(await m.clock.waitFor(second.node.changeMembers({ remove: [1] })));
+        await m.clock.advance(123_456);
+      }
       m.logs.length = 0;
       await launch(1);
       const stops = name === "startNode" && id !== undefined;
@@ -122,6 +134,29 @@ for (const [name, start] of Object.entries(ENTRY_POINTS)) {
     }
   });
 }
+
+longTest("a listed address that never answers does not get a joining process removed", async () => {
+  await using m = new Machines();
+  const DEAD = "node-9:1";
+  const start = (n: number, listed: readonly string[]) => {
+    const { transport, ...options } = m.options(n, 3);
+    const open: raft.Transport["open"] = async (local, handler) => {
+      const opened = right(await transport.open(local, handler));
+      const probe = opened.probe!.bind(opened);
+      opened.probe = (address, payload) =>
+        address === DEAD
+          ? new Promise((resolve) => m.clock.after(5_900, () => resolve(E.left("timed out"))))
+          : probe(address, payload);
+      return E.right(opened);
+    };
+    const cluster = [...options.cluster, ...listed];
+    return m.own(raft.replicate({ ...options, cluster, transport: { open }, ephemeralMember: true }, add, 0));
+  };
+  const [first] = await Promise.all([1, 2, 3].map((n) => start(n, [])));
+  await start(4, [DEAD]);
+  await m.until(() => first.node.status().configuration.voters.length === 4);
+  assertEquals(first.node.status().configuration.voters, [1, 2, 3, 4]);
+});
 
 Deno.test("listening does not count against a short request timeout", async () => {
   await using m = new Machines();

@@ -21,7 +21,7 @@ import { DISCOVERING } from "../../transport/refusal.ts";
 import { UNASSIGNED_ID } from "../../transport/tcp/handshake.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../../transport/transport.ts";
 import { FEATURE_VERSIONS, SUPPORTED_VERSION } from "../state/cluster_record.ts";
-import { answerProbe, probeAll } from "./discovery_probe.ts";
+import { answerProbe, Prober } from "./discovery_probe.ts";
 import { StartFailure } from "../contract/failures.ts";
 import { clusterOf, loadMetadata, type NodeMetadata, saveMetadata, withStored } from "../state/metadata.ts";
 import { LONG_WAIT_MS } from "./node_forming.ts";
@@ -209,6 +209,7 @@ class Search {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #beganAt: number;
+  readonly #prober: Prober;
   #state: Forming;
   #metadata: NodeMetadata;
   #transport: OpenTransport | undefined;
@@ -222,6 +223,7 @@ class Search {
     this.#clock = options.clock ?? systemClock;
     this.#logger = options.logger ?? errorLogger;
     this.#beganAt = this.#clock.now();
+    this.#prober = new Prober(this.#clock);
     this.#state = idle(config);
     this.#metadata = loadMetadata(storage.found);
     this.#reported = { reason: "", at: this.#beganAt };
@@ -295,7 +297,7 @@ class Search {
   }
 
   async #probe(probes: readonly Probe[]): Promise<readonly Sighting[]> {
-    return (await Promise.all(probes.map((probe) => probeAll(this.#transport ?? {}, probe)))).flat();
+    return (await Promise.all(probes.map((probe) => this.#prober.probeAll(this.#transport ?? {}, probe)))).flat();
   }
 
   async #ask(probes: readonly Probe[], ms: number): Promise<readonly Sighting[]> {

@@ -1,10 +1,13 @@
 // Encodes, sends and answers the probes of forming (`core/forming/probe.ts`).
 import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import type { Action } from "../../../../core/forming/action.ts";
+import type { Address } from "../../../../core/forming/addresses.ts";
 import type { Contact } from "../../../../core/forming/observation.ts";
 import type { Probe, ProbeAnswer, ProbeRequest, Sighting, Visit } from "../../../../core/forming/probe.ts";
+import type { Clock } from "../../clock/clock.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
 import { byNode, NATURAL, parseJson } from "../state/cluster_record.ts";
 import { clusterOf } from "../state/metadata.ts";
@@ -74,21 +77,56 @@ function encodeAnswer(answer: ProbeAnswer): string {
   }
 }
 
-/** Probes every address that `name` resolves to. */
-export async function probeAll(
-  transport: Pick<OpenTransport, "probe" | "resolve">,
-  { name, payload }: Probe,
-): Promise<readonly Sighting[]> {
-  const json = payload === undefined ? "" : JSON.stringify("from" in payload ? VISIT.encode(payload) : payload);
-  const resolved = await transport.resolve?.(name) ?? E.right([name]);
-  if (E.isLeft(resolved)) return [{ name, address: name, error: resolved.left }];
-  return await Promise.all(
-    resolved.right.toSorted().map(async (address): Promise<Sighting> => {
-      const result = await transport.probe?.(address, json) ?? E.left("unsupported");
-      const answer = E.isRight(result) ? parseJson(PROBE_ANSWER, result.right) : undefined;
-      return answer
-        ? { name, address, answer, cluster: clusterOf(answer.founders) }
-        : { name, address, error: E.isLeft(result) ? result.left : "malformed answer" };
-    }),
-  );
+/** How long a round waits for an address whose last probe timed out. */
+const SILENT_WAIT_MS = 500;
+
+/** Far more than a name lists. Beyond that, the address that has been silent for longest is forgotten. */
+const MAX_SILENT_ADDRESSES = 256;
+
+type ProbeTransport = Pick<OpenTransport, "probe" | "resolve">;
+
+/**
+ * Sends probes. A name may go on listing a dead machine, and if each round waited for its timeout, a joining process
+ * would learn its id too late. Such a probe still runs to its end, so a node that is only slow is awaited again.
+ */
+export class Prober {
+  readonly #clock: Clock;
+  readonly #silent = new Set<Address>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Probes every address that `name` resolves to. */
+  async probeAll(transport: ProbeTransport, { name, payload }: Probe): Promise<readonly Sighting[]> {
+    const json = payload === undefined ? "" : JSON.stringify("from" in payload ? VISIT.encode(payload) : payload);
+    const resolved = await transport.resolve?.(name) ?? E.right([name]);
+    if (E.isLeft(resolved)) return [{ name, address: name, error: resolved.left }];
+    return await Promise.all(
+      resolved.right.toSorted().map(async (address): Promise<Sighting> => {
+        const probing = this.#probe(transport, address, json);
+        const result = await (this.#silent.has(address) ? this.#briefly(probing) : probing);
+        const answer = E.isRight(result) ? parseJson(PROBE_ANSWER, result.right) : undefined;
+        return answer
+          ? { name, address, answer, cluster: clusterOf(answer.founders) }
+          : { name, address, error: E.isLeft(result) ? result.left : "malformed answer" };
+      }),
+    );
+  }
+
+  async #probe(transport: ProbeTransport, address: Address, json: string): Promise<Either<string, string>> {
+    const sentAt = this.#clock.now();
+    const result = await transport.probe?.(address, json) ?? E.left("unsupported");
+    if (E.isRight(result) || this.#clock.now() - sentAt < SILENT_WAIT_MS) this.#silent.delete(address);
+    else this.#silent.add(address);
+    if (this.#silent.size > MAX_SILENT_ADDRESSES) this.#silent.delete([...this.#silent][0]);
+    return result;
+  }
+
+  #briefly(probing: Promise<Either<string, string>>): Promise<Either<string, string>> {
+    return new Promise((resolve, reject) => {
+      const cancel = this.#clock.after(SILENT_WAIT_MS, () => resolve(E.left("no answer to the probe")));
+      probing.then(resolve, reject).finally(cancel);
+    });
+  }
 }

@@ -11,6 +11,7 @@ import { isAtRest } from "../../../../core/forming/running.ts";
 import { LISTEN_MS } from "../../../../core/forming/start.ts";
 import type { Forming, Running } from "../../../../core/forming/state.ts";
 import { stepForming } from "../../../../core/forming/step.ts";
+import { watchesFounder } from "../../../../core/forming/survey.ts";
 import { ownAddress } from "../../../../core/forming/view.ts";
 import type { LogLevel } from "../../logging/logger.ts";
 import type { Address } from "../../storage/storage.ts";
@@ -19,7 +20,7 @@ import type { Connections } from "../leadership/connections.ts";
 import type { Transfers } from "../leadership/transfers.ts";
 import type { HandshakeObserver } from "../peers/admission.ts";
 import { withStored } from "../state/metadata.ts";
-import { answerProbe, probeAll } from "./discovery_probe.ts";
+import { answerProbe, Prober } from "./discovery_probe.ts";
 import type { Membership } from "./membership.ts";
 import { NodeView, type NodeViewParts } from "./node_view.ts";
 
@@ -31,7 +32,7 @@ interface NodeFormingParts extends NodeViewParts {
 
 type ActionOf<Type> = Extract<Action, { type: Type }>;
 
-/** How often time is reported in a member that is not ephemeral. Its rules count in seconds. */
+/** How often time is reported in a member whose rules count in seconds. */
 const CALM_TICK_MS = 200;
 
 /** A wait that lasts this long is logged as an error, which the default logger shows. */
@@ -58,6 +59,7 @@ export class NodeForming implements HandshakeObserver {
   restarts = false;
   readonly #parts: NodeFormingParts;
   readonly #firstActions: readonly Action[];
+  readonly #prober: Prober;
   #state: Forming;
   /** The last state before the node stopped. */
   #running: Running | undefined;
@@ -73,6 +75,7 @@ export class NodeForming implements HandshakeObserver {
   constructor(parts: NodeFormingParts, [state, actions]: FormingStep) {
     this.#parts = parts;
     this.view = new NodeView(parts);
+    this.#prober = new Prober(parts.clock);
     this.#state = state;
     if (state.phase === "Running") this.#running = state;
     this.#firstActions = actions;
@@ -127,9 +130,11 @@ export class NodeForming implements HandshakeObserver {
 
   /** Call on every tick, with the time that excludes pauses. A node `isActive` about once a second, or more often. */
   tick(awakeMs: number, isActive: boolean): void {
-    if (!isActive && this.#state.phase === "Running" && isAtRest(this.#state)) return;
+    const state = this.#state;
+    if (!isActive && state.phase === "Running" && isAtRest(state)) return;
     const elapsedMs = awakeMs - (this.#tickedAt ?? awakeMs);
-    if (this.#tickedAt !== undefined && elapsedMs < CALM_TICK_MS && !this.#state.config.isEphemeral) return;
+    const isCalm = !state.config.isEphemeral && !(state.phase === "Running" && watchesFounder(state));
+    if (this.#tickedAt !== undefined && elapsedMs < CALM_TICK_MS && isCalm) return;
     this.#tickedAt = awakeMs;
     this.observe({ type: "Tick", elapsedMs });
     this.#logWait(awakeMs);
@@ -226,7 +231,7 @@ export class NodeForming implements HandshakeObserver {
   async #probe(probes: readonly Probe[]): Promise<readonly Sighting[]> {
     const { transport } = this.#parts.network;
     if (transport === null) return [];
-    return (await Promise.all(probes.map((probe) => probeAll(transport, probe).catch(() => [])))).flat();
+    return (await Promise.all(probes.map((probe) => this.#prober.probeAll(transport, probe).catch(() => [])))).flat();
   }
 
   async #add({ id, request }: ActionOf<"Add">): Promise<void> {

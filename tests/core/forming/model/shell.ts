@@ -60,6 +60,7 @@ function reduced(state: Forming): Forming {
     wasProbed: false,
     sinceSurveyMs: 0,
     transferDelayMs: 0,
+    vacantMs: 0,
     silences: NONE,
     stage: stage.type === "Settling" ? { ...stage, voterMs: 0 } : stage,
     // The shared name leads to every process anyway.
