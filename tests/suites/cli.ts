@@ -22,7 +22,6 @@ import "../cli/replay/command_files_test.ts";
 import "../cli/replay/command_unfinished_test.ts";
 import "../cli/replay/commands_test.ts";
 import "../cli/replay/diff_cluster_test.ts";
-import "../cli/replay/etcd_versions_test.ts";
 import "../cli/replay/explain_command_test.ts";
 import "../cli/replay/explain_queries_test.ts";
 import "../cli/replay/foreign_log_test.ts";

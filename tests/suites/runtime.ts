@@ -64,7 +64,6 @@ import "../runtime/node/replica/applier_test.ts";
 import "../runtime/node/replica/compaction_test.ts";
 import "../runtime/node/replica/disk_space_test.ts";
 import "../runtime/node/replica/integrity_policy_test.ts";
-import "../runtime/node/replica/integrity_test.ts";
 import "../runtime/node/replica/large_state_test.ts";
 import "../runtime/node/requests/client_session_test.ts";
 import "../runtime/node/requests/exactly_once_test.ts";

@@ -5,6 +5,7 @@ import { judgeFile } from "../../../effects/replay/etcd/judge_file.ts";
 import { readLines } from "../../../effects/runtime/input/reader.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder, ROOT, run } from "./command_line.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 const test = testsThatNeed("read", "write");
 

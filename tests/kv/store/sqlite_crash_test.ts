@@ -8,6 +8,7 @@ import { testsThatNeed } from "../../permissions.ts";
 import { apply, contentsOf, countOf, del, set, text, valuesOf } from "./kv_support.ts";
 import { copyDatabase, logIn, openSqlite, withFolder, withSqlite } from "./sqlite_support.ts";
 import { times } from "../../times.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 const test = testsThatNeed("read", "write");
 

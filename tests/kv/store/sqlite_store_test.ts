@@ -12,6 +12,7 @@ import { left } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { apply, collect, contentsOf, countOf, set, streamOf } from "./kv_support.ts";
 import { openSqlite, withFolder, withSqlite } from "./sqlite_support.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 const test = testsThatNeed("read", "write");
 

@@ -12,6 +12,7 @@ import { orThrow } from "../../../effects/runtime/problem.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { explained, RecordedCluster } from "./recorded.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 const test = testsThatNeed("read", "write");
 

@@ -9,6 +9,7 @@ import { right } from "../../either.ts";
 import { times } from "../../times.ts";
 import { goTest } from "../message_log/tinykv_lines.ts";
 import { type Printer, PRINTERS, runOf } from "./printed_runs.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 type Lines = readonly string[];
 

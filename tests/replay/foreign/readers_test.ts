@@ -11,6 +11,7 @@ import { stepAtLine } from "../../../effects/replay/timeline/logged_timeline.ts"
 import { right } from "../../either.ts";
 import { times } from "../../times.ts";
 import { etcdElection, etcdStart, hashicorpElection, hashicorpStart, RAFT_RS, TRANSCRIPT } from "./samples.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 /** One append in every format. Its second entry holds the bytes `>}"` and 0xff. */
 const APPENDS = [

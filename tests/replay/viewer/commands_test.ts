@@ -11,6 +11,7 @@ import { demoCommand, viewCommand } from "../../../effects/cli/replay/replay_com
 import { view } from "../../../effects/cli/replay/view.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
+import "../../long.ts"; // selects this file for the long suite
 
 const test = testsThatNeed("read", "write", "net", "env");
 

@@ -11,6 +11,7 @@ import { left, right } from "../../../either.ts";
 import { contentOf, FOLDER } from "../../storage/opening.ts";
 import { Cluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";
+import "../../../long.ts"; // selects this file for the long suite
 
 /** A value that is easy to find in a file. */
 const MARKER = 7654321;

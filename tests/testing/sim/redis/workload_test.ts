@@ -7,6 +7,7 @@ import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
 import { QUEUE_KEY, RedisHistory } from "../../../../effects/testing/sim/redis/history.ts";
 import { times } from "../../../times.ts";
 import { shortPlan } from "../setup.ts";
+import "../../../long.ts"; // selects this file for the long suite
 
 describe("Redis clients on all nodes", () => {
   it("have a linearizable history under all faults", async () => {
