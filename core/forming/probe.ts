@@ -123,8 +123,8 @@ export function joinerOf({ hasId, incarnation, successor }: ProbeAnswer): Incarn
 }
 
 /**
- * Whether `name` stands for the `others` that answer there too, so that a sole founder cannot go by it. If the founder is
- * configured with that name, only a stale answer leads from it to a process with a name of its own.
+ * Whether `name` stands for the `others` that answer there too, so that a sole founder cannot go by it. If the founder
+ * is configured with that name, only a stale answer leads from it to a process with a name of its own.
  */
 export function standsForOthers(name: Address, others: readonly Answered[], configured: Address | null): boolean {
   const hasNoOwnName = (address?: Address | null): boolean => !!address && (address === name || isStatic(address));

@@ -16,8 +16,9 @@ const URGENT_INTERVAL_MS = 1_000;
 const LEAVING_INTERVAL_MS = 100;
 
 /**
- * An empty process at the address of a removed sole founder would found a second cluster, unless a member reaches it while
- * it listens. Nobody dials that address any more, so it is visited, for as long as an operator may need to start it again.
+ * An empty process at the address of a removed sole founder would found a second cluster, unless a member reaches it
+ * while it listens. Nobody dials that address any more, so it is visited, for as long as an operator may need to start
+ * it again.
  */
 const WATCH_INTERVAL_MS = LISTEN_MS / 3;
 const WATCH_MS = 3_600_000;

@@ -1,13 +1,13 @@
-// When a leader may change the voters, whether forming or an operator asks for it: a learner must have caught up, and the
-// new voters must be able to commit.
+// When a leader may change the voters, whether forming or an operator asks for it: a learner must have caught up, and
+// the new voters must be able to commit.
 import { isVoter, positionOf } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
 import type { Leader, Node } from "../node.ts";
 import { majority } from "../quorum.ts";
 
 /**
- * A learner is promoted once it lags by at most this many entries or this much time (thesis §4.2.1). Under load, a distant
- * learner always lacks the entries of one round trip. The time exceeds the timeout of the readiness check.
+ * A learner is promoted once it lags by at most this many entries or this much time (thesis §4.2.1). Under load, a
+ * distant learner always lacks the entries of one round trip. The time exceeds the timeout of the readiness check.
  */
 const MAX_PROMOTION_LAG = { entries: 64, ms: 1_000 };
 

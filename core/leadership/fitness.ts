@@ -1,5 +1,5 @@
-// Whether a node's disk, state machine and connection let it lead. The reducer moves leadership away from a stalled node, and only
-// to an eligible one (`../succession.ts`).
+// Whether a node's disk, state machine and connection let it lead. The reducer moves leadership away from a stalled
+// node, and only to an eligible one (`../succession.ts`).
 import type { Timing } from "./links.ts";
 import type { View } from "./view.ts";
 

@@ -18,8 +18,9 @@ const [MIN_SUSPENSION_MS, MAX_SUSPENSION_MS] = [60_000, 16 * 60_000];
 export const JOB_PRIORITY_BONUS = 1_000_000_000;
 
 /**
- * How long an aborted run may take to return, before it counts as stuck and `close` continues without it. That is enough
- * to finish a request and save a checkpoint, and leaves most of the usual 30 seconds of grace for leaving the cluster.
+ * How long an aborted run may take to return, before it counts as stuck and `close` continues without it. That is
+ * enough to finish a request and save a checkpoint, and leaves most of the usual 30 seconds of grace for leaving the
+ * cluster.
  */
 export const ABORT_GRACE_MS = 5_000;
 

@@ -3,7 +3,10 @@
 const MAX_CACHED = 1_024;
 const MAX_CACHED_CHARS = 256;
 
-/** Remembers the latest results of `compute`. A log repeats its field names on every line, and each payload for every follower. */
+/**
+ * Remembers the latest results of `compute`. A log repeats its field names on every line, and each payload for every
+ * follower.
+ */
 export function cached<A>(compute: (text: string) => A): (text: string) => A {
   const results = new Map<string, A>();
   return (text) => {

@@ -165,7 +165,9 @@ class GroupCheck implements GroupResult {
   /** Why the events before a `doubt` event are partial. Undefined if there is no such event. */
   #gapBeforeDoubt: string | null | undefined;
   #isInDoubt = false;
-  /** For each unreadable event of a log of RPCs, by its position: its line, and the highest term that it can belong to. */
+  /**
+   * For each unreadable event of a log of RPCs, by its position: its line, and the highest term that it can belong to.
+   */
   readonly #lostTerms = new Map<number, { readonly line: number; readonly term: number }>();
   /** The highest term whose rules were relaxed for such a line. */
   #lostTerm = 0;

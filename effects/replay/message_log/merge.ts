@@ -14,8 +14,8 @@ import { entryOf } from "../common/entry_of.ts";
 import { type Events, type LogEvent, MIN_CONCATENATED_EVENTS, peerMessageOf, writerOf } from "./log_event.ts";
 
 /**
- * Merges `events` if they are the concatenated logs of several nodes, and returns null otherwise. Returns `events` itself
- * if that changes nothing.
+ * Merges `events` if they are the concatenated logs of several nodes, and returns null otherwise. Returns `events`
+ * itself if that changes nothing.
  */
 export function mergeConcatenated(events: Events): Events | null {
   /** The position at which each node's lines begin. */

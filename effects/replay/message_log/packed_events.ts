@@ -97,7 +97,9 @@ export class EventPacker {
     if ("rpc" in happened && happened.rpc.id !== undefined) ids[position] = detached(happened.rpc.id);
   }
 
-  /** Fills the row, and returns the values of the other fields. Returns null for a rare kind, which is kept as it is. */
+  /**
+   * Fills the row, and returns the values of the other fields. Returns null for a rare kind, which is kept as it is.
+   */
   #write(happened: Happened): readonly unknown[] | null {
     if ("rpc" in happened) return this.#writeRpc(happened.rpc);
     const message = "message" in happened ? happened.message : "sent" in happened ? happened.sent : null;

@@ -30,8 +30,8 @@ export interface ConnectionOptions {
 }
 
 /**
- * How long a connection can count as busy after a reply, and after a download. Over HTTP/2, Deno reports a reply as sent
- * while its end is still buffered, and there is no way to announce that the connection will close.
+ * How long a connection can count as busy after a reply, and after a download. Over HTTP/2, Deno reports a reply as
+ * sent while its end is still buffered, and there is no way to announce that the connection will close.
  */
 const BUSY_MS = { reply: 1_000, download: 5_000 };
 

@@ -25,8 +25,8 @@ export interface HttpServer {
   readonly listening: Promise<Either<Problem, Address>>;
   /**
    * Stops accepting requests and ends all watches. Resolves when the requests in flight are answered, or after
-   * `graceMs` (default 5,000). Any that remain are answered when the node closes. The connections of stalled clients are
-   * closed five seconds after `graceMs`, so that none keeps the process alive.
+   * `graceMs` (default 5,000). Any that remain are answered when the node closes. The connections of stalled clients
+   * are closed five seconds after `graceMs`, so that none keeps the process alive.
    */
   close(options?: { readonly graceMs?: number }): Promise<void>;
   /** Closes idle keep-alive connections. Requests in flight are still answered. */

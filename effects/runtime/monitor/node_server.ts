@@ -1,4 +1,5 @@
-// The HTTP handler of a node, for RaftKV and for the `monitor` option: the state that its routes share, and its metrics.
+// The HTTP handler of a node, for RaftKV and for the `monitor` option: the state that its routes share, and its
+// metrics.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../clock/clock.ts";

@@ -1,5 +1,5 @@
-// Answers on the HTTP port while a process has no node, so that `status` and `doctor` can tell an empty node from a dead
-// one, and can show what it waits for.
+// Answers on the HTTP port while a process has no node, so that `status` and `doctor` can tell an empty node from a
+// dead one, and can show what it waits for.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Clock } from "../clock/clock.ts";

@@ -64,7 +64,9 @@ export function inferIndexBase(runs: readonly Requests[], stated: StatedBase): I
   };
 }
 
-/** Adds `position` unless one of its kind is listed. All indexes above 1 are of one kind, and so are all terms above 0. */
+/**
+ * Adds `position` unless one of its kind is listed. All indexes above 1 are of one kind, and so are all terms above 0.
+ */
 function addKind(kinds: EntryId[], position: EntryId): void {
   const [index, term] = [Math.max(-1, Math.min(position.index, 2)), Math.min(position.term, 1)];
   if (!kinds.some((one) => one.index === index && one.term === term)) kinds.push({ index, term });

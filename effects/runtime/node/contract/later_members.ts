@@ -24,8 +24,8 @@ const LATER_OPTIONS: Readonly<Record<string, readonly [requirement: string, isOu
 };
 
 /**
- * `plainOptions` for a node. Release 0.5.0 read no inherited option, so beside a plain `cluster` a getter that throws may
- * be the program's own.
+ * `plainOptions` for a node. Release 0.5.0 read no inherited option, so beside a plain `cluster` a getter that throws
+ * may be the program's own.
  */
 export function nodeOptions<Options extends { readonly logger?: Logger }>(
   given: Options,

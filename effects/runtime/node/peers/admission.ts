@@ -1,5 +1,5 @@
-// The shell of admission (`core/forming/admission.ts`) in a running node: admits peers, exchanges profiles with them, and
-// on the leader proposes updates of the cluster record (`cluster_record.ts`).
+// The shell of admission (`core/forming/admission.ts`) in a running node: admits peers, exchanges profiles with them,
+// and on the leader proposes updates of the cluster record (`cluster_record.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
