@@ -232,8 +232,8 @@ interface Overview {
   /** The lowest index among the appended entries of each term. */
   readonly firstIndexes: ReadonlyMap<number, number>;
   readonly firstAppended: number;
-  /** The last index of the first candidate. Any node may start with those entries. */
-  readonly initialIndex: number;
+  /** The last index that a node may start with, as the first candidate does. */
+  readonly initialIndexOf: (node: NodeId) => number;
   /** Whether some vote carries an earlier term than its request, so that it could answer several. */
   readonly hasOldTerms: boolean;
   /** The nodes that take part in the elections of each node's group. */
@@ -276,10 +276,13 @@ function overviewOf(events: Events): Overview {
   }
 
   const initialIndex = campaigns.find(({ term }) => term === firstElection)?.last.index ?? 0;
+  // An appointed leader does not show its initial log. A node may start with one entry, unless it is sent that entry.
+  const startEmpty = new Set<NodeId>();
+  for (const one of messages) if (one.type === "Append" && one.entries.at(0)?.index === 1) startEmpty.add(one.to);
   return {
     firstIndexes,
     firstAppended,
-    initialIndex: appointed.size > 0 ? 1 : initialIndex,
+    initialIndexOf: (node) => appointed.size === 0 ? initialIndex : Number(!startEmpty.has(node)),
     hasOldTerms,
     voters,
     stated: [...stated.values()],
@@ -413,7 +416,7 @@ class Inbox {
 
   /** The node also holds entries that it wrote as leader, and entries that no append carries. */
   #mayHold(entry: EntryId): boolean {
-    return entry.index <= Math.max(this.#snapshotIndex, this.#overview.initialIndex) ||
+    return entry.index <= Math.max(this.#snapshotIndex, this.#overview.initialIndexOf(this.#node)) ||
       this.#arrival(entry) < Infinity ||
       this.#isElected(entry.term) ||
       entry.index < (this.#overview.firstIndexes.get(entry.term) ?? Infinity);

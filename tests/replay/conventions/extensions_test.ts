@@ -120,6 +120,13 @@ longTest("responses that are merged before their leader's first append count as 
   assertEquals(findingsOf(await reportOn([run], convention)), []);
 });
 
+longTest("a node that joins an appointed leader is not taken to start with the entry that it is sent", async () => {
+  const run = simulate("", 896, { sizes: [2, 5], preVote: "request's term", isAppointed: true });
+  const convention: Convention = { ...PLAIN, form: "matchIndex", files: "per node", statesFacts: true };
+  const report = await reportOn([run.slice(0, 150)], convention);
+  assertEquals([findingsOf(report), report.skippedRules], [[], []]);
+});
+
 longTest("a vote that overtakes the unflagged answer to its pre-vote is not a second vote", async () => {
   const run = simulate("", 803, { sizes: [5, 3], preVote: "voter's term", firstEntry: [1, 1] });
   const convention: Convention = { ...PLAIN, form: "matchIndex", statesFacts: true };
