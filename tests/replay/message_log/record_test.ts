@@ -30,6 +30,12 @@ Deno.test("freshly bootstrapped nodes need only the header", () => {
   ]);
 });
 
+Deno.test("a log whose first step is that of a node that joins later can be read", () => {
+  const log = recordLog();
+  const nodes = [4, 1].map((id) => log.step(fresh(id), CAMPAIGN)[0]);
+  assertEquals([...right(foldLog(log.text())).values()].map(NodeCodec.encode), nodes.map(NodeCodec.encode));
+});
+
 Deno.test("a state that does not follow from the previous step is logged", () => {
   const lines: string[] = [];
   const log = recordLog({ write: (line) => lines.push(line) });

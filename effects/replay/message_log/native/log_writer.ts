@@ -12,7 +12,8 @@ import { Node } from "./node.ts";
 
 /** Writes a log with `"disk":"logged"`, so the caller must pass every reducer input. */
 export class LogWriter {
-  #first: Pick<Node, "configuration" | "options"> | null = null;
+  /** The first node, if the header names its voters. A header with a whole state implies no other node. */
+  #founder: Pick<Node, "configuration" | "options"> | null = null;
   readonly #begun = new Set<NodeId>();
 
   /**
@@ -21,15 +22,16 @@ export class LogWriter {
    */
   begin(node: Node, at: number | null = null, late = false): readonly string[] {
     const { configuration: { voters }, id, options } = node;
-    const isFirst = this.#first === null;
-    const { configuration, options: usual } = this.#first ??= node;
-    const isFresh = !this.#begun.has(id) && configuration.voters.includes(id) &&
-      isBootstrapped(node, configuration.voters, usual);
+    const isFirst = this.#begun.size === 0;
+    const model = isFirst ? node : this.#founder;
+    const isFresh = model !== null && !this.#begun.has(id) && model.configuration.voters.includes(id) &&
+      isBootstrapped(node, model.configuration.voters, model.options);
     this.#begun.add(id);
     if (!isFirst) {
       if (isFresh && !late) return [];
       return [JSON.stringify({ node: id, at: at ?? undefined, state: isFresh ? {} : Node.encode(node) })];
     }
+    if (isFresh) this.#founder = node;
     const { major, minor } = avoidsStalls(options) ? LOG_VERSION : LAST_VERSION_WITH_STALLS;
     const version = `${major}.${minor}`;
     const first = isFresh ? { nodes: voters, options: nonDefaultOptions(options) } : { nodes: [Node.encode(node)] };
