@@ -176,13 +176,15 @@ export class Survey {
 
   #creditMissingStart(evidence: Evidence): Evidence {
     const initialTerms = new Map(this.#initialTerms);
+    // Old entries may have changed the membership, so any number of votes may have won an earlier election.
+    const voterCount = this.isBootstrapped ? evidence.assumptions.voters.length : 0;
     for (const [term, { firstProposed, lastIndex, leader, requests }] of [...this.#terms].sort(([a], [b]) => a - b)) {
       const early = [...this.nodes].filter((id) => (initialTerms.get(id) ?? Infinity) >= term);
       for (const candidate of early.filter((id) => leader === null ? requests.has(id) : id === leader)) {
         const peers = early.filter((id) => id !== candidate);
         const voters = peers.filter((id) => this.#hasDuplicates || !requests.get(candidate)?.has(id));
         for (const from of voters) evidence = creditVote(evidence, { from, to: candidate, term });
-        if (2 * (voters.length + 1) <= evidence.assumptions.voters.length) {
+        if (2 * (voters.length + 1) <= voterCount) {
           // The election was still open at the first line, so no entries of this term existed yet.
           if (leader !== null) initialTerms.set(leader, term);
           continue;
