@@ -64,6 +64,8 @@ export interface Work {
   readonly isPresent: boolean;
   /** When it was last aborted because the lease lapsed. */
   readonly lapsedAt: number;
+  /** When this node's wall clock last stepped. A step forward ends a lease, and a clock that steps may do so next. */
+  readonly clockSteppedAt: number;
   /** For how long it has waited for a lease while this node leads. */
   readonly waitingMs: number;
 }

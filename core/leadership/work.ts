@@ -30,7 +30,7 @@ const ACUTE_MS = 3_000;
 export interface WorkHistory {
   /** When the latest interruptions were, oldest first. A follower counts the pauses that would have been one. */
   readonly interruptions: readonly number[];
-  /** When this node last had an interruption, a pause or late round trips to a quorum. */
+  /** When this node last had an interruption, a pause, a step of its wall clock or late round trips to a quorum. */
   readonly troubledAt: number;
   readonly isFailing: boolean;
 }
@@ -38,11 +38,11 @@ export interface WorkHistory {
 export const NO_HISTORY: WorkHistory = { interruptions: [], troubledAt: -Infinity, isFailing: false };
 
 export function tickWork(history: WorkHistory, view: View): WorkHistory {
-  const { now, pauses, timing, work: { lapsedAt, waitingMs } } = view;
+  const { now, pauses, timing, work: { clockSteppedAt, lapsedAt, waitingMs } } = view;
   const spellMs = SPELL_TIMEOUTS * timing.electionMs;
   const pausedAt = pauses.findLast(({ ms }) => ms > LEASE_SHARE * timing.promiseMs)?.at ?? -Infinity;
   const at = waitingMs >= spellMs ? now : Math.max(lapsedAt, pausedAt);
-  const troubledAt = isSteady(view) ? Math.max(history.troubledAt, at) : now;
+  const troubledAt = isSteady(view) ? Math.max(history.troubledAt, at, clockSteppedAt) : now;
   const isFailing = history.isFailing && now - troubledAt < RECOVERY_MS;
   const isNew = at > (history.interruptions.at(-1) ?? -Infinity) + spellMs;
   if (!isNew) return { ...history, troubledAt, isFailing };

@@ -77,7 +77,7 @@ export function viewOf(scene: Scene = {}, now = START): View {
     peers: new Map(reached.map((other) => [other, peerOf(scene[other] ?? {}, now)])),
     ...scene,
     condition: { ...idle, isImpaired: false, isDiskFull: false, ...scene.condition },
-    work: { isPresent: false, lapsedAt: -Infinity, waitingMs: 0, ...scene.work },
+    work: { isPresent: false, lapsedAt: -Infinity, clockSteppedAt: -Infinity, waitingMs: 0, ...scene.work },
   };
 }
 

@@ -30,6 +30,7 @@ table("a node recovers after a minute without trouble", hasRecovered, [
   ["not yet", [{}, 63_999], false],
   ["now", [{}, 64_000], true],
   ["a pause", [{ pauses: [{ ms: 510, at: START + 9_000 }] }, 64_000], false],
+  ["a step of the wall clock", [{ work: { clockSteppedAt: START + 9_000 } }, 64_000], false],
   ["one late peer", [{ 2: { ms: 180 }, 3: { ms: 900 } }, 64_000], true],
   ["a late quorum", [{ 2: { ms: [1, 181, 1] }, 3: { ms: 900 } }, 64_000], false],
   ["late for a short lease", [{ timing: { ...TIMING, promiseMs: 100 }, 2: { ms: 21 }, 3: { ms: 900 } }, 64_000], false],

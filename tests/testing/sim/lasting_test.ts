@@ -46,6 +46,12 @@ longTest("a user's state machine passes the lasting phase, and a seed repeats it
   assertEquals((await runPlan(counterApp, plan)).hash, (await runPlan(counterApp, plan)).hash);
 });
 
+longTest("a leader stays although its clock ends leases, if its followers' clocks step too", async () => {
+  for (const seed of [41, 46]) {
+    assertEquals((await runPlan(kvApp(), makePlan(seed, { faults: CALM, seconds: 2, lasting: true }))).failure, null);
+  }
+});
+
 longTest("a state machine that is too slow to serve fails only in the lasting phase", async () => {
   const slow: App<number, number, null, number> = {
     ...counterApp,

@@ -68,7 +68,12 @@ export class LeaderWork {
   }
 
   measure(now: number): Work {
-    return { isPresent: this.#calls > 0, lapsedAt: this.#lapsedAt, waitingMs: now - (this.#waitingSince ?? now) };
+    return {
+      isPresent: this.#calls > 0,
+      lapsedAt: this.#lapsedAt,
+      clockSteppedAt: this.#parts.lease.steppedAt,
+      waitingMs: now - (this.#waitingSince ?? now),
+    };
   }
 
   async run<A>(

@@ -21,6 +21,8 @@ interface LeaseClockParts {
 }
 
 export class LeaseClock {
+  /** When the date last jumped, in either direction. */
+  steppedAt = -Infinity;
   readonly #parts: LeaseClockParts;
   readonly #startedAt: number;
   #reportedAt: number;
@@ -83,6 +85,7 @@ export class LeaseClock {
     const now = clock.now();
     const jumpMs = this.#jumps.measure(clock.date?.() ?? now, now);
     if (jumpMs > SUSPEND_THRESHOLD_MS) this.#suspendedMs += jumpMs;
+    if (Math.abs(jumpMs) > SUSPEND_THRESHOLD_MS) this.steppedAt = now;
     return now;
   }
 }
