@@ -29,6 +29,11 @@ export class MessageKeys {
   size = 0;
   /** Messages of different epochs are never equal. */
   epoch = 0;
+  /**
+   * The keys of heartbeat responses without a read round. A host removes the round until its promise is stored
+   * (`promise_record.ts`), so such a receipt may belong to a send with another key.
+   */
+  readonly ambiguous = new Set<number>();
   readonly #hasher = new Hasher();
   readonly #notes = new PayloadStripper("hash");
   readonly #writer = new Writer(64);
@@ -42,7 +47,9 @@ export class MessageKeys {
     hasher.reset();
     hasher.word(this.epoch);
     this.#hash(hasher, message, self);
-    return this.#numberOf(hasher.high(), hasher.low());
+    const key = this.#numberOf(hasher.high(), hasher.low());
+    if (message.type === "HeartbeatResponse" && O.isNone(message.read)) this.ambiguous.add(key);
+    return key;
   }
 
   #hash(hasher: Hasher, message: PeerMessage | Persisted, self: NodeId): void {

@@ -120,7 +120,8 @@ function* unambiguousPairs(
     for (const [r, { first, afterLast }] of track.runs.entries()) {
       for (let local = first; local < afterLast; local++) {
         const key = track.receives.at(local);
-        const message = key === NO_KEY ? NO_MESSAGE : sends.certain(key, counts[key]++, !isExact);
+        if (key === NO_KEY || (isExact && track.isAmbiguous(key))) continue;
+        const message = sends.certain(key, counts[key]++, !isExact);
         if (message === NO_MESSAGE) continue;
         const sender = sends.trackOf(message);
         if (sender === t) continue;

@@ -177,6 +177,11 @@ export class Track {
     run.afterLast = this.length;
   }
 
+  /** Whether a receipt with this key may belong to a send with another one. */
+  isAmbiguous(key: number): boolean {
+    return this.#keys.ambiguous.has(key);
+  }
+
   /** The number of messages sent before a step, which may be the one after the last. */
   sentBefore(step: number): number {
     return step < this.length ? this.sendsBefore.at(step) : this.sends.length;

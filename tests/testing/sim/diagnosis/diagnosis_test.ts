@@ -57,6 +57,11 @@ longTest("the diagnosis is true of random lasting faults", async () => {
   }
 });
 
+longTest("a heartbeat response that lost its read round does not shift a recording's clock", async () => {
+  const plan = calmPlan(60);
+  await assertTrueDiagnosis(plan, scenarioOf(plan) ?? QUIET);
+});
+
 Deno.test("the check of the diagnosis rejects another fault, another link, a shorter time and silence", () => {
   const truth: Truth = {
     faults: [{ node: 1, fault: ISOLATED, peers: null, since: 10_000 }],
