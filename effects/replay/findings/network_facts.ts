@@ -48,8 +48,11 @@ function* slowPeriods(link: Link, bothUp: readonly Span[], cluster: RecordedClus
   );
   for (const group of groupNearby(delayed, timeoutMs)) {
     const span = enclosingSpan(group);
-    const isPersistent = group.length >= Math.max(THRESHOLDS.badMessages, MIN_SHARE * delaysOf(link, span).length);
-    if (!isPersistent || coveredMs(span, bothUp) < 2 * timeoutMs) continue;
+    const arrived = delaysOf(link, span).filter((ms) => !Number.isNaN(ms)).length;
+    const isPersistent = group.length >= Math.max(THRESHOLDS.badMessages, MIN_SHARE * arrived);
+    // A burst that a narrow link delivers bit by bit is sent within a moment, so its arrivals show how long it lasts.
+    const arrivals = enclosingSpan(group.map(({ from, ms }) => ({ from: from + ms, to: from + ms })));
+    if (!isPersistent || Math.max(coveredMs(span, bothUp), coveredMs(arrivals, bothUp)) < 2 * timeoutMs) continue;
     const slowestMs = maxOf(group, ({ ms }) => ms);
     const isOngoing = link.heard[link.heard.length - 1] > whole.to - Math.max(slowestMs, timeoutMs) &&
       !hasPromptMessage(link, { from: span.to + 1, to: Infinity });
@@ -78,9 +81,9 @@ function* lossFacts(
     const span = enclosingSpan(group);
     const messages = delaysOf(link, span);
     const lost = messages.filter(Number.isNaN).length;
-    // The last messages may have been in flight when the recordings ended. Only a later arrival proves a loss.
+    // The last messages may have been queued when the recordings ended. Only a later, timely arrival proves a loss.
     const isAtEnd = span.from > whole.to - timeoutMs / 2 ||
-      delaysOf(link, { from: span.from, to: Infinity }).every(Number.isNaN);
+      !delaysOf(link, { from: span.from, to: Infinity }).some((ms) => ms < timeoutMs / 2);
     const isLong = maxOf(group, lengthOf) >= (lost > 0 ? 1 : THRESHOLDS.recoveryTimeouts) * timeoutMs;
     if (isLong && coveredMs(span, group) >= MIN_SHARE * lengthOf(span)) {
       const healed = link.heard.find((at) => at >= span.to) ?? Infinity;
