@@ -91,10 +91,26 @@ function* lossFacts(
       const isOngoing = span.to > whole.to - 2 * timeoutMs && healed === Infinity;
       const end = isOngoing ? { to: Infinity } : { isEndUnknown: healed - span.to >= timeoutMs };
       yield fact({ type: "Cut", ...waysOf(link) }, { ...span, ...end });
-    } else if (lost >= THRESHOLDS.badMessages && !isAtEnd) {
+    } else if (lost - substitutesIn(cluster, link, span) >= THRESHOLDS.badMessages && !isAtEnd) {
       yield fact({ type: "LostMessages", ...waysOf(link), lost, of: messages.length }, span);
     }
   }
+}
+
+/**
+ * The number of heartbeat responses that arrived in place of others. A follower with a slow disk sends them until its
+ * promise is stored (`promise_record.ts`), so the responses of its reducer never arrive.
+ */
+function substitutesIn({ steps, timeline }: RecordedCluster, link: Link, span: Span): number {
+  const receipts = stepsWhere(timeline, {
+    ...stepsDuring(timeline, span),
+    node: link.to,
+    types: ["HeartbeatResponse"],
+  });
+  const isMatched = (at: number): boolean =>
+    link.heard[countUpTo(link.heard.length, (i) => link.heard[i], at) - 1] === at;
+  return [...receipts].filter((step) => steps.from[step - 1] === link.from && !isMatched(timeAt(timeline, step)))
+    .length;
 }
 
 /** Whether the messages of a silence all arrived, and one by one. After a partition they arrive at once, if at all. */

@@ -57,9 +57,8 @@ longTest("the diagnosis is true of random lasting faults", async () => {
   }
 });
 
-longTest("a heartbeat response that lost its read round does not shift a recording's clock", async () => {
-  const plan = calmPlan(60);
-  await assertTrueDiagnosis(plan, scenarioOf(plan) ?? QUIET);
+longTest("heartbeat responses that wait for a stored promise neither shift a clock nor count as lost", async () => {
+  for (const plan of [calmPlan(60), calmPlan(98)]) await assertTrueDiagnosis(plan, scenarioOf(plan) ?? QUIET);
 });
 
 Deno.test("the check of the diagnosis rejects another fault, another link, a shorter time and silence", () => {
