@@ -19,6 +19,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { isInstance } from "./realm.ts";
 
 /** A place in a file. */
 export interface Place {
@@ -103,8 +104,8 @@ export function orThrow<A>(result: Either<Problem, A>): A {
 
 /** The message of a thrown value. */
 export function reasonOf(error: unknown): string {
-  if (error instanceof AggregateError && error.message === "") {
+  if (isInstance(error, AggregateError) && error.message === "") {
     return [...new Set(error.errors.map(reasonOf))].join("; ") || error.name;
   }
-  return error instanceof Error ? error.message : String(error);
+  return isInstance(error, Error) ? error.message : String(error);
 }

@@ -3,6 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { compareBytes } from "../../runtime/bytes.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import type { Args, Context, DataCommand } from "../engine/context.ts";
 import { command } from "../engine/definition.ts";
 import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
@@ -106,7 +107,7 @@ function* visitKeys(
 ): Steps<void> {
   for (let next = O.some(compareBytes(start, prefix) > 0 ? start : prefix); O.isSome(next);) {
     const found = space.store.scan("default", next.value, Math.min(expected, PAGE));
-    const page = found instanceof Promise ? yield* awaited(found) : found;
+    const page = isInstance(found, Promise) ? yield* awaited(found) : found;
     for (const { key } of page.pairs) {
       if (commonPrefix(prefix, key) < prefix.length) return;
       yield;

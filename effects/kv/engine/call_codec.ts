@@ -7,6 +7,7 @@
 // reply  type (1) · the fields of that type
 // ```
 import type { Bytes } from "../../../core/entry.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import type { Reader } from "../../runtime/wire/reader.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
 import { readInt64, writeInt64 } from "../machine/int64.ts";
@@ -151,7 +152,7 @@ export function readList<A>(reader: Reader, read: (reader: Reader) => A): readon
 }
 
 function writeWord(writer: Writer, word: Bytes): void {
-  if (!(word instanceof Uint8Array)) {
+  if (!isInstance(word, Uint8Array)) {
     throw new TypeError(`Cannot encode a request: each word must be a Uint8Array, got ${typeof word}.`);
   }
   writer.bytes(word);

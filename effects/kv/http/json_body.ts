@@ -11,6 +11,7 @@ import { both, parseQuery } from "../../runtime/http/query_string.ts";
 import { writeOptions } from "../../runtime/http/front_end.ts";
 import { isBase64 } from "../../runtime/input/json.ts";
 import type { RequestOptions } from "../../runtime/node/contract/raft_node.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import type { Call, HttpResult } from "./call.ts";
 import { type Encoding, stringOf } from "./encoding.ts";
 
@@ -83,7 +84,7 @@ export function jsonOf(bytes: Bytes, encoding: Encoding): string | { readonly ba
 /** A key or value in JSON: a string, or `{"base64": "…"}` for bytes that are not valid UTF-8. */
 export const JsonBytes: t.Type<Bytes> = new t.Type(
   "JsonBytes",
-  (value): value is Bytes => value instanceof Uint8Array,
+  (value): value is Bytes => isInstance(value, Uint8Array),
   (value, context) => {
     if (typeof value === "string" && value.isWellFormed()) return t.success(ENCODER.encode(value));
     const { base64, ...others } = Object(value);

@@ -2,6 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { awaited, mapSteps, type Steps } from "../engine/steps.ts";
 import type { KeySpace } from "./key_space.ts";
 import type {
@@ -87,7 +88,7 @@ function* getValues(space: KeySpace, { cf, keys, maxBytes = Infinity, withDeadli
 
 function* scan(space: KeySpace, { cf, start, limit, withDeadlines }: Scan): Steps<ScannedPairs> {
   const found = space.store.scan(cf, start, limit > 0 ? Math.min(Math.floor(limit), MAX_SCAN_PAIRS) : 0);
-  const page = found instanceof Promise ? yield* awaited(found) : found;
+  const page = isInstance(found, Promise) ? yield* awaited(found) : found;
   const isHidden = yield* mapSteps(
     page.pairs,
     ({ key, value }) => space.isExpired(cf, key) || space.isCollection(cf, key, value),

@@ -32,6 +32,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { Enumeration } from "../../runtime/wire/enumeration.ts";
 import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "../../runtime/wire/option.ts";
 import { decode, Reader } from "../../runtime/wire/reader.ts";
@@ -180,7 +181,7 @@ function codeOf<A>(name: A, list: readonly A[]): number {
 }
 
 function checked(bytes: Bytes): Bytes {
-  if (bytes instanceof Uint8Array) return bytes;
+  if (isInstance(bytes, Uint8Array)) return bytes;
   throw new TypeError("Cannot encode a command: keys and values must be Uint8Arrays.");
 }
 

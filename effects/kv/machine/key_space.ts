@@ -4,6 +4,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { fail, WRONG_TYPE } from "../engine/errors.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
 import { asLatin1, copyWord, newWord, readUint48, UINT48, withUint48 } from "../engine/words.ts";
@@ -148,7 +149,7 @@ export class KeySpace {
     let count = yield* awaited(this.store.count(cf));
     if (cf === "default" || cf === "due") {
       for (const row of this.#expiredRows(Infinity)) {
-        row instanceof Promise ? yield row : count--;
+        isInstance(row, Promise) ? yield row : count--;
       }
     }
     return count;
@@ -219,7 +220,7 @@ export class KeySpace {
     const keys: Bytes[] = [];
     const rows = this.#expiredRows(EXPIRED_PER_SWEEP);
     let row = rows.next();
-    for (; !row.done; row = rows.next()) row.value instanceof Promise ? yield row.value : keys.push(row.value);
+    for (; !row.done; row = rows.next()) isInstance(row.value, Promise) ? yield row.value : keys.push(row.value);
     for (const key of keys) {
       this.#replaceAttributes(key, PLAIN_STRING, false);
       this.#write("default", key, null);
@@ -254,7 +255,7 @@ export class KeySpace {
     let start = O.some(dueRow(this.#nextDeadline, NO_BYTES));
     for (let size = 16; O.isSome(start); size = Math.min(4 * size, EXPIRED_PER_SWEEP)) {
       let page = this.store.scan("due", start.value, size);
-      if (page instanceof Promise || size > 16) page = yield* awaited(page) as Generator<Promise<unknown>, Pairs>;
+      if (isInstance(page, Promise) || size > 16) page = yield* awaited(page) as Generator<Promise<unknown>, Pairs>;
       for (const pair of page.pairs) {
         const { deadline, key } = decodeDueRow(pair.key);
         if (deadline > this.time || limit-- === 0) return deadline;

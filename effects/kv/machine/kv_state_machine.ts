@@ -6,6 +6,7 @@ import { adaptDurability } from "../../runtime/node/contract/later_members.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
 import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
 import type { Batch, QueriedAt, StateMachine, WatchHooks } from "../../runtime/node/contract/state_machine.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { CommandEngine } from "../engine/engine.ts";
 import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/steps.ts";
 import type { KvStore } from "../store/store.ts";
@@ -118,7 +119,7 @@ export function kvStateMachine(
     endsBatch: mayAmplify,
     apply(batch) {
       const replies = scheduler.run(applyBatch(batch));
-      return replies instanceof Promise ? replies.then((ready) => ready) : replies;
+      return isInstance(replies, Promise) ? replies.then((ready) => ready) : replies;
     },
     query(query, at) {
       const now = reads.now();

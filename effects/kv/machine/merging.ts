@@ -1,6 +1,7 @@
 // Merges concurrent commands into one log entry.
 import * as O from "fp-ts/lib/Option.js";
 import type { CommandMerging } from "../../runtime/node/contract/state_machine.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";
 import { fromLatin1, isWord } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
@@ -20,7 +21,7 @@ export const kvMerging: CommandMerging<KvCommand, KvReply> = {
     let size = 0;
     for (const { key, value } of pairsOf(command)) {
       // An invalid command must fail alone, when it is encoded.
-      if (!(key instanceof Uint8Array && value instanceof Uint8Array)) return null;
+      if (!(isInstance(key, Uint8Array) && isInstance(value, Uint8Array))) return null;
       size += key.length + value.length + 2;
     }
     return size || null;
@@ -65,7 +66,7 @@ function pairsOf(command: KvCommand): readonly Pair[] {
 /** The calls of one entry share a memory limit, so a command that copies whole collections gets its own entry. */
 function isBulk({ requests: [request] }: Call): boolean {
   const name = request?.[0];
-  return name instanceof Uint8Array && BULK_COMMANDS.some((bulk) => isWord(name, bulk));
+  return isInstance(name, Uint8Array) && BULK_COMMANDS.some((bulk) => isWord(name, bulk));
 }
 
 function callsOf(command: KvCommand): readonly Call[] {

@@ -9,6 +9,7 @@
 // Page 0 is a branch with one child: its id is the top of the garbage stack, and its count the last id allocated.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { Reader } from "../../runtime/wire/reader.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 import { readList } from "../engine/call_codec.ts";
@@ -121,7 +122,7 @@ export class Pages {
   get(id: number): Page {
     const dirty = this.#dirty.get(id);
     if (dirty === undefined) return this.#recent.get(id) ?? this.#cache(id, this.#older.get(id) ?? this.#load(id));
-    if (!(dirty instanceof Uint8Array)) return dirty;
+    if (!isInstance(dirty, Uint8Array)) return dirty;
     const page = decode(dirty);
     this.#setDirty(id, page);
     return page;
@@ -136,7 +137,7 @@ export class Pages {
   *copy(from: number, to: number): Steps<void> {
     const held = this.#dirty.get(from) ?? this.#row(from) ?? EMPTY_PAGE;
     if (held === EMPTY_PAGE) return;
-    const row = held instanceof Uint8Array ? held : this.#encode(held).slice();
+    const row = isInstance(held, Uint8Array) ? held : this.#encode(held).slice();
     this.#journal.charge(row.length, 0);
     const page = row[0] === LEAF ? undefined : decode(row);
     if (page === undefined || page.isLeaf) return void (yield void this.#change(to, row));
@@ -218,8 +219,8 @@ export class Pages {
   *flush(): Steps<void> {
     for (const [id, page] of this.#dirty) {
       if (page === EMPTY_PAGE) this.#store.remove(this.#family, withUint48(id));
-      else this.#store.put(this.#family, withUint48(id), page instanceof Uint8Array ? page : this.#encode(page));
-      if (page instanceof Uint8Array) { for (const cache of [this.#recent, this.#older]) cache.delete(id); }
+      else this.#store.put(this.#family, withUint48(id), isInstance(page, Uint8Array) ? page : this.#encode(page));
+      if (isInstance(page, Uint8Array)) { for (const cache of [this.#recent, this.#older]) cache.delete(id); }
       else this.#cache(id, page);
       this.#dirty.delete(id);
       yield;
@@ -255,12 +256,12 @@ export class Pages {
     if (this.#decoded.size >= MAX_DECODED_DIRTY) {
       for (const other of this.#decoded) {
         const held = this.#dirty.get(other) ?? EMPTY_PAGE;
-        if (held !== EMPTY_PAGE && !(held instanceof Uint8Array)) this.#dirty.set(other, this.#encode(held).slice());
+        if (held !== EMPTY_PAGE && !isInstance(held, Uint8Array)) this.#dirty.set(other, this.#encode(held).slice());
       }
       this.#decoded.clear();
     }
     this.#dirty.set(id, page);
-    if (page !== EMPTY_PAGE && !(page instanceof Uint8Array)) this.#decoded.add(id);
+    if (page !== EMPTY_PAGE && !isInstance(page, Uint8Array)) this.#decoded.add(id);
   }
 
   #header(): Child {
@@ -327,7 +328,7 @@ function decode(row: Bytes): Page {
 
 /** The approximate size of a page's row. */
 function sizeOf(page: Page | Bytes): number {
-  return page instanceof Uint8Array ? page.length : page.payload + 4 * page.items.length;
+  return isInstance(page, Uint8Array) ? page.length : page.payload + 4 * page.items.length;
 }
 
 function payloadOf(items: readonly Pair[], from = 0, to: number = items.length): number {

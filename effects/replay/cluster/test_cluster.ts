@@ -4,6 +4,7 @@ import { type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Host, isForPeer } from "../../runtime/host/host.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { Violation } from "../checks/check.ts";
 import { type ClusterEvent, eventsSince, HistoryChecker, toMessageLog } from "./history.ts";
 import {
@@ -89,8 +90,8 @@ export class TestCluster {
   /** Proposes a command or a configuration change at a node, by default the leader. */
   propose(command: string | Uint8Array | Proposal, id: NodeId = this.leader()): TestCluster {
     const data = typeof command === "string" ? new TextEncoder().encode(command) : command;
-    const entry = data instanceof Uint8Array ? proposal(Uint8Array.from(data)) : data;
-    if (!(entry?.data instanceof Uint8Array)) {
+    const entry = isInstance(data, Uint8Array) ? proposal(Uint8Array.from(data)) : data;
+    if (!isInstance(entry?.data, Uint8Array)) {
       throw new TypeError(`command must be a string, a Uint8Array or a Proposal, got ${typeof command}`);
     }
     const ticket = this.#state.proposalCount + 1;

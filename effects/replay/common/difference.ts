@@ -7,6 +7,7 @@ import { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Step } from "../../../core/step.ts";
 import { toBase64 } from "../../runtime/bytes.ts";
+import { isInstance } from "../../runtime/realm.ts";
 
 /** @ignore Marks a field that exists on only one side. */
 export const MISSING: unique symbol = Symbol("missing");
@@ -125,7 +126,7 @@ function entryAtIndex(log: Log, index: number): unknown {
 /** Applies {@linkcode plain} to the outermost layer only. */
 function unwrapOuter(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
-  if (value instanceof Uint8Array) return toBase64(value);
+  if (isInstance(value, Uint8Array)) return toBase64(value);
   if (value instanceof Log) {
     const entries = value.slice(value.first, value.last.index);
     return { snapshot: value.snapshot, ...Object.fromEntries(entries.map((entry) => [entry.index, entry])) };

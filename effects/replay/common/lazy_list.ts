@@ -1,5 +1,6 @@
 // A read-only list that computes each element when it is read. It has the methods of an array, but its views copy no
 // elements, so a pass over millions of them leaves only short-lived garbage.
+import { isInstance } from "../../runtime/realm.ts";
 import { lastUpTo } from "./binary_search.ts";
 
 type Test<A> = (value: A, index: number) => unknown;
@@ -53,7 +54,7 @@ export class LazyList<A> implements Iterable<A> {
   /** The elements at `indexes`, in that order. */
   select(indexes: readonly number[] | Uint32Array): LazyList<A> {
     // A typed array is half the size, and does not count towards the heap, which V8 lets grow by a multiple.
-    const packed = indexes instanceof Uint32Array ? indexes : Uint32Array.from(indexes);
+    const packed = isInstance(indexes, Uint32Array) ? indexes : Uint32Array.from(indexes);
     return new LazyList(packed.length, (i) => this.get(packed[i]));
   }
 

@@ -9,6 +9,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { type Check, type ClusterView, type HostView, Violation } from "../checks/check.ts";
 import { differencesOf } from "../common/difference.ts";
 import type { Reducer } from "../recording/run.ts";
@@ -267,7 +268,7 @@ export function* simplerLines(line: ScriptLine): Generator<ScriptLine> {
 export function complexityOf(value: unknown): number {
   if (typeof value === "number") return Number.isFinite(value) ? 1 + Math.log2(1 + Math.abs(value)) : 1;
   if (typeof value !== "object" || value === null) return 1;
-  if (value instanceof Uint8Array) return 1 + value.length;
+  if (isInstance(value, Uint8Array)) return 1 + value.length;
   if (value instanceof Log) return complexityOf([value.snapshot, ...value.slice(value.first, value.last.index)]);
   let sum = 1;
   for (const member of Array.isArray(value) ? value : Object.values(value)) sum += complexityOf(member);
@@ -306,7 +307,7 @@ function termsIn({ nodes, lines }: Script): readonly number[] {
 }
 
 function mapTermFields(value: unknown, change: (term: number) => number): unknown {
-  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
+  if (typeof value !== "object" || value === null || isInstance(value, Uint8Array)) return value;
   if (value instanceof Log) {
     const moved = (id: { readonly term: number }) => ({ ...id, term: change(id.term) });
     const { index, term } = value.snapshot;
@@ -346,7 +347,7 @@ function* simplerValues(value: unknown, name = ""): Generator<unknown> {
     return;
   }
   if (typeof value !== "object" || value === null) return;
-  if (value instanceof Uint8Array) {
+  if (isInstance(value, Uint8Array)) {
     if (value.length > 0) yield NO_BYTES;
     if (value.length > 1) yield value.slice(0, value.length >> 1);
     return;

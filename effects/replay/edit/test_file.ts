@@ -1,5 +1,6 @@
 // Generates a Deno test that plays a script and asserts a property.
 import { Log } from "../../../core/log.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import type { Script, ScriptLine } from "./script.ts";
 import { describeMessage } from "../common/describe.ts";
 
@@ -92,7 +93,7 @@ function optionLiterals(data: string): readonly string[] {
 export function literal(value: unknown): string {
   if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
   if (typeof value !== "object" || value === null) return JSON.stringify(value) ?? "undefined";
-  if (value instanceof Uint8Array) return `Uint8Array.of(${[...value].join(", ")})`;
+  if (isInstance(value, Uint8Array)) return `Uint8Array.of(${[...value].join(", ")})`;
   if (value instanceof Log) {
     return `Log.of(${literal(value.snapshot)}, ${literal(value.slice(value.first, value.last.index))})`;
   }

@@ -3,6 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { reasonOf } from "../../runtime/problem.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { describeErrors } from "../recording/json_errors.ts";
 import { type Line, LINE_CODECS } from "./recorded.ts";
 
@@ -11,7 +12,7 @@ export function parseLine(text: string): Either<string, Line> {
   try {
     return decodeLine(JSON.parse(text));
   } catch (error) {
-    if (error instanceof RangeError) return E.left("the line is nested too deeply.");
+    if (isInstance(error, RangeError)) return E.left("the line is nested too deeply.");
     return E.left(`not JSON (${reasonOf(error)}). Every line must hold one JSON object; copy the file again.`);
   }
 }

@@ -12,6 +12,7 @@ import {
   type Step,
   step as coreStep,
 } from "../../../core/mod.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { compareOutbox, comparePanic, findRefusal } from "./compare_outbox.ts";
 import { compareInit, compareNode } from "./compare_node.ts";
 import { compareReady, PendingReady } from "./pending_ready.ts";
@@ -124,7 +125,7 @@ export class TrackedNode {
       [after, this.outbox] = stepAll(before, input, this.#step);
     } catch (error) {
       threw = error;
-      found.add("step", "an answer", `an exception: ${error instanceof Error ? error.stack : error}`);
+      found.add("step", "an answer", `an exception: ${isInstance(error, Error) ? error.stack : error}`);
     }
     if (panic !== undefined) {
       if (threw === undefined) comparePanic(panic, before, after, this.outbox, found);

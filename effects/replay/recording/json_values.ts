@@ -7,6 +7,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type Bytes, isWhole } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { type Hash, hex32, hexadecimal, parseHash } from "./hash.ts";
 import { LeftOut } from "./payload.ts";
 
@@ -56,7 +57,7 @@ const NON_JSON_NUMBERS: ReadonlySet<string> = new Set(["NaN", "Infinity", "-Infi
 export const bytes: JsonCodec<Bytes> = mapCodec(
   "bytes",
   t.string,
-  (value): value is Bytes => value instanceof Uint8Array,
+  (value): value is Bytes => isInstance(value, Uint8Array),
   (text) => E.tryCatch(() => fromBase64(text), () => "it is not base64"),
   toBase64,
 );
@@ -99,8 +100,8 @@ const omittedPayload = t.type({ length: nonNegativeInteger, hash: option(hash) }
 export const payload: JsonCodec<Bytes> = mapCodec(
   "data",
   t.union([bytes, omittedPayload]),
-  (value): value is Bytes => value instanceof Uint8Array,
-  (value) => E.right(value instanceof Uint8Array ? value : new LeftOut(value.length, value.hash)),
+  (value): value is Bytes => isInstance(value, Uint8Array),
+  (value) => E.right(isInstance(value, Uint8Array) ? value : new LeftOut(value.length, value.hash)),
   (value) => value instanceof LeftOut ? { length: value.length, hash: value.of } : value,
 );
 

@@ -1,5 +1,6 @@
 // Reads recordings from JSON Lines. Any corruption is reported with file and line.
 import * as E from "fp-ts/lib/Either.js";
+import { isInstance } from "../../runtime/realm.ts";
 import { Continuity } from "./continuity.ts";
 import { describeErrors } from "./json_errors.ts";
 import {
@@ -178,7 +179,7 @@ class RecordReader {
     try {
       return JSON.parse(text);
     } catch (error) {
-      throw this.#failure(`invalid JSON (${error instanceof Error ? error.message : error})`);
+      throw this.#failure(`invalid JSON (${isInstance(error, Error) ? error.message : error})`);
     }
   }
 

@@ -11,6 +11,7 @@ import { clueInWords } from "../findings/clue.ts";
 import { readAtMost } from "../input/read_at_most.ts";
 import type { WhyRejected } from "../node/contract/raft_node.ts";
 import { reasonOf } from "../problem.ts";
+import { isInstance } from "../realm.ts";
 import { ACCEPTS_HEADER, readHints, type RoutingHints } from "./routing_hints.ts";
 
 /** The reason a request was rejected. */
@@ -160,7 +161,7 @@ function failed(failure: Failure): Attempt {
  * Classifies a network error. Only a failure to connect proves that nothing was sent, and browsers do not report that.
  */
 function networkFailure(url: string, error: unknown): Failure {
-  const cause = error instanceof Error ? error.cause ?? error : error; // the outer message is just "fetch failed"
+  const cause = isInstance(error, Error) ? error.cause ?? error : error; // the outer message is just "fetch failed"
   const code = String(Object(cause).code ?? "");
   const why = reasonOf(cause) || code;
   return CONNECT_ERROR_PATTERN.test(`${code} ${why}`)

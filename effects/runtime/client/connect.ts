@@ -14,6 +14,7 @@ import { wrongOptions } from "../node/requests/requests.ts";
 import type { Codec } from "../node/contract/state_machine.ts";
 import { reasonOf } from "../problem.ts";
 import { type Random, systemRandom } from "../random/random.ts";
+import { isInstance } from "../realm.ts";
 import type { ClientError, Fetch } from "./attempt.ts";
 import { Batcher, type RequestKind } from "./batcher.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
@@ -149,7 +150,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       }
       const request = exchange();
       const body = request.requestCodec.encode(request.input);
-      if (!(body instanceof Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
+      if (!isInstance(body, Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
       // The token is fetched now, because it may depend on the caller's async context.
       const headers = this.#headers({ "content-type": request.requestCodec.mediaType ?? "application/octet-stream" });
       if (request.key !== undefined) headers.set("idempotency-key", request.key);

@@ -7,6 +7,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { LOST_MAJORITY } from "../findings/lost_majority.ts";
 import type { Finding } from "../findings/finding.ts";
 import { nextSteps } from "../findings/next_steps.ts";
+import { isInstance } from "../realm.ts";
 import { diagnoseReports, type NoReportReason, votersIn } from "./report_evidence.ts";
 import { decodeReport, isSameCluster, type NodeReport, removedIn } from "./node_report.ts";
 import { readAtMost } from "../input/read_at_most.ts";
@@ -109,8 +110,8 @@ async function fetchReport(
     if (response.status !== 200 || O.isNone(body)) return failed(`HTTP status ${response.status}`);
     return pipe(decodeReport(JSON.parse(new TextDecoder().decode(body.value))), E.mapLeft(because));
   } catch (error) {
-    if (error instanceof SyntaxError) return failed("the response is not JSON");
-    const why = reasonOf(error instanceof Error ? error.cause ?? error : error);
+    if (isInstance(error, SyntaxError)) return failed("the response is not JSON");
+    const why = reasonOf(isInstance(error, Error) ? error.cause ?? error : error);
     if (!signal.aborted) {
       return /refused/i.test(why) ? failed("connection refused", { silence: "refused" }) : failed(why);
     }

@@ -3,6 +3,7 @@ import fs from "node:fs";
 import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
 import { describeFileError } from "../input/file_error.ts";
+import { isInstance } from "../realm.ts";
 import { type Disk, DiskError, type DiskFile, NO_INODES } from "./disk.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
@@ -147,7 +148,7 @@ function syncIfAllowed(folder: string): void {
 // Deno's permission errors have a name but no code.
 function isForbidden(error: unknown): boolean {
   return codeOf(error) === "EACCES" || codeOf(error) === "EPERM" ||
-    (error instanceof Error && error.name === "NotCapable");
+    (isInstance(error, Error) && error.name === "NotCapable");
 }
 
 function names(folder: string): readonly string[] {
@@ -178,5 +179,5 @@ function kindOf(code: unknown): DiskError["kind"] {
 }
 
 function codeOf(error: unknown): unknown {
-  return error instanceof Error && "code" in error ? error.code : undefined;
+  return isInstance(error, Error) && "code" in error ? error.code : undefined;
 }

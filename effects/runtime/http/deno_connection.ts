@@ -4,6 +4,7 @@
 // keeps the process alive. This module therefore drains a connection itself, and lets Deno only abort it.
 import { clearTimeout, setTimeout } from "node:timers"; // fake timers in a program's tests replace the global ones
 import { now } from "../clock/clock.ts";
+import { isInstance } from "../realm.ts";
 import { problem } from "./http_problem.ts";
 import { isStreamed, problemReply } from "./reply.ts";
 
@@ -107,7 +108,7 @@ export class DenoConnection {
         suspect(error);
         return onError(error);
       }, () => {});
-      if (server instanceof Promise) server.catch(() => {}); // it has no `finished`, so the next line throws
+      if (isInstance(server, Promise)) server.catch(() => {}); // it has no `finished`, so the next line throws
       finished = server.finished.catch((error) => {
         suspect(error);
         return server.shutdown(); // after a protocol error, nothing else frees the server

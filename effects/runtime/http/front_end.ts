@@ -9,6 +9,7 @@ import type { Clock } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import type { ReadOptions, RequestOptions } from "../node/contract/raft_node.ts";
+import { isInstance } from "../realm.ts";
 import type { Span, Tracer } from "../telemetry/tracer.ts";
 import { AccessPolicy, type AccessRules, isPreflight } from "./access_policy.ts";
 import type { Admission, LargeReplies } from "./admission.ts";
@@ -104,7 +105,7 @@ export function frontEnd<Service extends HttpService>(
         ? E.left(denied.value)
         : await dispatch(options, path, endpoint, { service, request, parts, query, span });
     } catch (thrown) {
-      const error = thrown instanceof Error ? thrown.stack ?? thrown.message : String(thrown);
+      const error = isInstance(thrown, Error) ? thrown.stack ?? thrown.message : String(thrown);
       logger.log("error", "An HTTP request failed with an internal error.", { method, route, error });
       result = E.left(INTERNAL_ERROR);
     }

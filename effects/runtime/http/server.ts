@@ -5,6 +5,7 @@ import type { Cancel, Clock } from "../clock/clock.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import type { Problem } from "../problem.ts";
+import { isInstance } from "../realm.ts";
 import type { Address } from "../storage/storage.ts";
 import { formatAddress, parseAddress } from "../transport/address.ts";
 import { cannotListen } from "./cannot_listen.ts";
@@ -179,7 +180,7 @@ class RunningServer implements HttpServer {
     try {
       this.#watch(this.#server = this.#last = this.#serve(port));
     } catch (error) {
-      if (!(error instanceof Error && "code" in error && error.code === "EADDRINUSE")) {
+      if (!(isInstance(error, Error) && "code" in error && error.code === "EADDRINUSE")) {
         logger.log("error", "The HTTP server cannot bind its port; retrying.", { error: String(error) });
       }
       this.#cancelRebind = clock.after(BIND_RETRY_MS, () => this.#rebind(port));

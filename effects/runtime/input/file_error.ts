@@ -1,5 +1,6 @@
 // Describes file system errors for users.
 import { reasonOf } from "../problem.ts";
+import { isInstance } from "../realm.ts";
 
 const DESCRIPTIONS_BY_CODE: ReadonlyMap<unknown, string> = new Map([
   ["EACCES", "permission denied"],
@@ -19,6 +20,6 @@ const DESCRIPTIONS_BY_CODE: ReadonlyMap<unknown, string> = new Map([
 export function describeFileError(error: unknown): string {
   // Deno duplicates a descriptor for each fsync. If it cannot, the file is "busy" until that fsync has ended.
   if (reasonOf(error) === "file busy") return `file busy, probably because ${DESCRIPTIONS_BY_CODE.get("EMFILE")}`;
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  const code = isInstance(error, Error) && "code" in error ? error.code : undefined;
   return DESCRIPTIONS_BY_CODE.get(code) ?? reasonOf(error);
 }

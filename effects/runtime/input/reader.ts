@@ -1,6 +1,7 @@
 // Streams the lines of a plain or gzipped text file.
 import { stat } from "node:fs/promises";
 import { reasonOf } from "../problem.ts";
+import { isInstance } from "../realm.ts";
 import { BadInput } from "./bad_input.ts";
 import { readChunks, readFirstBytes } from "./file_chunks.ts";
 import { isGzip } from "./gzip.ts";
@@ -30,7 +31,7 @@ export async function* readLines(
     last = text.end();
   } catch (error) {
     if (error instanceof BadInput) throw error;
-    if (error instanceof TypeError) fail("this is not UTF-8 text. Copy the file again.");
+    if (isInstance(error, TypeError)) fail("this is not UTF-8 text. Copy the file again.");
     const why = reasonOf(error);
     if (compressed) fail(`the compressed data is truncated or corrupt (${why}). Copy the file again.`);
     fail(`cannot be read (${why}). Check the file and its permissions.`);

@@ -1,5 +1,6 @@
 // Describes an exception from the application's code. raftfold catches it, so the log is its only trace.
 import { reasonOf } from "../problem.ts";
+import { isInstance } from "../realm.ts";
 import type { LogFields } from "./logger.ts";
 
 const MAX_CAUSES = 8;
@@ -27,7 +28,7 @@ export function causeChain(error: unknown): readonly unknown[] {
   const chain = new Set([error]);
   try {
     for (const one of chain) {
-      for (const next of [Object(one).cause, ...one instanceof AggregateError ? one.errors : []]) {
+      for (const next of [Object(one).cause, ...isInstance(one, AggregateError) ? one.errors : []]) {
         if (next !== undefined && next !== null && chain.size <= MAX_CAUSES) chain.add(next);
       }
     }

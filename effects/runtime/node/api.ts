@@ -11,6 +11,7 @@ import { type NodeId, proposal } from "../../../core/entry.ts";
 import { wait } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../problem.ts";
+import { isInstance } from "../realm.ts";
 import { encodeEnvelope } from "../session/envelope.ts";
 import { MAY_STREAM } from "./replica/snapshots.ts";
 import type { SnapshotFile } from "../storage/storage.ts";
@@ -283,7 +284,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
         () => stateMachine.query(query, { time: applier.time }),
         deadlineOf(clock, options, requestTimeoutMs),
       );
-      return answer instanceof Promise ? answer.then(E.right<ReadError, Answer>, failed) : E.right(answer);
+      return isInstance(answer, Promise) ? answer.then(E.right<ReadError, Answer>, failed) : E.right(answer);
     } catch (error) {
       return failed(error);
     }

@@ -1,6 +1,7 @@
 // Makes changes to files durable by path, on every operating system: fsync and rename.
 import fs from "node:fs";
 import process from "node:process";
+import { isInstance } from "../realm.ts";
 import { withSpareFiles } from "./spare_files.ts";
 
 /** Makes SQLite flush the drive's cache on macOS, which a plain fsync does not do. Other systems ignore the pragmas. */
@@ -29,7 +30,7 @@ export function renameFile(from: string, to: string): void {
     try {
       return fs.renameSync(from, to);
     } catch (error) {
-      if (!(error instanceof Error && "code" in error && SHARING_ERRORS.includes(error.code))) throw error;
+      if (!(isInstance(error, Error) && "code" in error && SHARING_ERRORS.includes(error.code))) throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
     }
   }

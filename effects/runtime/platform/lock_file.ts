@@ -8,6 +8,7 @@ import childProcess from "node:child_process";
 import fs from "node:fs";
 import process from "node:process";
 import { reasonOf } from "../problem.ts";
+import { isInstance } from "../realm.ts";
 
 /** The unlock function, or none if the lock is already held. */
 type Lock = Option<() => void>;
@@ -67,7 +68,9 @@ function tryOpen(path: string, flags: number, mode: number): Lock {
   try {
     return O.some(closer(fs.openSync(path, flags, mode)));
   } catch (error) {
-    if (error instanceof Error && "code" in error && (error.code === "EAGAIN" || error.code === "EBUSY")) return O.none;
+    if (isInstance(error, Error) && "code" in error && (error.code === "EAGAIN" || error.code === "EBUSY")) {
+      return O.none;
+    }
     throw error;
   }
 }

@@ -3,6 +3,7 @@
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import { isMainThread } from "node:worker_threads";
+import { isInstance } from "../realm.ts";
 
 const SPARE_DESCRIPTORS: number[] = [];
 
@@ -34,7 +35,7 @@ export function withSpareFiles<A>(open: () => A): A {
 }
 
 function maxRetriesOf(error: unknown): number {
-  if (!(error instanceof Error)) return 0;
+  if (!isInstance(error, Error)) return 0;
   if ("code" in error && (error.code === "EMFILE" || error.code === "ENFILE")) return MAX_RETRIES.outOfFiles;
   // Deno omits SQLite's error code when a database cannot be opened.
   return error.message.startsWith("unable to open database file") ? MAX_RETRIES.sqlite : 0;

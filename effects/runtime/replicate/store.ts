@@ -19,6 +19,7 @@ import type { MemberStatus, ProposeError, WhyRejected } from "../node/contract/r
 import { requestLimitsOf } from "../node/contract/settings.ts";
 import { reasonOf } from "../problem.ts";
 import { randomName, systemRandom } from "../random/random.ts";
+import { isInstance } from "../realm.ts";
 import { retentionOf, SESSION_LIMITS } from "../session/sessions.ts";
 import { copyOf, NotJson, type Patch, sizeOf, toJson } from "./frozen_json.ts";
 import { LegacyActions } from "./legacy_actions.ts";
@@ -713,7 +714,7 @@ function parseResult(json: string | null): unknown {
 
 /** A promise is refused because it is not JSON. Its rejection must not crash the process as well. */
 function withoutUnhandledRejection<A>(value: A): A {
-  if (value instanceof Promise) value.catch(() => {});
+  if (isInstance(value, Promise)) value.catch(() => {});
   return value;
 }
 

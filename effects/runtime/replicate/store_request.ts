@@ -7,6 +7,7 @@ import { type Clock, wait } from "../clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import type { ProposeError, RequestOptions, Status, WhyRejected } from "../node/contract/raft_node.ts";
 import { Problem, reasonOf, recognizeAcrossCopies } from "../problem.ts";
+import { isInstance } from "../realm.ts";
 import { nodesInWords } from "../words.ts";
 import { NotJson } from "./frozen_json.ts";
 
@@ -182,7 +183,7 @@ export function reducerError(thrown: unknown): StoreError {
   if (thrown instanceof NotJson) {
     return new StoreError("NotSerializable", `The reducer's result is invalid: ${message}`, thrown);
   }
-  const isMutation = thrown instanceof TypeError && FROZEN_WRITE.test(message);
+  const isMutation = isInstance(thrown, TypeError) && FROZEN_WRITE.test(message);
   const advice = isMutation ? "The reducer must return a new state instead of modifying the old one: " : "";
   return new StoreError("ReducerThrew", advice + message, thrown);
 }

@@ -5,6 +5,7 @@
 // time (`log_time.ts`), only the entry and session counts apply.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { isInstance } from "../realm.ts";
 import { Reader } from "../wire/reader.ts";
 import { Slab } from "../wire/slab.ts";
 import { Writer } from "../wire/writer.ts";
@@ -298,7 +299,7 @@ export class Sessions {
 
 function* recordsOf(names: readonly string[], known: readonly (StoredSession | Bytes)[]): Generator<SystemRecord> {
   for (const [i, one] of known.entries()) {
-    yield { key: `session/${names[i]}`, value: one instanceof Uint8Array ? one : encodeSession(one) };
+    yield { key: `session/${names[i]}`, value: isInstance(one, Uint8Array) ? one : encodeSession(one) };
   }
 }
 

@@ -10,6 +10,7 @@ import type { Options } from "../../../core/options.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Host } from "../../runtime/host/host.ts";
+import { isInstance } from "../../runtime/realm.ts";
 
 /** The initial configuration: voters 1 to `nodes`. */
 export function initialConfiguration(nodes: number): ConfigurationIds {
@@ -104,7 +105,7 @@ export function memoizedCanonical(value: object): string {
 }
 
 function canonicalObject(value: object): string {
-  if (value instanceof Uint8Array) return `bytes ${value}`;
+  if (isInstance(value, Uint8Array)) return `bytes ${value}`;
   if (Array.isArray(value)) {
     let text = "[";
     for (const item of value) text += canonical(item) + ",";

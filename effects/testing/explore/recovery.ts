@@ -14,6 +14,7 @@ import { isPromised } from "../../../core/lease.ts";
 import type { Leader, Node } from "../../../core/node.ts";
 import { voteResult } from "../../../core/quorum.ts";
 import type { Host } from "../../runtime/host/host.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import type { Input } from "./input.ts";
 import type { HostRules } from "./host_outcome.ts";
 import { Fingerprints } from "./tables.ts";
@@ -124,7 +125,7 @@ export class RecoveryCheck {
       // A committed change may have made a node that is down part of every quorum.
       return why !== null && hasIntactQuorum(this.#running()) ? why : null;
     } catch (error) {
-      if (error instanceof Error) return error.message;
+      if (isInstance(error, Error)) return error.message;
       throw error;
     }
   }

@@ -5,6 +5,7 @@
 import { entryOf } from "../../replay/common/entry_of.ts";
 import type { Cancel } from "../../runtime/clock/clock.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { randomStream } from "../trials/random_stream.ts";
 import { catchRejections, replaceGlobals } from "./globals.ts";
 import type { FuzzedNode, RaftHost, Subject } from "./host.ts";
@@ -152,7 +153,7 @@ export class Cluster {
     this.#delivery = delivery;
     try {
       const result = work();
-      if (result instanceof Promise) result.catch((error) => this.#fail(host, error));
+      if (isInstance(result, Promise)) result.catch((error) => this.#fail(host, error));
     } catch (error) {
       this.#fail(host, error);
     }

@@ -3,6 +3,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { type FuzzedNode, Hang, type RaftHost, type Subject } from "./host.ts";
 
 /** Go encodes an empty list as null. */
@@ -45,7 +46,7 @@ export class Program implements Subject {
     const step = (type: string, fields: object = {}): void => {
       const input = JSON.stringify({ type, node: host.id, now: host.clock.now(), ...fields });
       this.#pending = this.#ask(input).then((answer) => {
-        if (answer instanceof Error) fail(answer);
+        if (isInstance(answer, Error)) fail(answer);
         else perform(parseAnswer(answer, input), host);
         this.#pending = null;
       });

@@ -5,6 +5,7 @@ import { linesOfSentences } from "../../replay/common/sentence.ts";
 import { checkLog } from "../../replay/message_log/read_log.ts";
 import { describeFindings, describeSkippedRules, type LogReport } from "../../replay/message_log/report.ts";
 import { reasonOf } from "../../runtime/problem.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Run } from "./run.ts";
 
@@ -86,11 +87,11 @@ function gapIn({ lines, reader }: Cluster, report: LogReport | null, trustsRespo
 
 /** An error such as `new NotLeader()` has only its class. */
 function textOf(error: unknown): string {
-  return error instanceof Error ? reasonOf(error) || error.constructor.name : reasonOf(error);
+  return isInstance(error, Error) ? reasonOf(error) || error.constructor.name : reasonOf(error);
 }
 
 function describeError(node: number, error: unknown): readonly string[] {
-  const stack = error instanceof Error ? error.stack ?? "" : "";
+  const stack = isInstance(error, Error) ? error.stack ?? "" : "";
   const frames = stack.split("\n").filter((line) =>
     /^\s+at /.test(line) && !/effects\/(?:testing|runtime)\/|\((?:ext|node):/.test(line)
   );

@@ -1,6 +1,7 @@
 // A node in a child process that can be stopped, paused and killed.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
+import { isInstance } from "../../runtime/realm.ts";
 import { TextLineStream } from "./lines.ts";
 
 /** The JSON line that a node prints when it is ready for clients. */
@@ -134,7 +135,7 @@ function sendSignal(signal: Deno.Signal, child: Deno.ChildProcess): void {
     child.kill(signal);
   } catch (error) {
     // The process may have just exited.
-    if (!(error instanceof TypeError) && !(error instanceof Deno.errors.NotFound)) throw error;
+    if (!isInstance(error, TypeError) && !(error instanceof Deno.errors.NotFound)) throw error;
   }
 }
 

@@ -5,6 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Socket } from "../../kv/redis/socket.ts";
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import type { OperationOutcome, OperationRequest } from "../history/operation.ts";
@@ -47,7 +48,7 @@ export class RespClient {
       connection.setNoDelay(true);
       return E.right(new RespClient(connection, clock));
     } catch (error) {
-      return E.left(`Cannot connect to ${address}: ${error instanceof Error ? error.message : error}`);
+      return E.left(`Cannot connect to ${address}: ${isInstance(error, Error) ? error.message : error}`);
     }
   }
 

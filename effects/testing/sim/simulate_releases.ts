@@ -2,6 +2,7 @@
 // crashes, pauses and partitions.
 import { wait } from "../../runtime/clock/clock.ts";
 import { reasonOf } from "../../runtime/problem.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import {
   type ClusterMember,
   type DispatchOptions,
@@ -514,7 +515,8 @@ function isDeeplyFrozen(value: unknown): boolean {
 }
 
 function isRefusal({ cause, message, reason }: StoreError): boolean {
-  const isBug = cause instanceof TypeError || cause instanceof ReferenceError || message.startsWith("migrate failed");
+  const isBug = isInstance(cause, TypeError) || isInstance(cause, ReferenceError) ||
+    message.startsWith("migrate failed");
   return reason === "ReducerThrew" && !isBug;
 }
 
@@ -593,7 +595,7 @@ class ReleaseJobs {
       await job(sleep);
     } catch (error) {
       if (error instanceof StoreError && UNAVAILABLE.includes(error.reason)) throw error; // restarts the job
-      const isAbort = signal.aborted && error instanceof Error && error.name === "AbortError";
+      const isAbort = signal.aborted && isInstance(error, Error) && error.name === "AbortError";
       if (!isAbort) world.failIn(process, `the job threw: ${reasonOf(error)}`, error);
     } finally {
       isRunning = false;

@@ -4,6 +4,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
 import { wait } from "../../runtime/clock/clock.ts";
 import type { MemoryDisk } from "../../runtime/disk/memory_disk.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { allChecks } from "../invariants/mod.ts";
 import { Violation } from "../../replay/checks/check.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
@@ -119,7 +120,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     if (error instanceof Violation) return this.fail(error.check, error.sentence);
     this.fail(
       "No unexpected exceptions",
-      error instanceof Error ? error.stack ?? error.message : `${error}`,
+      isInstance(error, Error) ? error.stack ?? error.message : `${error}`,
     );
   }
 

@@ -1,5 +1,6 @@
 // Helpers for the byte arrays that pass through SQLite.
 import type { Bytes } from "../../../../core/entry.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 
 const EMPTY: Bytes = new Uint8Array(1).subarray(1);
 
@@ -10,7 +11,7 @@ export function blob(bytes: Bytes): Bytes {
 
 /** Frees the buffer behind `bytes` now. Large buffers otherwise pile up long before the garbage collector runs. */
 export function free({ buffer }: Bytes): void {
-  if (buffer instanceof ArrayBuffer) buffer.transfer(0);
+  if (isInstance(buffer, ArrayBuffer)) buffer.transfer(0);
 }
 
 /**

@@ -3,6 +3,7 @@
 import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { compareBytes } from "../../../runtime/bytes.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import { blob } from "./blob.ts";
 import { successor } from "./pair_reader.ts";
 import { corruptTable, tableName, verifiedValue } from "./row_checksum.ts";
@@ -56,7 +57,7 @@ export function* pagesOf(database: DatabaseSync, isSorted = isInOrder): Generato
 
 function parsePage(family: number, row: Record<string, SQLOutputValue>): Page {
   const { bytes, last } = row;
-  if (!(bytes instanceof Uint8Array && last instanceof Uint8Array) || row.blobs !== row.count) {
+  if (!(isInstance(bytes, Uint8Array) && isInstance(last, Uint8Array)) || row.blobs !== row.count) {
     throw corruptTable(family);
   }
   const lengths = String(row.lengths).split(",").map(Number);

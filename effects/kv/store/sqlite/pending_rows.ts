@@ -7,6 +7,7 @@
 import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { blob } from "./blob.ts";
 import { PENDING_VERSION, VERSION } from "./schema.ts";
@@ -38,7 +39,7 @@ export function readPending(database: DatabaseSync): PendingRow[] | null {
   const fact = (name: string): unknown => database.prepare("SELECT value FROM facts WHERE name = ?").get(name)?.value;
   if (fact("version") !== PENDING_VERSION) return null;
   const blocks = fact("pending");
-  if (!(blocks instanceof Uint8Array) || checksum(blocks) !== fact("pending checksum")) {
+  if (!isInstance(blocks, Uint8Array) || checksum(blocks) !== fact("pending checksum")) {
     throw new StateCorruption("The database is corrupt: its pending rows fail their checksum.");
   }
   const [deletes, writes]: PendingRow[][] = [[], []];

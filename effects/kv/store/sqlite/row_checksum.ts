@@ -6,6 +6,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { volumeSpace } from "../../../runtime/disk/volume.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";
@@ -26,14 +27,16 @@ export function rowChecksum(table: number, key: Bytes, value: Bytes): number {
 
 /** Returns the value of a row after verifying it against the `stored` checksum. */
 export function verifiedValue(table: number, key: Bytes, value: unknown, stored: unknown): Bytes {
-  if (value instanceof Uint8Array && rowChecksum(table, key, value) === stored) return value;
+  if (isInstance(value, Uint8Array) && rowChecksum(table, key, value) === stored) return value;
   throw corruptTable(table);
 }
 
 /** Returns the key of a row after verifying it and the value's length against the `stored` checksum. */
 export function verifiedKey(table: number, key: unknown, length: unknown, stored: unknown): Bytes {
   const expected = Math.floor(Number(stored) / LOW_BITS);
-  if (key instanceof Uint8Array && typeof length === "number" && highBits(table, checksum(key), length) === expected) {
+  if (
+    isInstance(key, Uint8Array) && typeof length === "number" && highBits(table, checksum(key), length) === expected
+  ) {
     return key;
   }
   throw corruptTable(table);

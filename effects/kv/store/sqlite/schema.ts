@@ -5,6 +5,7 @@ import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 import { SQLITE_FULL_FSYNC } from "../../../runtime/platform/fsync.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";
@@ -129,7 +130,7 @@ export function readRecords(database: DatabaseSync): readonly SystemRecord[] {
   const { hasChecksums, recordCount } = readFacts(database);
   if (!hasChecksums) {
     const rows = database.prepare("SELECT key, value FROM records ORDER BY key").all();
-    return rows.map(({ key, value }) => ({ key: String(key), value: value instanceof Uint8Array ? value : null }));
+    return rows.map(({ key, value }) => ({ key: String(key), value: isInstance(value, Uint8Array) ? value : null }));
   }
   const rows = [...new PairReader(database, RECORDS).from(NO_BYTES)];
   if (rows.length !== recordCount) throw corruptTable(RECORDS, `expected ${recordCount} rows but found ${rows.length}`);

@@ -13,6 +13,7 @@ import { describeFileError } from "../../../runtime/input/file_error.ts";
 import { type Restored, StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { fsyncDirectory } from "../../../runtime/platform/fsync.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import { SnapshotDecoder, SnapshotEncoder } from "../snapshot_format.ts";
 import { StoreFailure } from "../store.ts";
 import { free } from "./blob.ts";
@@ -224,7 +225,7 @@ export function serveAt(port: MessagePort): () => void {
       failed = reply;
       attempt(server, { type: "AbandonLoad" }); // A partial database that fills the disk would prevent a restart.
     }
-    port.postMessage(reply, reply.type === "Done" && reply.result instanceof Uint8Array ? [reply.result.buffer] : []);
+    port.postMessage(reply, reply.type === "Done" && isInstance(reply.result, Uint8Array) ? [reply.result.buffer] : []);
   };
   return () => void attempt(server, { type: "Close" });
 }

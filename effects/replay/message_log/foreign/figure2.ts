@@ -11,6 +11,7 @@ import {
   proposal,
 } from "../../../../core/entry.ts";
 import type { Append, Header } from "../../../../core/message.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { GAPS } from "../gaps.ts";
 import { cached } from "../../common/cached.ts";
@@ -443,7 +444,7 @@ function withNamedFields(entry: Fields): Fields {
 function payloadOf(entry: Fields): Bytes {
   const values = pick(entry, NAMES.payload);
   if (values === undefined) return UNKNOWN_PAYLOAD;
-  if (values.length === 1 && values[0] instanceof Uint8Array) return values[0];
+  if (values.length === 1 && isInstance(values[0], Uint8Array)) return values[0];
   const text = values.map(canonical).join(" ");
   // Each process has its own addresses.
   return /\b0x[\da-f]{6}/.test(text) ? UNKNOWN_PAYLOAD : utf8Of(text);

@@ -11,6 +11,7 @@ import {
   proposal,
 } from "../../../../core/entry.ts";
 import type { Message, MessageType } from "../../../../core/message.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import { type Fields, type FieldValue, integerField, MALFORMED, structField, textField } from "./fields.ts";
 
 type TypeTable = readonly (readonly [number: number, name: string, type: MessageType])[];
@@ -190,5 +191,5 @@ function entriesOf(fields: Fields): readonly Entry[] {
 /** `%+v` prints bytes as a list of numbers. */
 function bytesOf(values: readonly FieldValue[]): Bytes {
   const [first = NO_BYTES] = values;
-  return first instanceof Uint8Array ? first : new Uint8Array(values.map(Number));
+  return isInstance(first, Uint8Array) ? first : new Uint8Array(values.map(Number));
 }

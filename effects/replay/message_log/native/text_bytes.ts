@@ -4,6 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import type { Bytes } from "../../../../core/entry.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import { bytes as base64, hash, type JsonCodec, nonNegativeInteger, option } from "../../recording/json_values.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { isObject, optional, previewJson, required, struct } from "../../recording/json_struct.ts";
@@ -26,7 +27,7 @@ const omittedPayload = struct<Pick<LeftOut, "length" | "of">>("data", {
 /** A string or a base64 object. Also accepts what `JSON.stringify` writes for a byte array. */
 export const bytes: JsonCodec<Bytes> = new t.Type<Bytes, unknown>(
   "bytes",
-  (value): value is Bytes => value instanceof Uint8Array,
+  (value): value is Bytes => isInstance(value, Uint8Array),
   (value, context) => {
     if (typeof value === "string") {
       // TextEncoder would silently replace a lone surrogate.

@@ -10,6 +10,7 @@ import { type Clock, systemClock } from "../../clock/clock.ts";
 import { errorLogger } from "../../logging/writers.ts";
 import type { Logger } from "../../logging/logger.ts";
 import { arrayOf, instanceWith, method, number, numbersIn, objectWith, type OptionNames } from "../../own_fields.ts";
+import { isInstance } from "../../realm.ts";
 import type { MonitorOptions } from "./monitor_options.ts";
 import { type Random, systemRandom } from "../../random/random.ts";
 import type { SessionLimits } from "../../session/sessions.ts";
@@ -303,7 +304,9 @@ function compactionLimits(
 }
 
 function addressesOf(members: NodeSettings<never, never, never, never>["cluster"] = {}): ReadonlyMap<NodeId, Address> {
-  return members instanceof Map ? members : new Map(Object.entries(members ?? {}).map(([id, at]) => [Number(id), at]));
+  return isInstance(members, Map)
+    ? members
+    : new Map(Object.entries(members ?? {}).map(([id, at]) => [Number(id), at]));
 }
 
 /** The reducer's options in a running node. */

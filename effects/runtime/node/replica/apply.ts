@@ -8,6 +8,7 @@ import { type Entry, type EntryId, isConfChange } from "../../../../core/entry.t
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { type Cancel, type Clock, TimeSlice } from "../../clock/clock.ts";
 import type { Logger } from "../../logging/logger.ts";
+import { isInstance } from "../../realm.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { ApplyBatch, type EntryOutcome } from "./apply_batch.ts";
 import { recordUpdateIn } from "../state/cluster_record.ts";
@@ -150,7 +151,7 @@ export class Applier<Command, Reply, Query, Answer> {
     };
     try {
       const answer = this.#gate.run(read, deadline);
-      return answer instanceof Promise ? answer.catch(retry) : answer;
+      return isInstance(answer, Promise) ? answer.catch(retry) : answer;
     } catch (error) {
       return retry(error);
     }
@@ -281,7 +282,7 @@ export class Applier<Command, Reply, Query, Answer> {
     } catch (error) {
       return failed(error);
     }
-    if (replies instanceof Promise) return replies.then((replies) => this.#applied(batch, replies, began), failed);
+    if (isInstance(replies, Promise)) return replies.then((replies) => this.#applied(batch, replies, began), failed);
     this.#applied(batch, replies, began);
     return null;
   }
@@ -339,7 +340,7 @@ export class Applier<Command, Reply, Query, Answer> {
         time: system.time.now,
         records: () => system.changes(),
       });
-      if (stored instanceof Promise) return stored.then(done);
+      if (isInstance(stored, Promise)) return stored.then(done);
     }
     done();
     return null;
@@ -415,7 +416,7 @@ export class QueryGate {
   run<A>(query: () => A | Promise<A>, deadline: number): A | Promise<A> {
     if (this.#isOpen) {
       const answer = query();
-      return answer instanceof Promise && !this.#isStopped ? this.#track(answer, deadline) : answer;
+      return isInstance(answer, Promise) && !this.#isStopped ? this.#track(answer, deadline) : answer;
     }
     if (this.#isStopped) throw new QueryTimeout("The node has stopped.");
     return new Promise((resolve, reject) => {

@@ -4,6 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import { type Bytes, type Entry, type EntryId, NO_BYTES } from "../../../../core/entry.ts";
 import { reasonOf } from "../../problem.ts";
+import { isInstance } from "../../realm.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
 import type { CachedReply, Verdict } from "../../session/sessions.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
@@ -209,7 +210,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   #encoded(reply: Reply): Bytes {
     try {
       const bytes = this.#codec.reply.encode(reply);
-      return bytes instanceof Uint8Array ? bytes : NO_BYTES;
+      return isInstance(bytes, Uint8Array) ? bytes : NO_BYTES;
     } catch {
       return NO_BYTES;
     }

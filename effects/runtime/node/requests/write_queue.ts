@@ -4,6 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, EMPTY_PROPOSAL, type Proposal, proposal } from "../../../../core/entry.ts";
 import { type Clock, turnTime } from "../../clock/clock.ts";
 import { reasonOf } from "../../problem.ts";
+import { isInstance } from "../../realm.ts";
 import { decodeEnvelope, encodeEnvelope, type InSession } from "../../session/envelope.ts";
 import type { Arrivals, LocalArrival } from "../../session/log_time.ts";
 import type { ProposalTrace } from "../../telemetry/trace.ts";
@@ -378,7 +379,7 @@ class MergedWaiter<Reply> implements OutcomeWaiter<Reply> {
 function encodeAndVerify<Command>(codec: Codec<Command>, command: Command): Either<string, Bytes> {
   try {
     const bytes = codec.encode(command);
-    if (!(bytes instanceof Uint8Array)) return E.left("The codec's `encode` must return a Uint8Array.");
+    if (!isInstance(bytes, Uint8Array)) return E.left("The codec's `encode` must return a Uint8Array.");
     if (codec.readsWhatItWrites) return E.right(bytes);
     const readBack = codec.decode(bytes);
     return E.isLeft(readBack) ? readBack : E.right(bytes);

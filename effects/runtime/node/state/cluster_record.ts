@@ -8,6 +8,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Lineage } from "../../../../core/forming/handshake.ts";
 import type { Removed } from "../../../../core/forming/observation.ts";
 import { wasMember } from "../../../../core/forming/view.ts";
+import { isInstance } from "../../realm.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import { readAddresses, writeAddresses } from "../../wire/configuration.ts";
 import { decode, type Reader } from "../../wire/reader.ts";
@@ -283,7 +284,7 @@ export function byNode<A>(value: t.Type<A, unknown>): t.Type<ReadonlyMap<number,
   const pairs = t.array(t.tuple([NATURAL, value]));
   return new t.Type<ReadonlyMap<number, A>, unknown>(
     "map",
-    (input): input is ReadonlyMap<number, A> => input instanceof Map,
+    (input): input is ReadonlyMap<number, A> => isInstance(input, Map),
     (input, context) => E.map((entries: [number, A][]) => new Map(entries))(pairs.validate(input, context)),
     (map) => pairs.encode([...map]),
   );
@@ -291,7 +292,7 @@ export function byNode<A>(value: t.Type<A, unknown>): t.Type<ReadonlyMap<number,
 
 const NODE_SET = new t.Type<ReadonlySet<number>, unknown>(
   "set",
-  (input): input is ReadonlySet<number> => input instanceof Set,
+  (input): input is ReadonlySet<number> => isInstance(input, Set),
   (input, context) => E.map((ids: number[]) => new Set(ids))(t.array(NATURAL).validate(input, context)),
   (set) => [...set],
 );

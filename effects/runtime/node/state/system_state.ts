@@ -2,6 +2,7 @@
 // is stored atomically with the state machine's writes and included in every snapshot.
 import { type ConfigurationIds, NO_MEMBERS } from "../../../../core/configuration.ts";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
+import { isInstance } from "../../realm.ts";
 import { LogTime } from "../../session/log_time.ts";
 import { type SessionLimits, Sessions } from "../../session/sessions.ts";
 import type { SystemRecord } from "../../session/system_record.ts";
@@ -162,7 +163,7 @@ export function snapshotContents(
       yield* [head.copy(), ...encoded];
       for (let result = await first; !result.done; result = await iterator.next()) {
         if (signal.aborted) throw new Error("The node is stopping.");
-        if (!(result.value instanceof Uint8Array)) throw new TypeError("`snapshot` must yield Uint8Array chunks.");
+        if (!isInstance(result.value, Uint8Array)) throw new TypeError("`snapshot` must yield Uint8Array chunks.");
         let at = 0;
         do yield result.value.subarray(at, at += MAX_CHUNK_BYTES); while (at < result.value.length);
       }

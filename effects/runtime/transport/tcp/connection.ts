@@ -6,6 +6,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
 import type { Logger } from "../../logging/logger.ts";
 import { reasonOf } from "../../problem.ts";
+import { isInstance } from "../../realm.ts";
 import { announcedLength, FRAME_HEADER, frameAt, type FrameError } from "../../wire/frame.ts";
 import { decode } from "../../wire/mod.ts";
 import type { TransportLimits } from "../limits.ts";
@@ -154,7 +155,7 @@ export class Connection {
   #broke(lost: number, error: unknown): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    if (error instanceof Error) this.#reason = error.message;
+    if (isInstance(error, Error)) this.#reason = error.message;
     this.#sink.close();
     this.#events.sent(0, lost);
     this.#events.closed(this.#reason);

@@ -1,4 +1,5 @@
 // The worker thread of `simulate`. It receives a job, then one seed at a time.
+import { isInstance } from "../../../runtime/realm.ts";
 import type { Job, WorkerReply } from "./job.ts";
 import { runSeed } from "./run_seed.ts";
 
@@ -27,6 +28,6 @@ async function tryRunSeed(job: Job, seed: number): Promise<WorkerReply> {
   try {
     return { type: "Ran", result: await runSeed(job, seed) };
   } catch (error) {
-    return { type: "Broken", message: error instanceof Error ? error.stack ?? error.message : String(error) };
+    return { type: "Broken", message: isInstance(error, Error) ? error.stack ?? error.message : String(error) };
   }
 }

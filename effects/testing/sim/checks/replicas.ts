@@ -5,6 +5,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
 import { tagCommand, untagCommand } from "./tagged_command.ts";
@@ -207,7 +208,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       return replies;
     };
     const replies = machine.apply(batch);
-    return replies instanceof Promise ? replies.then(applied) : applied(replies);
+    return isInstance(replies, Promise) ? replies.then(applied) : applied(replies);
   }
 
   #query(
@@ -225,7 +226,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       return answer;
     };
     const answer = watched.machine.query(query, at);
-    return answer instanceof Promise ? answer.then(answered) : answered(answer);
+    return isInstance(answer, Promise) ? answer.then(answered) : answered(answer);
   }
 
   async #restore(

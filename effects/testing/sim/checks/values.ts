@@ -1,5 +1,6 @@
 // Compares, clones and formats values of any type, since a state machine's query results can be anything.
 import { equalBytes } from "../../../runtime/bytes.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 
 /** Deep equality for primitives, bytes, arrays, maps, sets, dates and objects. */
 export function deepEqual(a: unknown, b: unknown): boolean {
@@ -7,10 +8,10 @@ export function deepEqual(a: unknown, b: unknown): boolean {
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
   if (typeTag(a) !== typeTag(b)) return false;
   if (ArrayBuffer.isView(a) && ArrayBuffer.isView(b)) return equalBytes(bytesOf(a), bytesOf(b));
-  if (a instanceof ArrayBuffer && b instanceof ArrayBuffer) return equalBytes(new Uint8Array(a), new Uint8Array(b));
-  if (a instanceof Map && b instanceof Map) return deepEqual([...a], [...b]);
-  if (a instanceof Set && b instanceof Set) return deepEqual([...a], [...b]);
-  if (a instanceof Date && b instanceof Date) return a.getTime() === b.getTime();
+  if (isInstance(a, ArrayBuffer) && isInstance(b, ArrayBuffer)) return equalBytes(new Uint8Array(a), new Uint8Array(b));
+  if (isInstance(a, Map) && isInstance(b, Map)) return deepEqual([...a], [...b]);
+  if (isInstance(a, Set) && isInstance(b, Set)) return deepEqual([...a], [...b]);
+  if (isInstance(a, Date) && isInstance(b, Date)) return a.getTime() === b.getTime();
   return hasSameFields(a, b);
 }
 
@@ -35,8 +36,8 @@ const decoder = new TextDecoder();
 
 function jsonReplacer(_key: string, value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
-  if (value instanceof Uint8Array) return decoder.decode(value);
-  if (value instanceof Map || value instanceof Set) return [...value];
+  if (isInstance(value, Uint8Array)) return decoder.decode(value);
+  if (isInstance(value, Map) || isInstance(value, Set)) return [...value];
   return value;
 }
 

@@ -10,6 +10,7 @@ import {
   type Recovered,
   Violation,
 } from "../../../replay/checks/check.ts";
+import { isInstance } from "../../../runtime/realm.ts";
 import type { Trace } from "./trace.ts";
 import { emptyFaultCounts, type FaultName } from "../../trials/faults.ts";
 import type { Pair } from "./outcome.ts";
@@ -108,7 +109,7 @@ export class Observer {
       } catch (error) {
         const [name, sentence] = error instanceof Violation
           ? [error.check, error.sentence]
-          : [check.name, error instanceof Error ? error.stack ?? error.message : String(error)];
+          : [check.name, isInstance(error, Error) ? error.stack ?? error.message : String(error)];
         this.#parts.fail(name, sentence);
       }
     }
