@@ -1,6 +1,5 @@
 // Follows the container guide with real processes, TLS and load.
 import { assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
-import { setTimeout as delay } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { git, RELEASES } from "../compat/releases.ts";
 import { run } from "../examples/programs.ts";
@@ -23,7 +22,7 @@ Deno.test(
     const crash = `import { existsSync } from "node:fs";
     setInterval(() => existsSync("broken") && Deno.exit(1), 5);`;
     await platform.create(platform.image((source) => crash + source));
-    await delay(2_000);
+    await platform.until("ticks and visits", () => platform.ticks.length > 0 && platform.visits.length > 20);
     Deno.writeTextFileSync(`${platform.directory}/broken`, "");
     await platform.until("every pod to crash twice", () => platform.pods.every(({ crashes }) => crashes >= 2));
     await platform.setImage(CURRENT);

@@ -6,6 +6,7 @@ import { parseAllDocuments } from "yaml";
 import { run } from "../examples/programs.ts";
 import { isThorough } from "../support/long.ts";
 import { Hosts } from "./hosts.ts";
+import { waitFor } from "../support/wait.ts";
 
 const ROOT = `${import.meta.dirname}/../..`;
 const PODS = [0, 1, 2, 3, 4].map((i) => `raftfold-${i}`);
@@ -90,9 +91,7 @@ describe("the Kubernetes manifest", { ignore: !isThorough || Deno.build.os !== "
   const idOf = async (pod: string) => (await members()).find(({ address }) => address.startsWith(pod))?.id;
 
   async function until(what: string, condition: () => boolean | Promise<boolean>) {
-    for (const deadline = Date.now() + 60_000; !await condition(); await delay(200)) {
-      assert(Date.now() < deadline, `timed out waiting for ${what}\n${logs}`);
-    }
+    await waitFor(what, condition, { details: () => logs });
   }
 
   /** Waits until exactly the running pods are ready voters and further writes have succeeded. */

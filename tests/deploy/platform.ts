@@ -7,6 +7,7 @@ import { parseAllDocuments } from "yaml";
 import { run } from "../examples/programs.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { Hosts } from "./hosts.ts";
+import { waitFor } from "../support/wait.ts";
 
 export const ROOT = `${import.meta.dirname}/../..`;
 export const APP = `${ROOT}/docs/deploy/app`;
@@ -135,7 +136,10 @@ export class Platform {
   /** Ends all pods, and checks that no count was lost, no fence fell and the guide's own program never crashed. */
   async finish(): Promise<void> {
     const deployedAt = Date.now();
-    await delay(1_500);
+    await this.until(
+      "a tick and enough visits",
+      () => this.ticks.some(({ at }) => at > deployedAt + 1_000) && this.visits.length > 50,
+    );
     assertEquals(this.pods.map(({ crashes }) => crashes), [0, 0, 0], this.#logs);
     await this.#killAll();
     const { ticks, visits } = this;
@@ -186,11 +190,7 @@ export class Platform {
   }
 
   async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    for (const deadline = Date.now() + 60_000; !await condition(); await delay(500)) {
-      if (Date.now() < deadline) continue;
-      await this.#killAll();
-      throw new Error(`Timed out waiting for ${what}.\n${this.#logs}`);
-    }
+    await waitFor(what, condition, { details: () => this.#killAll().then(() => this.#logs) });
   }
 
   async #killAll(): Promise<void> {

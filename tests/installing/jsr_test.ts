@@ -2,7 +2,6 @@
 import { assert, assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
 import { afterAll, afterEach, beforeAll, describe, it } from "@std/testing/bdd";
 import { cpSync, existsSync } from "node:fs";
-import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { freeAddresses } from "../support/ports.ts";
 import { readExamples, ROOT } from "../examples/manual.ts";
@@ -11,6 +10,7 @@ import { readReference, type Reference } from "./reference.ts";
 import { startRegistry } from "./registry.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { spawnProcess } from "../support/process.ts";
+import { waitFor } from "../support/wait.ts";
 
 const CLI = ["run", "-A", "jsr:@raftfold/raftfold/cli"];
 
@@ -43,10 +43,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
   }
 
   async function until(condition: () => boolean | Promise<boolean>) {
-    for (let attempt = 0; !await condition(); attempt++) {
-      assert(attempt < 300, JSON.stringify(started.map(({ seen }) => seen)));
-      await delay(200);
-    }
+    await waitFor(`${condition}`, condition, { details: () => JSON.stringify(started.map(({ seen }) => seen)) });
   }
 
   beforeAll(async () => {

@@ -8,6 +8,7 @@ import { CapturedOutput } from "../captured_output.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import type { NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { httpOf, leaderOf, withNodes } from "./world.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const NOON = Date.parse("2026-12-23T12:00:00Z");
 const IDS = [1, 2, 3];
@@ -194,7 +195,7 @@ Deno.test(withNodes("doctor discovers the members from one address", async (worl
   await leaderOf(nodes);
   await Promise.all(nodes.map(async ({ node }) => {
     const all = () => node.status().members.filter(({ clients }) => clients !== undefined).length;
-    while (all() < 3) await new Promise((resolve) => setTimeout(resolve, 10));
+    await waitFor("the addresses of all members", () => all() >= 3);
   }));
   const output = new CapturedOutput();
   const code = await doctorCommand.run({ nodes: [httpOf(nodes[0])], json: true }, output);

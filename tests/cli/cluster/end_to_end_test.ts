@@ -10,6 +10,7 @@ import { right, some } from "../../support/either.ts";
 import { alarmsOf } from "../../runtime/node/cluster.ts";
 import { CALM, httpOf, inWorld, leaderOf, read, values, type World, write } from "./world.ts";
 import { longTest } from "../../support/long.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const IDS = ["1", "2", "3"];
 
@@ -74,9 +75,10 @@ longTest(
       const lost = await Promise.all(
         IDS.filter((lost) => lost !== `${id}`).map((id) => world.start({ id, cluster })),
       );
-      while ([survivor, ...lost].some(({ node }) => !alarmsOf(node).includes("OtherCluster"))) {
-        await new Promise((resolve) => setTimeout(resolve, 100));
-      }
+      await waitFor(
+        "the alarms",
+        () => [survivor, ...lost].every(({ node }) => alarmsOf(node).includes("OtherCluster")),
+      );
       assertEquals(await read(survivor, 60), values(60));
       const names = [survivor, joined, ...lost].map(({ node }) => node.status().cluster);
       assertEquals([names[0] === names[1], names[2] === names[3], names[0] === names[2]], [true, true, false]);

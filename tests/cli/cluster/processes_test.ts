@@ -1,7 +1,7 @@
 /** Startup, restart and shutdown of `serve` and `start` as real processes. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { NodeProcess, type ReadyLine } from "../../../effects/testing/processes/node_process.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
@@ -13,6 +13,7 @@ import { longTest } from "../../support/long.ts";
 import { fileURLToPath } from "node:url";
 import { runProcess, spawnProcess } from "../../support/process.ts";
 import { inFolder } from "../../support/directory.ts";
+import { waitFor } from "../../support/wait.ts";
 
 /** Registers a test, by default a long one, with a temporary directory. Its processes are killed afterwards. */
 function test(
@@ -188,7 +189,7 @@ test("start prints the process id of each node, and restarts a node that is kill
   const pid = Number(/node 1 .* pid (\d+)/.exec(await started.line())?.[1]);
   assertEquals(await ask(`127.0.0.1:${port}`, "SET", "key", "value"), "OK");
   Deno.kill(pid, "SIGKILL");
-  while (await ask(`127.0.0.1:${port}`, "GET", "key").catch(() => null) !== "value") await wait(200, systemClock);
+  await waitFor("the value", async () => await ask(`127.0.0.1:${port}`, "GET", "key").catch(() => null) === "value");
   started.tellGroup("SIGINT");
   assertStringIncludes((await started.ended())[1], "Node 1 has stopped (SIGKILL)");
 });

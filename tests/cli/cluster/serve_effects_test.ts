@@ -6,6 +6,7 @@ import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { right } from "../../support/either.ts";
 import { httpOf, leaderOf, withNodes } from "./world.ts";
+import { waitFor } from "../../support/wait.ts";
 
 /** Sends Redis requests sequentially on one connection and returns the replies as JSON. */
 async function ask({ resp }: RaftKvNode, requests: readonly string[], patienceMs = 10_000): Promise<readonly string[]> {
@@ -73,7 +74,7 @@ Deno.test(
         JSON.stringify(server.node.status().members.map(({ clients }) => clients));
       const all = JSON.stringify([first, second]);
       await leaderOf([one, two]);
-      await until(() => [one, two].every((server) => told(server) === all));
+      await waitFor("the nodes' status", () => [one, two].every((server) => told(server) === all));
 
       const port = first.resp?.split(":")[1];
       const [[role, info], [leaderRole]] = await whileLeading(
@@ -102,11 +103,6 @@ async function whileLeading<A>(leader: RaftKvNode, follower: RaftKvNode, observe
     const seen = await observe();
     if (isStable()) return seen;
   }
-}
-
-/** Polls until the condition holds. The test timeout bounds the wait. */
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await wait(5, systemClock, new AbortController().signal);
 }
 
 Deno.test(withNodes("--memory-mib limits requests, and the replies that clients have not read", async (world) => {

@@ -9,6 +9,7 @@ import { longTest, runsLongTests } from "../../support/long.ts";
 import { times } from "../../support/times.ts";
 import { randomWrites } from "../machine/random_writes.ts";
 import { canMount, withSmallVolumes } from "./small_volumes.ts";
+import { waitFor } from "../../support/wait.ts";
 
 if (runsLongTests && !canMount) {
   console.error(
@@ -94,10 +95,9 @@ async function readAndClean(cluster: ProcessCluster, id: number, isLast: boolean
   assertEquals(await redis.keys("bull:*"), []);
   for await (const keys of redis.scanStream({ count: 2_000 })) if (keys.length > 0) await redis.del(...keys);
   assertEquals(await redis.dbsize(), 0);
-  for (let attempts = 0; await send(redis, [["set", "again", "1"]]) > 0; attempts++) {
-    assert(attempts < 300, "writes did not resume within 30 s");
-    await wait(100, systemClock);
-  }
+  await waitFor("writes to resume", async () => await send(redis, [["set", "again", "1"]]) === 0, {
+    timeoutMs: 30_000,
+  });
 }
 
 for (let seed = 1; seed <= times(4, 1); seed++) {
@@ -178,7 +178,5 @@ test("a leader whose volume another program fills is replaced, and catches up wh
   }));
 
 async function untilServed(attempt: () => Promise<boolean>): Promise<void> {
-  for (const began = systemClock.now(); !await attempt(); await wait(100, systemClock)) {
-    assert(systemClock.now() - began < 60_000, "there was no service within a minute");
-  }
+  await waitFor("service", attempt, { timeoutMs: 60_000 });
 }

@@ -7,6 +7,7 @@ import { ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
 import { right, some } from "../../support/either.ts";
 import { run } from "../redis/real_clients.ts";
 import { inFolder } from "../../support/directory.ts";
+import { waitFor } from "../../support/wait.ts";
 
 /** One iteration of a workload. */
 export type Step = () => Promise<void>;
@@ -42,7 +43,7 @@ export async function duringOutages(steps: readonly Step[], { fail }: Store): Pr
   });
   const allProgress = async (): Promise<void> => {
     const goal = done.map((count) => count + STEPS);
-    while (done.some((count, i) => count < goal[i])) await wait(PAUSE_MS, systemClock);
+    await waitFor("every client to make progress", () => done.every((count, i) => count >= goal[i]));
   };
   await allProgress();
   for (let i = 0; i < OUTAGES; i++) {
@@ -98,7 +99,7 @@ export function withRedis(work: (store: Store) => Promise<void>): Promise<void> 
         : ["--replicaof", "127.0.0.1", portOf(network.addressOf(master)), "--repl-diskless-sync-delay", "0"];
       servers.set(id, new NodeProcess({ command: ["redis-server", ...args, ...follow], log: `${folder}/${id}.log` }));
       const isReady = master === undefined ? "role:master" : "master_link_status:up";
-      while (!(await ask(id, "INFO", "replication")).includes(isReady)) await wait(PAUSE_MS, systemClock);
+      await waitFor(`${isReady} in server ${id}`, async () => (await ask(id, "INFO", "replication")).includes(isReady));
     };
     const ask = async (id: number, ...words: readonly string[]): Promise<string> => {
       const { out } = await run("redis-cli", ["-p", portOf(targets.get(id)), ...words]);

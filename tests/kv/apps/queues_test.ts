@@ -7,6 +7,7 @@ import { isGranted } from "../../support/permissions.ts";
 import { run } from "../redis/real_clients.ts";
 import { duringOutages, withRaftKv } from "./outages.ts";
 import { spawnProcess } from "../../support/process.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const hasPython = isThorough && isGranted("run") &&
   await run("python3", ["-c", "import celery, rq"]).then(({ code }) => code === 0, () => false);
@@ -15,8 +16,7 @@ const pythonTest = hasPython ? longTest : Deno.test.ignore;
 /** Waits until every acknowledged job is done. BullMQ takes about a minute to requeue a job whose worker never got it. */
 async function assertAllDone(acknowledged: readonly number[], done: () => readonly number[]): Promise<void> {
   const missing = (): number[] => [...new Set(acknowledged).difference(new Set(done()))];
-  for (let i = 0; i < 750 && missing().length > 0; i++) await wait(100, systemClock);
-  assertEquals(missing(), []);
+  await waitFor("the acknowledged jobs", () => missing().length === 0, { details: () => `Missing: ${missing()}` });
 }
 
 async function bullMq(port: number, scope: AsyncDisposableStack) {

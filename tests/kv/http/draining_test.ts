@@ -10,6 +10,7 @@ import { testsThatNeed } from "../../support/permissions.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { connect, readAnswer, serverTest, withServer } from "./client.ts";
 import type { FakeNode } from "../fake_node.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const test = testsThatNeed("net");
 
@@ -97,8 +98,12 @@ longTest(
       await withSession(url, async (session) => {
         const download = request(session, "GET", "/raw/default/a");
         await once(download, "response");
-        void server.close();
-        await wait(1_200, systemClock); // longer than for other replies
+        // A connection with a later, ordinary reply shows when the shorter grace has passed.
+        await withSession(url, async (other) => {
+          assertEquals(await statusOf(request(other, "PUT", "/raw/default/b")), 204);
+          void server.close();
+          await waitFor("the other connection to close", () => other.destroyed);
+        });
         assertEquals((await buffer(download)).length, 250_000);
       });
     }),

@@ -1,7 +1,8 @@
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { METRICS_CONTENT_TYPE } from "../../../effects/runtime/telemetry/metric.ts";
 import { assertProblem, connect, exchange, readAnswer, serverTest } from "./client.ts";
 import { ManualClock } from "../../runtime/http/manual_clock.ts";
+import { waitFor } from "../../support/wait.ts";
 
 /** A chunked body without Content-Length. */
 function chunks(...sizes: readonly number[]): ReadableStream<Uint8Array<ArrayBuffer>> {
@@ -18,11 +19,8 @@ async function waitForBuffered(
   ask: (method: string, path: string) => Promise<Response>,
   isReached: (bytes: string | undefined) => boolean,
 ): Promise<void> {
-  const deadline = performance.now() + 10_000;
-  for (let found = await buffered(ask); !isReached(found); found = await buffered(ask)) {
-    assert(performance.now() < deadline, `${found} bytes are still buffered after ten seconds`);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
+  const details = async (): Promise<string> => `${await buffered(ask)} bytes are buffered.`;
+  await waitFor("the buffers", async () => isReached(await buffered(ask)), { details, timeoutMs: 10_000 });
 }
 
 serverTest("an excessive Content-Length is rejected before the body is read", async ({ ask, server, node }) => {

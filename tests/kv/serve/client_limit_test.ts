@@ -10,6 +10,7 @@ import { runsLongTests } from "../../support/long.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { spawnProcess } from "../../support/process.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -65,7 +66,7 @@ Deno.test(
       fetch(`http://${http}${path}`).then((reply) => reply.text().then(() => reply.status), () => 0);
     const watches: Response[] = [];
     try {
-      for (let i = 0; i < 600 && await statusOf("/ready") !== 200; i++) await new Promise((go) => setTimeout(go, 100));
+      await waitFor("readiness", async () => await statusOf("/ready") === 200);
       do watches.push(await fetch(`http://${http}/watch`)); while (watches.at(-1)?.ok && watches.length < 256);
       assertEquals(watches.at(-1)?.status, 429);
       assertGreater(watches.length, 64);

@@ -5,6 +5,7 @@ import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { serving } from "./browser.ts";
 import { timelineAt } from "./timelines.ts";
 import { sharedDirectory } from "../../support/directory.ts";
+import { waitFor } from "../../support/wait.ts";
 
 /** The demo's recording, shared by all tests and removed afterwards. */
 let demo: Promise<readonly [folder: string, timeline: Timeline]> | null = null;
@@ -54,6 +55,5 @@ export function search(page: Page, text: string): Promise<void> {
 
 /** Polls a condition from outside the page, because the content security policy blocks `waitForFunction`. */
 export async function until(holds: () => Promise<boolean>): Promise<void> {
-  for (let tries = 0; tries < 500; tries++) if (await holds()) return;
-  throw new Error("The condition was never met.");
+  await waitFor(`${holds}`, holds);
 }

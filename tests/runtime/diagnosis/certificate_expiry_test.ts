@@ -8,6 +8,7 @@ import { alarmsOf } from "../node/cluster.ts";
 import { Counter } from "../node/counter.ts";
 import { makeAuthority, makeCertificate } from "../transport/certificates.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -37,7 +38,7 @@ longTest("a node starts with an expired certificate, and reports it until the fi
     logger: { log: (_level, message) => logged.push(message) },
   });
   const untilAlarms = async (count: number): Promise<void> => {
-    while (alarmsOf(node).length !== count) await new Promise((resolve) => setTimeout(resolve, 50));
+    await waitFor(`${count} alarms`, () => alarmsOf(node).length === count);
   };
   try {
     await untilAlarms(1);

@@ -1,10 +1,11 @@
 // The server outlives a Deno whose undocumented function has changed.
-import { assertExists, assertLessOrEqual, assertMatch } from "@std/assert";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { assertExists, assertMatch } from "@std/assert";
+import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { findServeConnection } from "../../../effects/runtime/http/deno_connection.ts";
 import { type HttpServer, serveHttp } from "../../../effects/runtime/http/server.ts";
 import { right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const test = testsThatNeed("net");
 const internals = Object(Deno)[Object(Deno).internal];
@@ -32,12 +33,8 @@ async function servedBy(serve: Serve, use: (server: HttpServer) => Promise<void>
 }
 
 async function assertServes({ address }: HttpServer): Promise<void> {
-  for (let attempt = 0;; attempt++) {
-    const answer = await fetch(`http://${address}`).then((response) => response.text()).catch(String);
-    if (answer === "ok") return;
-    assertLessOrEqual(attempt, 200, answer);
-    await wait(10, systemClock);
-  }
+  const ask = () => fetch(`http://${address}`).then((response) => response.text()).catch(String);
+  await waitFor("an answer", async () => await ask() === "ok", { details: ask });
 }
 
 test("the server falls back however the function fails, and logs that once", async () => {

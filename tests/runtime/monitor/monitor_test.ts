@@ -17,6 +17,7 @@ import { whileAdvancing } from "../../support/time.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 import { makeAuthority, makeCertificate } from "../transport/certificates.ts";
 import { inFolder } from "../../support/directory.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 
@@ -173,8 +174,7 @@ longTest("a process that waits for the others says so at its monitor address", (
       replicate({ cluster, address: cluster[i], dataDir: `${folder}/${i}`, logger: { log() {} }, ...more }, add, 0);
     const first = start(0, { monitor });
     const ask = (path: string) => fetch(`http://${monitor}${path}`).then((response) => response.text(), () => null);
-    let answer: string | null;
-    while ((answer = await ask("/ready")) === null) await new Promise((resolve) => setTimeout(resolve, 100));
+    const answer = await waitFor("the monitor", () => ask("/ready"));
     await using _second = await start(1);
     await using store = await first;
     assertStringIncludes(answer, "It waits because");

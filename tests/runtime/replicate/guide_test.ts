@@ -1,11 +1,11 @@
 /** Runs the programs of the quickstart and of some recipes as real processes. */
-import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { longTest } from "../../support/long.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { spawnProcess } from "../../support/process.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 
@@ -48,13 +48,8 @@ async function example(block: number | string, edit = (source: string): string =
   };
 }
 
-async function eventually<A>(find: () => A | undefined | false): Promise<A> {
-  for (let waitedMs = 0;; waitedMs += 100) {
-    const found = find();
-    if (found) return found;
-    assert(waitedMs < 50_000, `timed out waiting for ${find}`);
-    await wait(100, systemClock);
-  }
+function eventually<A>(find: () => A | undefined | false): Promise<A> {
+  return waitFor(`${find}`, () => find() || undefined);
 }
 
 longTest("the quickstart job moves to another process with a higher fence", async () => {

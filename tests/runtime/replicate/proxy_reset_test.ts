@@ -1,7 +1,7 @@
 // The price of `leaseEndsOnDisconnect`, with real processes and a proxy that resets only the followers' side.
-import { assert, assertEquals, assertGreater, assertLess } from "@std/assert";
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
 import { ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
 import { tempDirectory } from "../../support/directory.ts";
@@ -10,6 +10,7 @@ import { freeAddresses } from "../../support/ports.ts";
 import { spawnProcess } from "../../support/process.ts";
 import { times } from "../../support/times.ts";
 import type { FencedWrite } from "./fenced_worker.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const IDS: readonly number[] = [1, 2, 3];
 const ELECTION_MS = 1_000;
@@ -29,17 +30,18 @@ class FencedResource {
 
   /** Waits until the latest accepted write comes from a process other than `id`. */
   async writerOtherThan(id: number): Promise<void> {
-    const deadline = systemClock.now() + 60_000;
-    while ((this.accepted.at(-1)?.id ?? id) === id) {
-      assert(systemClock.now() < deadline, "no write of a new run was accepted");
-      await wait(20, systemClock);
-    }
+    await waitFor("a write of a new run", () => (this.accepted.at(-1)?.id ?? id) !== id);
   }
 }
 
 /** Resets the followers' side once. Returns for how long the old run kept writing beside the new one. */
 async function overlapAfterReset(network: ProxiedNetwork, resource: FencedResource): Promise<number> {
-  await wait(2 * ELECTION_MS, systemClock); // all members connect
+  const healedAt = Date.now();
+  // A follower keeps a full promise for an election timeout after it has started or reconnected.
+  await waitFor("all members to stay connected", () => {
+    const { connectedSince = null, date = 0 } = resource.accepted.at(-1) ?? {};
+    return connectedSince !== null && date > Math.max(healedAt, connectedSince) + ELECTION_MS;
+  });
   const start = resource.accepted.length;
   const old = resource.accepted[start - 1];
   // A follower's new connection would tell the leader, so the worst case is that none gets through.
@@ -49,7 +51,11 @@ async function overlapAfterReset(network: ProxiedNetwork, resource: FencedResour
     network.disconnectOneSide(id, old.id);
   }
   await resource.writerOtherThan(old.id);
-  await wait(ELECTION_MS, systemClock);
+  const movedAt = Date.now();
+  await waitFor(
+    "a write after the old lease",
+    () => resource.accepted.some(({ date }) => date > movedAt + ELECTION_MS),
+  );
   const writes = resource.accepted.slice(start);
   const first = writes.findIndex(({ id }) => id !== old.id);
   assertEquals(writes.slice(first).filter(({ id }) => id === old.id), [], "the old run wrote after the new one");

@@ -22,6 +22,7 @@ import {
   type TransportHandler,
   type TransportLimits,
 } from "../../../effects/runtime/transport/mod.ts";
+import { waitFor } from "../../support/wait.ts";
 
 /** The cluster name of all test nodes. */
 export const CLUSTER = "0123456789abcdef";
@@ -44,7 +45,7 @@ export function tcpWorld(options: Partial<TcpTransportOptions> = {}): World {
   return {
     clock: systemClock,
     transport: () => tcpTransport({ listen: "127.0.0.1:0", ...options }),
-    until: poll,
+    until: async (condition) => void await waitFor(`${condition}`, condition),
     wait: (promise) => promise,
   };
 }
@@ -286,13 +287,5 @@ export class Inbox {
       },
       pause: () => void this.pauses++,
     });
-  }
-}
-
-async function poll(condition: () => boolean): Promise<void> {
-  const end = performance.now() + 20_000;
-  while (!condition()) {
-    if (performance.now() > end) throw new Error("What was waited for does not happen.");
-    await new Promise((resolve) => setTimeout(resolve, 1));
   }
 }

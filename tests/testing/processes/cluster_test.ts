@@ -16,6 +16,7 @@ import { testsThatNeed } from "../../support/permissions.ts";
 import { fakeCluster } from "./fake.ts";
 import { spawnProcess } from "../../support/process.ts";
 import { inFolder } from "../../support/directory.ts";
+import { waitFor } from "../../support/wait.ts";
 
 const test = testsThatNeed("read", "write", "run", "net", "env");
 const LONG = 60_000;
@@ -126,11 +127,7 @@ longTest("nodes exit when their parent is killed", async () => {
   assert(await isListening(address.trim()), "the node does not run");
   parent.kill("SIGKILL");
   await parent.status;
-  const deadline = Date.now() + LONG;
-  while (await isListening(address.trim())) {
-    assert(Date.now() < deadline, "the node still runs");
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  await waitFor("the node to stop", async () => !await isListening(address.trim()));
 });
 
 test("an unknown node ID is an error", () =>
