@@ -125,10 +125,18 @@ function fallbackLock(path: string, mode: number, hasNativeLock: boolean): Optio
 
 /** Counts the open descriptors of `path`. Processes that exit meanwhile or cannot be inspected are skipped. */
 function countDescriptors(path: string): number {
-  const list = (folder: string): string[] => O.toNullable(O.tryCatch(() => fs.readdirSync(folder))) ?? [];
-  return list("/proc")
-    .filter((name) => /^\d+$/.test(name))
-    .flatMap((pid) => list(`/proc/${pid}/fd`).map((file) => `/proc/${pid}/fd/${file}`))
-    .filter((link) => O.toNullable(O.tryCatch(() => fs.readlinkSync(link))) === path)
-    .length;
+  return list("/proc").filter((name) => /^\d+$/.test(name)).flatMap((pid) => descriptorsOf(Number(pid), path)).length;
+}
+
+/** The links in `/proc` of the descriptors with which a process has opened the real path `path`. */
+export function descriptorsOf(pid: number, path: string): readonly string[] {
+  return list(`/proc/${pid}/fd`).map((file) => `/proc/${pid}/fd/${file}`).filter((link) => linkTarget(link) === path);
+}
+
+export function linkTarget(link: string): string | null {
+  return O.toNullable(O.tryCatch(() => fs.readlinkSync(link)));
+}
+
+function list(directory: string): readonly string[] {
+  return O.toNullable(O.tryCatch(() => fs.readdirSync(directory))) ?? [];
 }

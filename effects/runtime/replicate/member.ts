@@ -139,23 +139,7 @@ export async function startMember<Command, Reply, Query, Answer>(
   const options = adaptOptions(given);
   const { closeOnSignal: _, dataDir, insecure, listen, tls, ...settings } = options;
   const { id } = options;
-  // Errors quote these options.
-  for (const [name, value] of Object.entries(options)) {
-    if (![value].flat().some((item) => typeof item === "string" && item.includes("PRIVATE KEY"))) continue;
-    throw invalidSetting(`${name} must not be a private key. Pass the key as tls: { ca, cert, key }.`);
-  }
-  for (const name of options.transport === undefined ? ["cluster", "address", "listen"] as const : []) {
-    if (!URL_WITH_CREDENTIALS.test(JSON.stringify(options[name]) ?? "")) continue;
-    throw invalidSetting(`${name} must use the form host:port, got a URL with credentials.`);
-  }
-  const cluster = membersById(options.cluster);
-  if (options.transport === undefined) checkAddresses([...cluster.values()]);
-  const address = options.address ?? (id === undefined ? undefined : cluster.get(id));
-  const bound = listen ?? address;
-  if (!(options.storage && options.transport) && typeof (id === undefined ? bound : address) !== "string") {
-    throw invalidSetting(describeMissingAddress(options, cluster));
-  }
-  if (dataDir === "") throw invalidSetting("dataDir must be a directory path, got an empty string.");
+  const { address, bound, cluster } = checkPlacement(options);
   const directory = dataDir ?? (options.storage ? "" : defaultDirectory(kind, id, cluster, address ?? bound));
   // Without buffering, a killed process finds the commit index of every state that it has shown.
   const ownStorage = options.storage ?? fileStorage(logDirectory(directory), { recordBytes: 0 });
@@ -194,8 +178,39 @@ export async function startMember<Command, Reply, Query, Answer>(
   }
 }
 
+interface Placement {
+  readonly cluster: ReadonlyMap<NodeId, Address>;
+  /** The address to advertise. */
+  readonly address: Address | undefined;
+  /** The address to bind. */
+  readonly bound: Address | undefined;
+}
+
+/** Returns a member's addresses. Throws a `StartFailure` if they or `dataDir` are invalid. */
+export function checkPlacement(options: MemberOptions | DiscoveringMemberOptions): Placement {
+  const { dataDir, id, listen } = options;
+  // Errors quote these options.
+  for (const [name, value] of Object.entries(options)) {
+    if (![value].flat().some((item) => typeof item === "string" && item.includes("PRIVATE KEY"))) continue;
+    throw invalidSetting(`${name} must not be a private key. Pass the key as tls: { ca, cert, key }.`);
+  }
+  for (const name of options.transport === undefined ? ["cluster", "address", "listen"] as const : []) {
+    if (!URL_WITH_CREDENTIALS.test(JSON.stringify(options[name]) ?? "")) continue;
+    throw invalidSetting(`${name} must use the form host:port, got a URL with credentials.`);
+  }
+  const cluster = membersById(options.cluster);
+  if (options.transport === undefined) checkAddresses([...cluster.values()]);
+  const address = options.address ?? (id === undefined ? undefined : cluster.get(id));
+  const bound = listen ?? address;
+  if (!(options.storage && options.transport) && typeof (id === undefined ? bound : address) !== "string") {
+    throw invalidSetting(describeMissingAddress(options, cluster));
+  }
+  if (dataDir === "") throw invalidSetting("dataDir must be a directory path, got an empty string.");
+  return { address, bound, cluster };
+}
+
 /** How a program's process differs from a plain node while a cluster forms. */
-function entryOf(
+export function entryOf(
   options: MemberOptions | DiscoveringMemberOptions,
   founders: ReadonlyMap<NodeId, Address>,
   storage: Storage,
@@ -230,13 +245,14 @@ export function defaultDirectory(
   id: NodeId | undefined,
   cluster: ReadonlyMap<NodeId, Address>,
   address: Address | undefined,
+  parent = "raftfold-data",
 ): string {
   const listed = id ?? [...cluster].find(([, member]) => member === address)?.[0];
   const own = cluster.get(listed ?? 0) ?? address;
   const port = own?.split(":").at(-1);
-  if (listed === undefined) return `raftfold-data/${kind}-${port}`;
+  if (listed === undefined) return `${parent}/${kind}-${port}`;
   // After `cluster` was reordered, the data is under another id. Missing it would start a second, empty cluster.
-  const paths = [listed, ...cluster.keys()].map((id) => `raftfold-data/${kind}-${id}-${port}`);
+  const paths = [listed, ...cluster.keys()].map((id) => `${parent}/${kind}-${id}-${port}`);
   const isOwn = (path: string, i: number): boolean => {
     const stored = O.toNullable(fileStorage(logDirectory(path)).peekIdentity?.() ?? O.none);
     return stored !== null && (i === 0 || stored.members.get(stored.id) === own);

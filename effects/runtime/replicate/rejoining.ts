@@ -54,12 +54,13 @@ export class Rejoining<Handle extends ClusterMember> {
     }
   }
 
-  private constructor(
+  /** Aborting `closing` closes the member. */
+  constructor(
     first: Handle,
     options: Omit<MemberOptions, "id">,
     start: Starter<Handle>,
     closing: AbortController,
-    signals: SignalWatch | undefined,
+    signals?: SignalWatch,
   ) {
     this.#closing = closing;
     closing.signal.addEventListener("abort", () => void this.#current.close());

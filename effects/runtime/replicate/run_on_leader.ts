@@ -54,10 +54,10 @@ export async function runOnLeader(
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);
   options = jobOptions(options);
   const latestRun = new LatestRun();
-  return (await Rejoining.start(options, (start) => startJob(options, job, latestRun, start))).handle({});
+  return (await Rejoining.start(options, (start) => startJobMember(options, job, latestRun, start))).handle({});
 }
 
-async function startJob(
+export async function startJobMember(
   options: MemberOptions | DiscoveringMemberOptions,
   job: LeaderJob,
   latestRun: LatestRun,
