@@ -1,4 +1,5 @@
 // Finds import cycles. Type imports count too, because mutually dependent files cannot be read separately.
+import { existsSync } from "node:fs";
 
 /** A folder's files and what each of them imports, by URL. */
 type Graph = ReadonlyMap<string, readonly string[]>;
@@ -42,6 +43,18 @@ export function importsOf(source: string, file: string): string[] {
     [...code.matchAll(pattern)].map(([, specifier]) => specifier)
   );
   return [...new Set(specifiers)].map((specifier) => new URL(specifier, file).href);
+}
+
+/** The URLs of `entry` and of the files that it imports, directly or indirectly, without leaving the `directories`. */
+export function reachedFrom(entry: string, directories: readonly string[]): ReadonlySet<string> {
+  const reached = new Set([entry]);
+  for (const file of reached) {
+    for (const imported of importsOf(Deno.readTextFileSync(new URL(file)), file)) {
+      // A test may hold the text of a program, whose imports need not exist here.
+      if (directories.some((url) => imported.startsWith(url)) && existsSync(new URL(imported))) reached.add(imported);
+    }
+  }
+  return reached;
 }
 
 /** Examples in doc comments import as well, often the very file that they document. */

@@ -34,6 +34,8 @@ export interface Simulation {
   readonly limit: number;
   /** The seed that runs before the others, if it is within the limit. */
   readonly likelySeed?: number;
+  /** The only seeds to run, in place of `limit`. */
+  readonly seeds?: readonly number[];
 }
 
 /** All states within bounds, breadth first. */

@@ -4,7 +4,7 @@ import type { Detector, Found, Tests } from "./detector.ts";
 import { type Mutant, patchesOf } from "./mutant.ts";
 import { type ProcessResult, runDeno } from "../../support/process.ts";
 
-/** A mutant can make the code under test loop forever. The slowest control takes four minutes on two busy cores. */
+/** A mutant can make the code under test loop forever. A search through all seeds can take minutes on a busy machine. */
 const TIMEOUT_MS = 540_000;
 
 /** Runs the mutant's detector with the mutant applied. */
@@ -14,16 +14,14 @@ export function detectMutant(mutant: Mutant, copy: SourceCopy): Promise<Found> {
   return copy.whilePatched(patchesOf(mutant), () => runDetector(hinted, copy));
 }
 
-/** The control: runs the detector without the mutant for `limit` seeds or states. */
+/** The control: repeats the runs that caught mutants, without a mutant. `counts` are their seeds, or numbers of states. */
 export function runControl(
   { preconditions = [], detector }: Mutant,
-  limit: number,
+  counts: readonly number[],
   copy: SourceCopy,
 ): Promise<Found> {
-  return copy.whilePatched(
-    preconditions,
-    () => runDetector(detector.by === "tests" ? detector : { ...detector, limit }, copy),
-  );
+  const scope = detector.by === "simulator" ? { seeds: [...new Set(counts)] } : { limit: Math.max(...counts) };
+  return copy.whilePatched(preconditions, () => runDetector({ ...detector, ...scope }, copy));
 }
 
 async function runDetector(detector: Detector, copy: SourceCopy): Promise<Found> {

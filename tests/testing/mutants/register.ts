@@ -28,8 +28,8 @@ export function registerTests(group: Group): void {
   const test = isFullRun || NAMED !== undefined ? testsThatNeed("read", "write", "run", "env") : Deno.test.ignore;
   const mutants = MUTANTS.filter((mutant) => groupOf(mutant) === group && (NAMED?.includes(mutant.name) ?? true));
   if (mutants.length === 0) return;
-  // For each detector, the most seeds or states that it needed to catch a mutant.
-  const needed = new Map<string, number>();
+  // For each detector, the seed or the number of states with which it caught each mutant.
+  const caughtAt = new Map<string, readonly number[]>();
   let copy: SourceCopy | null = null;
   for (const mutant of mutants) {
     test(`the mutant ${mutant.name} is caught`, async () => {
@@ -43,7 +43,7 @@ export function registerTests(group: Group): void {
       if (mutant.detector.by === "simulator" && found.count > FEW_SEEDS && found.count !== mutant.likelySeed) {
         console.log(`To save time, give ${mutant.name} the field likelySeed: ${found.count}`);
       }
-      needed.set(detectorOf(mutant), Math.max(needed.get(detectorOf(mutant)) ?? 0, found.count));
+      caughtAt.set(detectorOf(mutant), [...caughtAt.get(detectorOf(mutant)) ?? [], found.count]);
     });
   }
   // One test for each detector, because together they can exceed the time limit of a test.
@@ -52,9 +52,9 @@ export function registerTests(group: Group): void {
     test(`the detector of ${mutant.name} passes on the unmodified source`, async () => {
       copy ??= SourceCopy.make();
       try {
-        const limit = needed.get(detectorOf(mutant));
-        if (limit === undefined) return; // its mutants were filtered out, or have failed their own tests
-        const { check, sentence } = await runControl(mutant, limit, copy);
+        const counts = caughtAt.get(detectorOf(mutant));
+        if (counts === undefined) return; // its mutants were filtered out, or have failed their own tests
+        const { check, sentence } = await runControl(mutant, counts, copy);
         assertEquals(check, null, `${check}: ${sentence}`);
       } finally {
         if (mutant === controls.at(-1)) copy.remove();

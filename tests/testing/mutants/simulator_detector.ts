@@ -27,7 +27,7 @@ export async function runDetector(simulation: Simulation): Promise<Found> {
       : scripts
       ? (await redisSubject.run(plan)).outcome
       : await runPlan(kvApp({ durable }), plan, { workload });
-  for (const seed of seedsOf(simulation)) {
+  for (const seed of simulation.seeds ?? seedsOf(simulation)) {
     const drawn = makePlan(seed, {
       ...plan,
       faults: { ...PROFILES[profile], ...faults },

@@ -2,19 +2,37 @@
 //
 // The change starts at the commit given as the argument. Without one, it starts where the branch left `main`, and on
 // `main` itself at the previous release. If the history lacks that commit, every mutant is printed.
+import { existsSync } from "node:fs";
+import { reachedFrom } from "../../structure/cycles.ts";
 import { git, PREVIOUS_RELEASE } from "../../compat/releases.ts";
 import { type Mutant, patchesOf } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
 
-/** The mutants themselves, the simulator, the model checker and the invariants. */
-const DETECTOR_CODE = ["tests/testing/mutants/", "effects/testing/", "effects/replay/checks/invariants/"];
+const ROOT = new URL("../../../", import.meta.url);
+const HARNESS = "tests/testing/mutants/";
 
-/** The mutants whose patched code or detector is among the `changed` files. */
+/** The code of the checks, as opposed to the product that they import. */
+const CHECK_CODE = ["effects/testing/", "effects/replay/checks/invariants/", "tests/"];
+
+/** The mutants whose definition, patched code or detector is among the `changed` files. */
 export function touchedBy(changed: readonly string[], mutants: readonly Mutant[] = MUTANTS): readonly Mutant[] {
-  if (changed.some((file) => DETECTOR_CODE.some((directory) => file.startsWith(directory)))) return mutants;
+  const isList = (file: string): boolean => file.startsWith(`${HARNESS}list/`);
+  if (changed.some((file) => file.startsWith(HARNESS) && !isList(file))) return mutants;
+  const lists = changed.filter(isList).map((file) => new URL(file, ROOT)).filter((url) => existsSync(url));
+  const definitions = lists.map((url) => Deno.readTextFileSync(url)).join("\n");
+  const changedUrls = new Set(changed.map((file) => new URL(file, ROOT).href));
+  const checkCode = CHECK_CODE.map((directory) => new URL(directory, ROOT).href);
+  const changedDetectors = [...new Set(mutants.map(detectorFile))]
+    .filter((file) => !reachedFrom(new URL(file, ROOT).href, checkCode).isDisjointFrom(changedUrls));
   return mutants.filter((mutant) =>
-    [...patchesOf(mutant), mutant.detector].some((part) => "file" in part && changed.includes(part.file))
+    definitions.includes(`"${mutant.name}"`) || changedDetectors.includes(detectorFile(mutant)) ||
+    patchesOf(mutant).some(({ file }) => changed.includes(file))
   );
+}
+
+function detectorFile({ detector }: Mutant): string {
+  if (detector.by === "tests") return detector.file;
+  return `${HARNESS}${detector.by === "simulator" ? "simulator" : "explorer"}_detector.ts`;
 }
 
 function defaultBase(): string {
