@@ -6,7 +6,9 @@
  */
 import { assertEquals } from "@std/assert";
 import { isGranted, testsThatNeed } from "../support/permissions.ts";
-import { importsOf, listFiles } from "./cycles.ts";
+import { listFiles, reachedFrom } from "./cycles.ts";
+import { isCoveredByQuickRun, longTest } from "../support/long.ts";
+import { runDeno } from "../support/process.ts";
 
 const TESTS = new URL("../", import.meta.url);
 const UPDATE = isGranted("write", "env") && Deno.env.get("UPDATE") === "1";
@@ -84,12 +86,21 @@ testsThatNeed("read")("the long suite runs every file that the quick suites leav
   assertEquals(selected.filter((url) => !dependsOnLong(url)), [], "These files must import tests/support/long.ts.");
 });
 
+testsThatNeed("read")("the long suite omits only tests that a quick run covers", () => {
+  const isCovered = (file: string, isFull = false) => isCoveredByQuickRun(new URL(file, TESTS).href, isFull);
+  assertEquals(isCovered("kv/http/draining_test.ts"), true);
+  assertEquals(isCovered("kv/store/sqlite_store_test.ts"), false, "no suite loads it");
+  assertEquals(isCovered("replay/conventions/bugs_test.ts"), false, "it does more in a long run");
+  assertEquals(isCovered("core/properties/figure3_test.ts", true), false, "it has more iterations in a full run");
+});
+
+longTest("--without-quick keeps a file's long tests, and drops its quick ones", async () => {
+  const args = ["test", "-A", "--no-check", "--filter=HTTP/2", "kv/http/draining_test.ts", "--", "--without-quick"];
+  const { stdout } = await runDeno(args, { cwd: TESTS, env: { RAFTFOLD_LONG: "few" } });
+  assertEquals(stdout.match(/^.*(?= \.\.\. )/gm), ["close() waits for the buffered end of an HTTP/2 download"]);
+});
+
 /** The long suite selects its files with `--related=tests/support/long.ts`. */
 function dependsOnLong(url: string): boolean {
-  const reached = new Set([url]);
-  for (const file of reached) {
-    if (!file.startsWith(TESTS.href)) continue;
-    for (const imported of importsOf(Deno.readTextFileSync(new URL(file)), file)) reached.add(imported);
-  }
-  return reached.has(`${TESTS.href}support/long.ts`);
+  return reachedFrom(url, [TESTS.href]).has(`${TESTS.href}support/long.ts`);
 }

@@ -36,6 +36,13 @@ export function afterTest(cleanup: () => void): void {
   cleanups.push(cleanup);
 }
 
+let isWanted: (definition: Deno.TestDefinition) => boolean = () => true;
+
+/** Drops the tests that are registered from now on, unless they satisfy `predicate`. */
+export function keepOnly(predicate: typeof isWanted): void {
+  isWanted = predicate;
+}
+
 const { test } = Deno;
 Object.assign(Deno, { test: Object.assign(testWithTimeout, test) });
 
@@ -48,6 +55,7 @@ function testWithTimeout(...args: readonly (string | object)[]): void {
     { timeout: isLongRun ? LONG_TIMEOUT_MS : TIMEOUT_MS },
     ...fields,
   );
+  if (!isWanted(definition)) return;
   // Without a location, Deno would report every failure in this file.
   const location = /file:\S+_test\.ts:\d+:\d+/.exec(new Error().stack ?? "")?.[0];
   async function run(t: Deno.TestContext): Promise<void> {
