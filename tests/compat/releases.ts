@@ -2,10 +2,13 @@
 import { fileURLToPath } from "node:url";
 
 /** The commits of earlier releases by the cluster version that they support, oldest first. Add each release. */
-export const RELEASES: ReadonlyMap<number, string> = new Map([[4, "9c287ce6"], [5, "ec0f4964"], [6, "247f0fe0"], [
-  7,
-  "215da8bc",
-]]);
+export const RELEASES: ReadonlyMap<number, string> = new Map([
+  [4, "9c287ce6"],
+  [5, "ec0f4964"],
+  [6, "247f0fe0"],
+  [7, "215da8bc"],
+  [8, "8c39b64a"],
+]);
 
 export const PREVIOUS_RELEASE: string = [...RELEASES.values()][RELEASES.size - 1];
 

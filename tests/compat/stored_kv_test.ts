@@ -49,6 +49,7 @@ const CLUSTERS = [
   ...["ec0f4964/sqlite-killed", "ec0f4964/memory-killed", "ec0f4964/sqlite-discovered"],
   ...["247f0fe0/sqlite-killed", "247f0fe0/memory-killed", "247f0fe0/sqlite-discovered", "247f0fe0/sqlite-pending"],
   ...["215da8bc/sqlite-killed", "215da8bc/memory-killed", "215da8bc/sqlite-ephemeral", "215da8bc/sqlite-discarded"],
+  "8c39b64a/sqlite-killed",
 ];
 
 for (const name of CLUSTERS) {
@@ -64,7 +65,7 @@ for (const name of CLUSTERS) {
   );
 }
 
-for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"]) {
+for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a"]) {
   longTest(
     `a backup of ${release} restores into both stores`,
     () =>

@@ -29,6 +29,7 @@ import { right } from "../support/either.ts";
 import { longTest } from "../support/long.ts";
 import { whileAdvancing } from "../support/time.ts";
 import { withStored } from "./archive.ts";
+import { waitFor } from "../support/wait.ts";
 
 const IDS = [1, 2, 3];
 
@@ -43,7 +44,7 @@ interface StoredDiary {
 const LIBRARIES = [
   ...["bbe6f08/library", "660a114/library", "9c287ce6/library", "9c287ce6/library-repairing"],
   ...["ec0f4964/library", "ec0f4964/library-repairing", "247f0fe0/library", "247f0fe0/library-repairing"],
-  ...["215da8bc/library", "215da8bc/library-repairing"],
+  ...["215da8bc/library", "215da8bc/library-repairing", "8c39b64a/library"],
 ];
 
 for (const name of LIBRARIES) {
@@ -69,7 +70,7 @@ for (const name of LIBRARIES) {
   );
 }
 
-for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"]) {
+for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a"]) {
   longTest(
     `a recording of ${release} replays, and says why a node stopped`,
     () =>
@@ -90,7 +91,7 @@ for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964", "247f0fe0",
 // `rare` has a probation, a resignation and a commit notice. `early` has elections without a tick, and a waived lease.
 const RECORDINGS = [
   ...["ec0f4964/recordings-rare", "247f0fe0/recordings-rare", "247f0fe0/recordings-early"],
-  ...["215da8bc/recordings-early", "215da8bc/recordings-reasons"],
+  ...["215da8bc/recordings-early", "215da8bc/recordings-reasons", "8c39b64a/recordings-short-lease"],
 ];
 
 for (const name of RECORDINGS) {
@@ -122,7 +123,7 @@ const QUICKSTARTS = [
   ...["660a114/quickstart", "9c287ce6/quickstart", "9c287ce6/quickstart-upgraded"],
   ...["", "-upgraded", "-unwritten", "-recovered"].map((kind) => `ec0f4964/quickstart${kind}`),
   ...["", "-upgraded", "-unwritten", "-recovered"].map((kind) => `247f0fe0/quickstart${kind}`),
-  ...["215da8bc/quickstart", "215da8bc/quickstart-upgraded"],
+  ...["215da8bc/quickstart", "215da8bc/quickstart-upgraded", "8c39b64a/quickstart", "8c39b64a/quickstart-upgraded"],
 ];
 
 for (const name of QUICKSTARTS) {
@@ -165,6 +166,9 @@ interface StoredJob {
   /** Absent for a backup. */
   readonly clusterId?: string;
   readonly tieBreaker?: number;
+  /** How many runs had lost their process at `date`. */
+  readonly lostRuns?: number;
+  readonly date?: number;
 }
 
 // `raftfold restore` wrote the directories of `job-restored`. In `job-grown`, process 2 has left a premature cluster,
@@ -172,40 +176,49 @@ interface StoredJob {
 const JOBS = [
   ...["store", "alone", "store-backup", "alone-backup", "restored", "grown"].map((kind) => `247f0fe0/job-${kind}`),
   ...["store", "alone", "store-backup", "ephemeral-backup", "grown"].map((kind) => `215da8bc/job-${kind}`),
+  ...["store", "alone", "restored", "crashed"].map((kind) => `8c39b64a/job-${kind}`),
+  ...["store", "alone", "ephemeral"].map((kind) => `8c39b64a/job-${kind}-backup`),
 ];
 
 for (const name of JOBS) {
   longTest(
     `the job of ${name} gets its state back, and a higher fence`,
     () =>
-      withStored<StoredJob>(`${name}.tar.br`, async (folder, { clusterId, fence, state, tieBreaker }) => {
-        const cluster = IDS.map((id) => `127.0.0.1:${21_400 + id}`);
-        const list = cluster.map((address, i) => `${i + 1}=${address}`).join(",");
-        for (const id of clusterId === undefined ? IDS : []) {
-          const options = ["--new-cluster", "--id", `${id}`, "--cluster", list, "--data", `${folder}/${id}`];
-          await run("restore", `${folder}/backup`, ...options);
-        }
-        await withNetwork(async (settingsAt, opened) => {
-          const started = Promise.withResolvers<readonly [fence: number, state: unknown]>();
-          const job = (_: AbortSignal, fence: number, store?: { readonly state: unknown }): void =>
-            started.resolve([fence, store?.state]);
-          const members = await Promise.all(cluster.map(async (address, i) => {
-            const options = { ...settingsAt(address), id: i + 1, address, cluster, dataDir: `${folder}/${i + 1}` };
-            if (options.id === tieBreaker) return opened.use(await startTieBreaker(options));
-            if (state === undefined) return opened.use(await runOnLeader(options, job));
-            const store = opened.use(await replicate({ ...options, appVersion: 1 }, (same: unknown) => same, [], job));
-            assertEquals(await store.read(), state, `process ${options.id}`);
-            return store;
-          }));
-          const [newFence, firstState] = await started.promise;
-          assertGreater(newFence, fence);
-          assertEquals(firstState, state);
-          for (const { node } of members) {
-            right(await node.barrier());
-            assertEquals(node.status().clusterId, clusterId ?? members[0].node.status().clusterId);
+      withStored<StoredJob>(
+        `${name}.tar.br`,
+        async (folder, { clusterId, date, fence, lostRuns, state, tieBreaker }) => {
+          const cluster = IDS.map((id) => `127.0.0.1:${21_400 + id}`);
+          const list = cluster.map((address, i) => `${i + 1}=${address}`).join(",");
+          for (const id of clusterId === undefined ? IDS : []) {
+            const options = ["--new-cluster", "--id", `${id}`, "--cluster", list, "--data", `${folder}/${id}`];
+            await run("restore", `${folder}/backup`, ...options);
           }
-        });
-      }),
+          await withNetwork(async (settingsAt, opened) => {
+            const started = Promise.withResolvers<readonly [fence: number, state: unknown]>();
+            const job = (_: AbortSignal, fence: number, store?: { readonly state: unknown }): void =>
+              started.resolve([fence, store?.state]);
+            const members = await Promise.all(cluster.map(async (address, i) => {
+              const options = { ...settingsAt(address), id: i + 1, address, cluster, dataDir: `${folder}/${i + 1}` };
+              if (options.id === tieBreaker) return opened.use(await startTieBreaker(options));
+              if (state === undefined) return opened.use(await runOnLeader(options, job));
+              const store = opened.use(
+                await replicate({ ...options, appVersion: 1 }, (same: unknown) => same, [], job),
+              );
+              assertEquals(await store.read(), state, `process ${options.id}`);
+              return store;
+            }));
+            const [newFence, firstState] = await started.promise;
+            assertGreater(newFence, fence);
+            assertEquals(firstState, state);
+            for (const { node } of members) {
+              right(await node.barrier());
+              assertEquals(node.status().clusterId, clusterId ?? members[0].node.status().clusterId);
+            }
+            if (lostRuns === undefined) return;
+            await waitFor("the lost runs to be counted", () => (members[0].node.status().job?.aborts ?? 0) >= lostRuns);
+          }, date);
+        },
+      ),
   );
 }
 
@@ -224,8 +237,13 @@ interface StoredJoining extends StoredJob {
 const AFTER_THE_DATA = Date.UTC(2027, 0);
 
 // These processes were stopped on their way into a cluster: while setting their files aside, after the loss of a sole
-// founder's disk, after leaving, and in a premature cluster.
-for (const name of ["aside", "emptied", "ephemeral", "premature"].map((kind) => `215da8bc/joining-${kind}`)) {
+// founder's disk, after leaving, in a premature cluster, after a demotion, and after meeting a second cluster.
+const JOINING = [
+  ...["aside", "emptied", "ephemeral", "premature"].map((kind) => `215da8bc/joining-${kind}`),
+  ...["aside", "demoted", "ephemeral", "outranked"].map((kind) => `8c39b64a/joining-${kind}`),
+];
+
+for (const name of JOINING) {
   longTest(
     `the processes of ${name} become voters of the original cluster`,
     () =>
@@ -272,36 +290,45 @@ interface StoredEphemeral extends StoredJob {
   readonly highestId: number;
 }
 
-longTest(
-  "ephemeral members of 215da8bc know each other after 20 replacements, and reuse no id",
-  () =>
-    withStored<StoredEphemeral>(
-      "215da8bc/ephemeral-store.tar.br",
-      (folder, expected) =>
-        withNetwork(async (settingsAt, opened) => {
-          const cluster = IDS.map((id) => `127.0.0.1:${21_400 + id}`);
-          const newFence = Promise.withResolvers<number>();
-          const start = async (slot: number, dataDir: string): Promise<ReplicatedStore<unknown, unknown>> => {
-            const address = `127.0.0.1:${21_400 + slot}`;
-            const options = { ...settingsAt(address), address, cluster, dataDir, appVersion: 1, ephemeralMember: true };
-            return opened.use(
-              await replicate(options, (same: unknown) => same, [], (_, fence) => newFence.resolve(fence)),
-            );
-          };
-          for (const store of await Promise.all(IDS.map((slot) => start(slot, `${folder}/${slot}`)))) {
-            assertEquals(await store.read(), expected.state);
-            const { clusterId, members, removed } = store.node.status();
-            assertEquals([clusterId, removed], [expected.clusterId, expected.removed]);
-            assertEquals(
-              members.map(({ address, ephemeralExpect, id }) => [id, O.toNullable(address), ephemeralExpect]),
-              IDS.map((slot) => [expected.ids[slot], cluster[slot - 1], 3]),
-            );
-          }
-          assertGreater(await newFence.promise, expected.fence);
-          assertGreater((await start(4, `${folder}/new`)).node.id, expected.highestId);
-        }),
-    ),
-);
+for (const release of ["215da8bc", "8c39b64a"]) {
+  longTest(
+    `ephemeral members of ${release} know each other after 20 replacements, and reuse no id`,
+    () =>
+      withStored<StoredEphemeral>(
+        `${release}/ephemeral-store.tar.br`,
+        (folder, expected) =>
+          withNetwork(async (settingsAt, opened) => {
+            const cluster = IDS.map((id) => `127.0.0.1:${21_400 + id}`);
+            const newFence = Promise.withResolvers<number>();
+            const start = async (slot: number, dataDir: string): Promise<ReplicatedStore<unknown, unknown>> => {
+              const address = `127.0.0.1:${21_400 + slot}`;
+              const options = {
+                ...settingsAt(address),
+                address,
+                cluster,
+                dataDir,
+                appVersion: 1,
+                ephemeralMember: true,
+              };
+              return opened.use(
+                await replicate(options, (same: unknown) => same, [], (_, fence) => newFence.resolve(fence)),
+              );
+            };
+            for (const store of await Promise.all(IDS.map((slot) => start(slot, `${folder}/${slot}`)))) {
+              assertEquals(await store.read(), expected.state);
+              const { clusterId, members, removed } = store.node.status();
+              assertEquals([clusterId, removed], [expected.clusterId, expected.removed]);
+              assertEquals(
+                members.map(({ address, ephemeralExpect, id }) => [id, O.toNullable(address), ephemeralExpect]),
+                IDS.map((slot) => [expected.ids[slot], cluster[slot - 1], 3]),
+              );
+            }
+            assertGreater(await newFence.promise, expected.fence);
+            assertGreater((await start(4, `${folder}/new`)).node.id, expected.highestId);
+          }),
+      ),
+  );
+}
 
 interface Shop {
   readonly items: readonly unknown[];
@@ -318,7 +345,7 @@ interface StoredShop {
   readonly keyed: readonly { readonly key: string; readonly action: unknown; readonly result: unknown }[];
 }
 
-for (const release of ["9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"]) {
+for (const release of ["9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a"]) {
   longTest(
     `a store of ${release} gets its patched state and the results of its keys back, and migrates again`,
     () =>
@@ -361,7 +388,7 @@ for (const release of ["9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"]) {
   );
 }
 
-for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"]) {
+for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a"]) {
   longTest(
     `message logs of ${release} fold to the same nodes`,
     () =>
@@ -380,18 +407,20 @@ for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"
   );
 }
 
-longTest(
-  "logs with the stated lines of 215da8bc get the same verdicts",
-  () =>
-    withStored<Record<string, unknown>>("215da8bc/statements.tar.br", async (folder, expected) => {
-      for (const [file, verdict] of Object.entries(expected)) {
-        const output = new CapturedOutput();
-        const code = await main(["replay", "--json", `${folder}/${file}`], output);
-        const violations: readonly { readonly rule: string }[] = JSON.parse(output.lines.join("\n")).violations;
-        assertEquals({ code, violations: violations.map(({ rule }) => rule) }, verdict, file);
-      }
-    }),
-);
+for (const release of ["215da8bc", "8c39b64a"]) {
+  longTest(
+    `logs with the stated lines of ${release} get the same verdicts`,
+    () =>
+      withStored<Record<string, unknown>>(`${release}/statements.tar.br`, async (folder, expected) => {
+        for (const [file, verdict] of Object.entries(expected)) {
+          const output = new CapturedOutput();
+          const code = await main(["replay", "--json", `${folder}/${file}`], output);
+          const violations: readonly { readonly rule: string }[] = JSON.parse(output.lines.join("\n")).violations;
+          assertEquals({ code, violations: violations.map(({ rule }) => rule) }, verdict, file);
+        }
+      }),
+  );
+}
 
 /** Runs `work` on simulated time with an in-memory network, and closes what it has added to `opened`. */
 async function withNetwork(
