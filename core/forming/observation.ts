@@ -121,6 +121,8 @@ export interface View extends Place {
   readonly awaitsPromotion: boolean;
   /** The time since this node started. */
   readonly uptimeMs: number;
+  /** Whether this node has received the state as of its own addition, and its release can read that state. */
+  readonly canReadState: boolean;
   /** As in `Stored`. */
   readonly isEstablished: boolean;
   /** Whether the log, committed or not, changes the program's state. A snapshot counts as a change. */

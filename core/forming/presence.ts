@@ -19,7 +19,8 @@ export const YOUTH_MS = 30_000;
 
 export function tickPresence(state: Running, view: View, elapsedMs: number): FormingStep {
   const leavers = countDown(state.leavers, elapsedMs);
-  const isDue = isYoung(state, view) && view.uptimeMs >= YOUTH_MS;
+  // A platform kills a release that never becomes ready, however long it has run.
+  const isDue = isYoung(state, view) && view.uptimeMs >= YOUTH_MS && view.canReadState;
   return [
     { ...state, leavers, silences: countSilences(state, view, elapsedMs) },
     isDue ? [{ type: "Store", stored: { isEstablished: true } }] : [],

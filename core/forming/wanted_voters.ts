@@ -32,7 +32,7 @@ export interface ClusterFacts {
   readonly mayDemote: boolean;
 }
 
-/** Why a young learner gets no vote yet. In both cases, its crash would cost the quorum. */
+/** Why a young learner gets no vote yet. */
 export type WhyUnpromoted = { readonly type: "TooManyYoungVoters" } | { readonly type: "BesideSilentVoter" };
 
 /** Fewer voters tolerate no crash anyway, so delaying a newcomer would protect nothing. */
@@ -40,10 +40,10 @@ const MIN_PROTECTED_EXPECT = 3;
 
 export function wantedVoters(cluster: ClusterFacts): Members {
   const wanted = pipe(
-    cluster.members.filter((member) => stays(member) && (member.isVoter || (member.isPromotable && !member.isYoung))),
+    promotable(cluster).filter(({ isYoung }) => !isYoung).reduce(promote, currentVoters(cluster).filter(stays)),
     (voters: Members) => demoteYoung(cluster, dropSurplusDead(voters)),
     (voters: Members) => newcomers(cluster).reduce((voters, newcomer) => admit(cluster, voters, newcomer), voters),
-    (voters: Members) => unblockLeavers(cluster, dropSurplusDead(voters)),
+    (voters: Members) => unblockLeavers(cluster, voters),
     (voters: Members) => keepLastLeader(cluster, voters),
   );
   return isMajority(wanted, isLive) ? wanted : currentVoters(cluster);
@@ -60,7 +60,9 @@ export function whyUnpromoted(cluster: ClusterFacts, voters: Members): Option<Wh
   // A silent ephemeral voter soon answers or can be swapped out. A permanent one may be away for long.
   const hasSilent = voters.some((voter) => isEphemeral(voter) && !isLive(voter));
   const isProven = (voter: MemberFacts): boolean => isLive(voter) && (voter.isVoter || !voter.isYoung);
-  return hasSilent && !isMajority(voters, isProven) ? O.some({ type: "BesideSilentVoter" }) : O.none;
+  // Within `expect`, only the swap removes that voter, so the learner must not take an additional vote first.
+  const missesSwap = voters.length > currentVoters(cluster).length && voters.length <= newestExpect(voters);
+  return hasSilent && (missesSwap || !isMajority(voters, isProven)) ? O.some({ type: "BesideSilentVoter" }) : O.none;
 }
 
 /** The `expect` of the newest ephemeral member, so that a deploy can change it. */
@@ -77,7 +79,9 @@ function isProtected({ members }: ClusterFacts): boolean {
 
 /** Silence alone never shrinks the voters below `expect`, or a shrinking minority would end up serving on its own. */
 function dropSurplusDead(voters: Members): Members {
-  return dropUntil(voters, voters.filter(isRemovablyDead), ({ length }) => length <= newestExpect(voters));
+  // A dead voter cannot raise `expect`, or it would keep its own vote for good.
+  const expect = Math.min(newestExpect(voters), newestExpect(voters.filter((voter) => !isRemovablyDead(voter))));
+  return dropUntil(voters, voters.filter(isRemovablyDead), ({ length }) => length <= expect);
 }
 
 /** Established voters keep their majority when some of them leave. Where they had none, no vote is taken back. */
@@ -89,11 +93,14 @@ function demoteYoung(cluster: ClusterFacts, voters: Members): Members {
   return dropUntil(voters, young, (rest) => isMajority(rest, ({ isYoung }) => !isYoung));
 }
 
-/** Adds the newcomer, or else swaps it for a dead voter, or else lets it wait. */
+/** A learner takes the place of a dead voter if there is one, whatever `expect` says. */
+function promote(voters: Members, learner: MemberFacts): Members {
+  return [...without(voters, voters.find(isRemovablyDead)), learner];
+}
+
 function admit(cluster: ClusterFacts, voters: Members, newcomer: MemberFacts): Members {
-  const added = [...voters, newcomer];
-  const swapped = without(added, voters.find(isRemovablyDead));
-  return [added, swapped].find((option) => O.isNone(whyUnpromoted(cluster, option))) ?? voters;
+  const promoted = promote(voters, newcomer);
+  return O.isNone(whyUnpromoted(cluster, promoted)) ? promoted : voters;
 }
 
 /**
@@ -131,8 +138,12 @@ function currentVoters({ members }: ClusterFacts): Members {
   return members.filter(({ isVoter }) => isVoter);
 }
 
-function newcomers({ members }: ClusterFacts): Members {
-  return members.filter((member) => member.isPromotable && member.isYoung && stays(member));
+function promotable({ members }: ClusterFacts): Members {
+  return members.filter((member) => member.isPromotable && !member.isVoter && stays(member));
+}
+
+function newcomers(cluster: ClusterFacts): Members {
+  return promotable(cluster).filter(({ isYoung }) => isYoung);
 }
 
 function isMajority(voters: Members, counts: (voter: MemberFacts) => boolean): boolean {

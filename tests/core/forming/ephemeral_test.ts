@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { waitOf } from "../../../core/forming/ephemeral.ts";
 import type { Presence } from "../../../core/forming/handshake.ts";
 import type { MemberView, NodeEvent, View } from "../../../core/forming/observation.ts";
-import { ownPresence } from "../../../core/forming/presence.ts";
+import { clusterFacts, ownPresence } from "../../../core/forming/presence.ts";
 import type { ProbeAnswer } from "../../../core/forming/probe.ts";
 import { LOST_MAJORITY } from "../../../effects/runtime/findings/lost_majority.ts";
 import type { Leaving, Stage } from "../../../core/forming/state.ts";
@@ -127,6 +127,11 @@ const JOINED = { ...fleet({}, {}, {}, {}), id: 4 };
 table("ages", [
   ["a member is established after 30 s", inNode(tick(0), { ...JOINED, uptimeMs: 30_000 }, MEMBER), "Store"],
   ["not earlier", inNode(tick(0), { ...JOINED, uptimeMs: 29_999 }, MEMBER), ""],
+  [
+    "not while it cannot read the state",
+    inNode(tick(0), { ...JOINED, uptimeMs: 90_000, canReadState: false }, MEMBER),
+    "",
+  ],
   ["only once", inNode(tick(0), { ...JOINED, uptimeMs: 30_000, isEstablished: true }, MEMBER), ""],
   ["a founder always is", inNode(tick(0), { uptimeMs: 30_000 }, MEMBER), ""],
   ["so is a permanent member", inNode(tick(0), { ...JOINED, uptimeMs: 30_000 }), ""],
@@ -154,6 +159,11 @@ table("ages", [
     "demote: [7], remove: {4: Leaving}",
   ],
 ]);
+
+Deno.test("forming: a member without a declaration is young only if it is ephemeral, has joined and was never heard", () => {
+  const all = fleet({}, DOWN, {}, DOWN, { ...DOWN, ephemeralExpect: 0 }, { ...DOWN, silentMs: 60_000 }, {});
+  assertEquals(clusterFacts(running(), view(all), 1).members.filter(({ isYoung }) => isYoung).map(({ id }) => id), [4]);
+});
 
 Deno.test("forming: an ephemeral member declares its age, its leaving and the dead members", () => {
   const state = running(leaving({}, { silences: new Map([[2, 10_000], [3, 9_999]]) }));

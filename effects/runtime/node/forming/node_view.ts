@@ -151,6 +151,13 @@ export class NodeView implements View {
     return this.#parts.clock.now() - this.#startedAt;
   }
 
+  get canReadState(): boolean {
+    const { commands, journal, system } = this.#parts;
+    // The alarm saves running a failing migration on every tick.
+    return system.addresses.has(this.id) && !journal.alarms().some(({ code }) => code === "UnreadableState") &&
+      commands.canReadState?.() !== false;
+  }
+
   get isEstablished(): boolean {
     return this.#parts.cluster.local.metadata.isEstablished === true;
   }

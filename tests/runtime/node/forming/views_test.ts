@@ -53,6 +53,8 @@ const FACTS = {
   transport: {} as object | null,
   presence: undefined as Presence | undefined,
   promotable: 0,
+  alarms: [] as { code: string }[],
+  isReadable: true,
   now: 100,
 };
 
@@ -75,7 +77,9 @@ function nodeWith(changes: Partial<typeof FACTS>) {
     network: { transport: facts.transport && { address: "bound", counters: () => links, ...facts.transport } },
     membership: { isPromotable: (id: number) => id === facts.promotable },
     persistence: { wantSync: (then: () => void) => syncs.push(then) },
+    journal: { alarms: () => facts.alarms },
     commands: {
+      canReadState: () => facts.isReadable,
       isChange: (command: Uint8Array, isApplied: boolean) =>
         ({ write: true, noop: false, maybe: isApplied ? false : undefined })[new TextDecoder().decode(command)],
       countRequests: ({ length }: unknown[]) => length,
@@ -148,6 +152,7 @@ const ORDINARY: Partial<NodeView> = {
   isJoint: false,
   awaitsPromotion: false,
   uptimeMs: 0,
+  canReadState: true,
   isEstablished: false,
   content: "Unchanged",
   requestCount: 1,
@@ -209,6 +214,13 @@ const ROWS: readonly (readonly [string, Partial<typeof FACTS>, Partial<NodeView>
   ["its own removal", { record: { addresses: new Map(), removedUpTo: 1 } }, {
     isRemoved: true,
     removed: { ids: new Set(), upTo: 1 },
+  }],
+  ["a release that cannot read the state", { isReadable: false }, { canReadState: false }],
+  ["and has raised the alarm", { alarms: [{ code: "UnreadableState" }] }, { canReadState: false }],
+  ["a node that has not applied its addition", { addresses: new Map([[2, B], [3, C]]) }, {
+    canReadState: false,
+    members: [VOTER, LEARNER],
+    roster: { ...ROSTER, members: [2, 3] },
   }],
   ["an old copy", { metadata: { rolledBack: true } }, { isOldCopy: true }],
   ["a node that has met its cluster", { metadata: { sawCluster: true } }, { sawCluster: true }],

@@ -31,7 +31,7 @@ export const PROCESSES: readonly Mutant[] = [
     name: "silent-voters-are-always-removed",
     area: "shell",
     file: "core/forming/wanted_voters.ts",
-    find: "length <= newestExpect(voters)",
+    find: "length <= expect",
     replace: "length <= 1",
     description: "Voters that die one by one shrink the quorum, as in hashicorp/consul#5922.",
     ...caughtBy("deploys", "voters that die one by one"),

@@ -7,6 +7,8 @@ import type { Outcome } from "./sweep.ts";
 
 export interface DeployPlan extends FleetOptions {
   readonly founders: number;
+  /** How many founders an autoscaler closes before the first episode, so that fewer than `expect` processes run. */
+  readonly shortfall: number;
   readonly firstStart: FirstStart;
   readonly episodes: readonly Episode[];
   /** Whether a fault strikes during each episode that has none of its own. */
@@ -21,6 +23,10 @@ export async function runDeploys(seed: number, fixed: Partial<DeployPlan> = {}):
   const fleet = new Fleet(seed, plan);
   fleet.replicas = fleet.expect = plan.founders;
   const scenario = async (): Promise<void> => {
+    if (plan.shortfall > 0) {
+      fleet.replicas -= plan.shortfall;
+      await fleet.settle();
+    }
     for (const episode of plan.episodes) {
       fleet.world.trace.tell(`The episode is ${episode}.`);
       const hasStrike = plan.hasStrikes && WITHOUT_FAULTS.includes(episode);
@@ -46,6 +52,7 @@ function drawPlan(seed: number, fixed: Partial<DeployPlan>): DeployPlan {
   const weighted = <Name extends string>(weights: Record<Name, number>): Name =>
     pick((Object.keys(weights) as Name[]).flatMap((name) => new Array<Name>(weights[name]).fill(name)));
   const { hasList, program } = { program: weighted({ store: 2, job: 1, RaftKV: 1 }), hasList: chance(0.3), ...fixed };
+  const { shortfall = chance(0.15) ? pick([1, 2]) : 0 } = fixed;
   const drawEpisode = (): Episode =>
     weighted<Episode>({
       rollout: 24,
@@ -53,10 +60,13 @@ function drawPlan(seed: number, fixed: Partial<DeployPlan>): DeployPlan {
       recreate: 7,
       badRelease: 10,
       badMigration: program === "store" ? 5 : 0,
+      abandonMigration: program === "store" ? 2 : 0,
+      abandonGrowth: hasList ? 0 : 3,
       fixJob: program === "job" ? 6 : 0,
       scale: 14,
       burst: 3,
       peak: chance(0.25) ? 1 : 0,
+      replaceLost: shortfall > 0 ? 40 : 3,
       evictBesideDead: 7,
       evictBesideFaulty: 6,
       outlastRemoval: 3,
@@ -71,7 +81,8 @@ function drawPlan(seed: number, fixed: Partial<DeployPlan>): DeployPlan {
     program,
     hasList,
     first: weighted({ ephemeral: 4, permanent: 1, "tie-breaker": program === "RaftKV" ? 0 : 1 }),
-    founders: chance(0.06) ? 5 : 3,
+    founders: shortfall > 0 ? pick([5, 6]) : chance(0.06) ? 5 : 3,
+    shortfall,
     cleanupMs: pick([0, 0, 300, 3_000]),
     maxDnsLagMs: hasList ? 0 : chance(0.03) ? 30_000 : pick([0, 0, 1_000, 3_000]),
     hasSidecars: chance(0.08),

@@ -29,6 +29,7 @@ const PLAIN: DeployPlan = {
   hasList: false,
   first: "ephemeral",
   founders: 3,
+  shortfall: 0,
   cleanupMs: 0,
   maxDnsLagMs: 0,
   hasSidecars: false,
@@ -53,6 +54,14 @@ const PINNED: Record<string, Partial<DeployPlan> & { readonly seeds: readonly nu
   "new processes that crash do not stop the established ones": { episodes: ["badRelease"], seeds: [1, 2] },
   "a process leaves beside a dead voter": { episodes: ["evictBesideDead"], seeds: [1] },
   "a release whose migration throws is never ready": { episodes: ["badMigration"], seeds: [1] },
+  "a release that is never ready cannot take the quorum": { episodes: ["abandonMigration"], seeds: [1] },
+  "a dead voter is not kept by its own expect": { episodes: ["abandonGrowth"], seeds: [1] },
+  "a replaced process loses its vote although fewer than expect run": {
+    founders: 6,
+    shortfall: 2,
+    episodes: ["replaceLost"],
+    seeds: [4, 6],
+  },
   "a process leaves without new connections": { hasSidecars: true, episodes: ["recreate"], seeds: [1] },
   "a store does not go back when its process rejoins": { hasList: true, episodes: ["outlastRemoval"], seeds: [1] },
   "a stale address neither blocks a first start nor joins two deployments": {

@@ -1,6 +1,6 @@
 // What happens to a fleet that runs. After each episode, it must recover by itself.
 import type { Pod } from "../../../../effects/testing/sim/deployment/deployment.ts";
-import { DEAD_MS } from "./fault_ledger.ts";
+import { DEAD_MS, ESTABLISHED_MS } from "./fault_ledger.ts";
 import type { Fleet } from "./fleet.ts";
 
 export const EPISODES = {
@@ -9,10 +9,13 @@ export const EPISODES = {
   recreate,
   badRelease,
   badMigration,
+  abandonMigration,
+  abandonGrowth,
   fixJob,
   scale,
   burst,
   peak,
+  replaceLost,
   evictBesideDead,
   evictBesideFaulty,
   outlastRemoval,
@@ -34,7 +37,7 @@ async function rollout(fleet: Fleet): Promise<void> {
   const surge = world.pick([maxUnavailable > 0 ? 0 : 1, 1, 1, 1, 2, replicas]);
   const unavailable = surge === 0 ? 1 + world.below(maxUnavailable) : Math.min(world.pick([0, 0, 1]), maxUnavailable);
   const strategy = { surge, unavailable, kills: world.below(12) === 0 };
-  if (!hasList && world.below(2) === 0) fleet.expect = Math.max(2, replicas);
+  if (!hasList && world.below(2) === 0) fleet.expect = Math.max(2, replicas + world.pick([0, 0, 0, 2]));
   drawRelease(fleet);
   world.trace.tell(`It replaces ${replicas} processes with ${JSON.stringify(strategy)}, and expects ${fleet.expect}.`);
   await fleet.deploy(strategy);
@@ -73,8 +76,7 @@ function drawRelease(fleet: Fleet): void {
 async function badRelease(fleet: Fleet): Promise<void> {
   const { replicas, world } = fleet;
   if (fleet.expect < 3) return await rollout(fleet);
-  await growTo(fleet, fleet.expect);
-  await fleet.until("Processes become established", () => fleet.ledger.isEstablished);
+  await establish(fleet);
   const surge = world.pick([1, 2, replicas, replicas, 2 * replicas]);
   const sequel = world.pick(["stays down", "restarts", "is replaced"] as const);
   const lifeMs = world.pick(sequel === "stays down" ? [300, 2_000, 8_000, 28_000] : [300, 2_000, 5_000]);
@@ -102,6 +104,34 @@ async function badMigration(fleet: Fleet): Promise<void> {
   fleet.release = release;
   await Promise.all(broken.map((pod) => fleet.delete(pod)));
   fleet.replicas++;
+}
+
+/** A blue-green deploy waits in vain for a release that cannot read the state, and then kills its processes. */
+async function abandonMigration(fleet: Fleet): Promise<void> {
+  const { release, world } = fleet;
+  if (fleet.expect < 3) return await badMigration(fleet);
+  await establish(fleet);
+  fleet.release = { appVersion: release.appVersion + 1, defect: "migrate" };
+  const broken = fleet.pods.map(() => fleet.add());
+  await world.sleep(ESTABLISHED_MS + 5_000 + fleet.options.maxDnsLagMs);
+  fleet.release = release;
+  for (const pod of broken) fleet.destroy(pod);
+}
+
+/** The first process of a release that raises `expect` is lost, and the release is withdrawn. */
+async function abandonGrowth(fleet: Fleet): Promise<void> {
+  await growTo(fleet, Math.max(3, fleet.expect));
+  const { expect, options: { hasList } } = fleet;
+  if (!hasList) fleet.expect = fleet.replicas + 2;
+  const pod = fleet.add();
+  fleet.expect = expect;
+  await fleet.until("A deploy finishes", () => fleet.ledger.isReady(pod));
+  fleet.destroy(pod);
+}
+
+async function establish(fleet: Fleet): Promise<void> {
+  await growTo(fleet, fleet.expect);
+  await fleet.until("Processes become established", () => fleet.ledger.isEstablished);
 }
 
 /** The job throws in every process. One process of the next release must get the job, and keep it. */
@@ -145,6 +175,13 @@ async function peak(fleet: Fleet): Promise<void> {
   // A shortage of CPU is worst while many processes shut down.
   for (const { machine } of fleet.pods) machine.gate.slow(3 * (fleet.options.cpuWaitMs ?? 0));
   fleet.scale(3);
+}
+
+/** A process is lost, and its replacement starts before or after the others have given it up. */
+async function replaceLost(fleet: Fleet): Promise<void> {
+  await growTo(fleet, 3);
+  fleet.destroy(drawVictim(fleet, fleet.ephemeralPods));
+  await fleet.world.sleep(fleet.world.pick([0, 3_000, DEAD_MS + 3_000]));
 }
 
 /** A minority dies and gets no replacement, as on a failed worker. Another process is then evicted. */

@@ -15,6 +15,8 @@ const NOTICE_MS = 2_000;
 export interface Declaration {
   readonly expect: number;
   readonly isEphemeral: boolean;
+  /** Whether its release has a defect that keeps it from passing `/ready`. */
+  readonly isNeverReady?: boolean;
 }
 
 interface Entry extends Declaration {
@@ -65,6 +67,11 @@ export class FaultLedger<Process> {
     return this.#all().every(({ expect }) => expect >= 3 && established.length >= expect);
   }
 
+  /** The lost processes that the platform has yet to replace. */
+  get unreplaced(): readonly Process[] {
+    return [...this.#entries].filter(([, { health }]) => health === "lost").map(([process]) => process);
+  }
+
   isReady(process: Process): boolean {
     const entry = this.#entries.get(process);
     return entry !== undefined && isStaying(entry);
@@ -77,10 +84,11 @@ export class FaultLedger<Process> {
 
   // ---- Events ----
 
-  added(process: Process, { expect, isEphemeral }: Declaration, isFounder = false): void {
+  added(process: Process, { expect, isEphemeral, isNeverReady }: Declaration, isFounder = false): void {
     const entry: Entry = {
       expect,
       isEphemeral,
+      isNeverReady,
       addedAt: this.#clock.now(),
       health: "unready",
       isClosing: false,
@@ -93,12 +101,13 @@ export class FaultLedger<Process> {
     entry.isOnTrial = this.isEstablished;
   }
 
-  /** A ready process promises that it is safe to stop another, so it has replaced those that were lost before. */
+  /** A ready process promises that it is safe to stop another, so it has replaced one that was lost before. */
   ready(process: Process): void {
     this.#update(process, (entry) => {
       const noticedBy = Math.max(entry.addedAt, this.#clock.now() - NOTICE_MS);
-      if (entry.health === "unready") this.#replaceLost(noticedBy, this.#staying().length + 1);
+      const isNew = entry.health === "unready";
       entry.health = "ready";
+      if (isNew) this.#replaceLost(noticedBy, 1);
       entry.establishedAt = Math.min(entry.establishedAt, this.#clock.now() + ESTABLISHED_MS);
     });
   }
@@ -106,14 +115,14 @@ export class FaultLedger<Process> {
   /** The fleet has recovered, as it must after faults within the limit. */
   settled(): void {
     this.#isBeyondLimit = false;
-    this.#replaceLost(Infinity, this.#staying().length);
+    this.#replaceLost(Infinity, 0);
   }
 
   struck(process: Process, fault: "link" | "crash" | "loss"): void {
     const now = this.#clock.now();
     this.#update(process, (entry) => {
       if (entry.diedAt === Infinity) {
-        entry.isOnTrial &&= now < entry.addedAt + ESTABLISHED_MS;
+        entry.isOnTrial &&= entry.isNeverReady === true || now < entry.addedAt + ESTABLISHED_MS;
         for (const other of this.#all()) other.isKnownDead = false;
       }
       if (!entry.isOnTrial) this.disturbedAt = now;
@@ -172,12 +181,13 @@ export class FaultLedger<Process> {
     for (const entry of this.#all()) if (entry.isClosing && !hasFailed(entry)) entry.health = "faulty";
   }
 
-  /** A dead voter stays until `expect` others are there. */
-  #replaceLost(diedBy: number, readyCount: number): void {
-    if (this.#all().some(({ expect }) => readyCount < expect)) return;
-    for (const [process, { diedAt, health, isEphemeral }] of this.#entries) {
-      if (health === "lost" && isEphemeral && diedAt <= diedBy) this.#entries.delete(process);
-    }
+  /** Each new process makes up for one loss. A fleet that has the size that its processes declare lacks none at all. */
+  #replaceLost(diedBy: number, newCount: number): void {
+    const isFull = this.#all().every(({ expect, health }) => health === "lost" || this.#staying().length >= expect);
+    const lost = [...this.#entries].filter(([, one]) =>
+      one.health === "lost" && one.isEphemeral && one.diedAt <= diedBy
+    );
+    for (const [process] of isFull ? lost : lost.slice(0, newCount)) this.#entries.delete(process);
   }
 
   #all(): readonly Entry[] {

@@ -49,4 +49,5 @@ const VERDICTS: Record<string, Verdict> = {
 Deno.test("the ledger excuses only faults beyond the manual's limits", () => {
   for (const [steps, verdict] of Object.entries(VERDICTS)) assertEquals(verdictAfter(steps), verdict, steps);
   assertEquals(verdictAfter("add d e f, lose d e f", 2), "beyond the limit");
+  assertEquals(verdictAfter("lose a, add d, ready d, lose b", 6), "serves");
 });

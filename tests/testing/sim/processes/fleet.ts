@@ -139,7 +139,8 @@ export class Fleet {
     const spec = { expect, index, isEphemeral: kind === "ephemeral", isTieBreaker: kind === "tie-breaker", release };
     const pod = deployment.add(index);
     this.#specs.set(pod, spec);
-    this.ledger.added(pod, spec, this.#specs.size <= expect && this.#phase === "first start");
+    const isNeverReady = release.defect === "migrate";
+    this.ledger.added(pod, { ...spec, isNeverReady }, this.#specs.size <= expect && this.#phase === "first start");
     deployment.start(pod);
     this.world.spawn(this.#probe(pod));
     return pod;
@@ -252,6 +253,11 @@ export class Fleet {
     const { deployment } = this;
     const servers = this.pods.filter((pod) => !this.#specOf(pod).isTieBreaker);
     const versions = servers.map((pod) => this.#specOf(pod).release.appVersion);
+    if (this.ledger.unreplaced.some((pod) => this.#specOf(pod).release.appVersion < Math.min(...versions))) {
+      this.excuses.add("a lost process of an earlier release got no replacement");
+      this.replicas++;
+      return await this.settle();
+    }
     const writer = servers[versions.indexOf(Math.min(...versions))];
     const { answered } = deployment.requests;
     this.#appVersions = new Set(versions);
@@ -376,12 +382,13 @@ export class Fleet {
 
   // ---- Demands ----
 
-  /** A dead voter stays while there are no more than `expect`. */
+  /** Only a lost process that the platform has not replaced may still have a vote. */
   #isWhole(): boolean {
     const { pods } = this;
     if (this.#closing.size > 0 || !pods.every((pod) => this.ledger.isReady(pod))) return false;
     const { learners = [], voters = [] } = this.#watch.latest()?.configuration ?? {};
-    const maxVoters = Math.max(pods.length, ...pods.map((pod) => this.#specOf(pod).expect));
+    const declared = Math.max(pods.length, ...pods.map((pod) => this.#specOf(pod).expect));
+    const maxVoters = Math.min(declared, pods.length + this.ledger.unreplaced.length);
     return (this.isJobRunning || !this.#canRunJob()) && voters.length <= maxVoters &&
       learners.length === 0 &&
       pods.every(({ member }) => member?.clusterId === this.deployment.original && voters.includes(member.id));

@@ -4,6 +4,7 @@ import type { Failure } from "../../../../effects/testing/sim/observe/outcome.ts
 /** Injected faults that the limits in docs/reference/forming.md exclude from a guarantee. */
 export type Excuse =
   | "half of the processes were lost"
+  | "a lost process of an earlier release got no replacement"
   | "founders started empty while every survivor was silent"
   | "a founder was lost during the first start"
   | "an old copy of a sole voter started";
