@@ -1,6 +1,7 @@
 // The reducer's options, their defaults and their validation.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { readsAsOff } from "./reads_as_off.ts";
 
 /**
  * How a leader confirms its leadership before a read (thesis §6.4). `safe` waits for a quorum of heartbeat responses.
@@ -159,7 +160,11 @@ export const NODE_OPTIONS: Required<Options> = {
  * @category Reducer
  */
 export function options(settings: Partial<Options> = {}): Either<OptionsError, Options> {
-  const all: Options = { ...DEFAULT_OPTIONS, ...settings };
+  const all: Options = {
+    ...DEFAULT_OPTIONS,
+    ...settings,
+    ...readsAsOff(settings?.disableConfChangeValidation) && { disableConfChangeValidation: false },
+  };
   const invalid = (option: keyof Options, requirement: string): Either<OptionsError, Options> =>
     E.left({ type: "OptionsError", option, message: `${option} must be ${requirement}, got ${String(all[option])}` });
   for (const option of ["heartbeatTick", "electionTick", "maxInflightMsgs"] as const) {

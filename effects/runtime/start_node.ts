@@ -15,14 +15,7 @@ import type { Step } from "../../core/step.ts";
 import { type Clock, dateOf, systemClock } from "./clock/clock.ts";
 import { countingLogger } from "./logging/recurring.ts";
 import { errorLogger } from "./logging/writers.ts";
-import {
-  adaptClock,
-  adaptMachine,
-  adaptOpenStorage,
-  adaptOpenTransport,
-  adaptOptions,
-  nodeOptions,
-} from "./node/contract/later_members.ts";
+import { adaptClock, adaptMachine, adaptOpenStorage, adaptOpenTransport } from "./node/contract/later_members.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
 import { orThrow, reasonOf } from "./problem.ts";
 import { type Random, randomName } from "./random/random.ts";
@@ -58,13 +51,13 @@ import {
   completeSettings,
   type LeaseOptions,
   missingSetting,
-  NODE_SETTINGS,
   type NodeSettings,
   reducerOptions,
 } from "./node/contract/settings.ts";
 import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
 import { restoreMachine, SystemState } from "./node/state/system_state.ts";
 import { openToRestore } from "./node/contract/disk_reserve.ts";
+import { decodeNodeOptions, NODE_SETTINGS } from "./node/contract/option_table.ts";
 
 /**
  * Starts a node that replicates your state machine. Rejects with a {@linkcode StartFailure} if it cannot start.
@@ -115,13 +108,25 @@ export interface InternalSettings {
 }
 
 /** `startNode` for the layers of this package, which also use the methods that `RaftNode` does not have. */
-export async function startNodeHandle<Command, Reply, Query, Answer>(
+export function startNodeHandle<Command, Reply, Query, Answer>(
   given: NodeSettings<Command, Reply, Query, Answer>,
   internal: InternalSettings = {},
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
-  const missing = missingSetting(given);
-  if (missing !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${missing}` });
-  const settings = adaptOptions(nodeOptions(given, NODE_SETTINGS));
+  // An async function would add turns, in which the node runs on before its program can listen.
+  try {
+    const missing = missingSetting(given);
+    if (missing !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${missing}` });
+    return startDecodedNode(decodeNodeOptions(given, NODE_SETTINGS), internal);
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
+
+/** Starts a node whose entry point has decoded its options. */
+export async function startDecodedNode<Command, Reply, Query, Answer>(
+  settings: NodeSettings<Command, Reply, Query, Answer>,
+  internal: InternalSettings,
+): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const monitor = settings.monitor === undefined ? undefined : internal.monitor ?? await loadMonitor(settings);
   const adapted = {
     stateMachine: adaptMachine(settings.stateMachine),

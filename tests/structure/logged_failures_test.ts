@@ -21,7 +21,6 @@ const OMITTED: Readonly<Record<string, string>> = {
 /** The files that log to the program's logger directly, so that no journal counts their events. */
 const UNWATCHED: Readonly<Record<string, string>> = {
   "runtime/client/client_watch.ts": "a client has no node",
-  "runtime/node/contract/later_members.ts": "checks the options once, before the start",
   "runtime/node/forming/discovery.ts": "runs before the node; the waiting page shows its reason",
   "runtime/replicate/member.ts": "logs each outage once, which the headline shows, and the end of the process",
   "runtime/replicate/rejoining.ts": "runs between two nodes",

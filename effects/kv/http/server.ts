@@ -8,7 +8,6 @@ import { watchedBy } from "../../runtime/diagnosis/journal.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { errorLogger } from "../../runtime/logging/writers.ts";
 import { nodeHandler } from "../../runtime/monitor/node_server.ts";
-import { method, type OptionNames, plainOptions } from "../../runtime/own_fields.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
@@ -16,6 +15,8 @@ import type { Tracer } from "../../runtime/telemetry/tracer.ts";
 import type { KvNode } from "./call.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 import { ENDPOINTS, findEndpoint } from "./routes.ts";
+import { decodeOrThrow, type OptionTable } from "../../runtime/options/decode.ts";
+import { ALLOW_LISTS, CALLBACK, LOGGER_OPTION } from "../../runtime/options/common_rows.ts";
 
 export type { HttpServer };
 
@@ -58,26 +59,25 @@ export interface HttpServerOptions {
   readonly tls?: ServerCertificate | (() => ServerCertificate);
 }
 
-const OPTION_NAMES: OptionNames<HttpServerOptions> = {
-  listen: true,
-  node: true,
-  clock: true,
-  token: method,
-  readToken: method,
-  adminToken: method,
-  origins: true,
-  hosts: true,
-  dataDir: true,
-  logger: true,
-  tracer: true,
-  limits: true,
-  metrics: method,
-  tls: (value) => value,
+const OPTION_TABLE: OptionTable<HttpServerOptions> = {
+  listen: {},
+  node: {},
+  clock: {},
+  token: CALLBACK,
+  readToken: CALLBACK,
+  adminToken: CALLBACK,
+  ...ALLOW_LISTS,
+  dataDir: {},
+  ...LOGGER_OPTION,
+  tracer: {},
+  limits: {},
+  metrics: CALLBACK,
+  tls: { inherited: () => true },
 };
 
 /** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound. */
 export function httpServer(options: HttpServerOptions): Either<Problem, HttpServer> {
-  return limitedHttpServer(plainOptions(options, OPTION_NAMES), () => true);
+  return limitedHttpServer(decodeOrThrow(options, OPTION_TABLE), () => true);
 }
 
 /** Like `httpServer`, but refuses new watches while `hasRoom` returns false. */

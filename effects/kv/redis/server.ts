@@ -15,7 +15,6 @@ import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import { errorLogger } from "../../runtime/logging/writers.ts";
 import { containerMemory } from "../../runtime/node/contract/memory_budget.ts";
-import { method, type OptionNames, plainOptions } from "../../runtime/own_fields.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
@@ -34,23 +33,26 @@ import { DEFAULT_RESP_LIMITS } from "./limits.ts";
 import type { RespServer, RespServerOptions } from "./options.ts";
 import { closeGracefully, type Socket, writeAll } from "./socket.ts";
 import { Subscriptions } from "./subscriptions.ts";
+import { decodeOrThrow, type OptionTable } from "../../runtime/options/decode.ts";
+import { CALLBACK, LOGGER_OPTION } from "../../runtime/options/common_rows.ts";
+import { OPT_IN } from "../../runtime/options/types.ts";
 
-const OPTION_NAMES: OptionNames<RespServerOptions> = {
-  listen: true,
-  node: true,
-  password: method,
-  readPassword: method,
-  adminPassword: method,
-  tls: (value) => value,
-  readOnlyDefault: true,
-  clientAddress: method,
-  info: method,
-  memoryBytes: true,
-  limits: true,
-  hasRoom: method,
-  logger: true,
-  clock: true,
-  random: true,
+const OPTION_TABLE: OptionTable<RespServerOptions> = {
+  listen: {},
+  node: {},
+  password: CALLBACK,
+  readPassword: CALLBACK,
+  adminPassword: CALLBACK,
+  tls: { inherited: () => true },
+  readOnlyDefault: { type: OPT_IN },
+  clientAddress: CALLBACK,
+  info: CALLBACK,
+  memoryBytes: {},
+  limits: {},
+  hasRoom: CALLBACK,
+  ...LOGGER_OPTION,
+  clock: {},
+  random: {},
 };
 
 /**
@@ -65,7 +67,7 @@ export function respServer(options: RespServerOptions): Either<Problem, RespServ
     const listener = new NodeListener(at.right, tls, "Deno" in globalThis && tls === undefined);
     return E.right(
       new Acceptor(listener, {
-        ...plainOptions(options, OPTION_NAMES),
+        ...decodeOrThrow(options, OPTION_TABLE),
         memoryBytes: options.memoryBytes ?? containerMemory(),
       }),
     );

@@ -34,6 +34,8 @@ import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
 import { SqliteWriteQueue } from "./sqlite/write_queue.ts";
 import { firstPairs, type KvStore, StoreFailure, type ValueLengths } from "./store.ts";
+import { decodeOrThrow } from "../../runtime/options/decode.ts";
+import { OPT_IN } from "../../runtime/options/types.ts";
 
 /** The delay after a delete, during which new writes may reuse the space. */
 const DELAY_MS = 5000;
@@ -73,7 +75,8 @@ export interface SqliteStore extends KvStore {
 
 /** Opens or creates a store, or returns the reason why it cannot be opened. */
 export async function sqliteStore(options: SqliteStoreOptions): Promise<Either<StoreFailure, SqliteStore>> {
-  const { folder, memoryBytes = 96 << 20, quarantine = false } = options;
+  const { folder, memoryBytes = 96 << 20 } = options;
+  const { quarantine = false } = decodeOrThrow({ quarantine: options.quarantine }, { quarantine: { type: OPT_IN } });
   // Up to nine shares hold memtables (active, frozen, last flushed and the worker's copies), and three hold caches.
   const share = Math.floor(Math.min(memoryBytes / 12, 64 << 20));
   detachEarly();

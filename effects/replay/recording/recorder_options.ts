@@ -3,6 +3,8 @@ import type { Clock } from "../../runtime/clock/clock.ts";
 import type { Disk } from "../../runtime/disk/disk.ts";
 import { type Logger, silentLogger } from "../../runtime/logging/logger.ts";
 import type { Payloads } from "./payload.ts";
+import { LOGGER_OPTION } from "../../runtime/options/common_rows.ts";
+import { decodeOrThrow } from "../../runtime/options/decode.ts";
 
 /** Options for `fileRecorder`. */
 export interface FileRecorderOptions {
@@ -53,13 +55,13 @@ export function recorderSettings(options: FileRecorderOptions): RecorderSettings
   const { maxBytes = options.mostBytes ?? 1 << 30, segmentBytes = 1 << 26 } = options;
   return {
     folder: "",
-    logger: silentLogger,
     payloads: "full",
     hashEvery: 256,
     keyframeEvery: 20_000,
     bufferBytes: 1 << 24,
     flushMs: 100,
     ...options,
+    logger: decodeOrThrow({ ...options }, LOGGER_OPTION).logger ?? silentLogger,
     maxLogBytes: options.maxLogBytes ?? options.mostLogBytes ?? Infinity,
     maxBytes,
     segmentBytes: Math.min(segmentBytes, Math.floor(maxBytes / 4)),

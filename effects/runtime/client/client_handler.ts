@@ -14,6 +14,9 @@ import { orThrow } from "../problem.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import { clientEndpoints, type ServedNode } from "./endpoints.ts";
 import { ACCEPTS_HEADER, LEADER_HEADER, MEMBERS_FIELD, MEMBERS_HEADER, routingHints } from "./routing_hints.ts";
+import { ALLOW_LISTS, LOGGER_OPTION } from "../options/common_rows.ts";
+import { decodeOrThrow, type OptionTable } from "../options/decode.ts";
+import { OPT_IN } from "../options/types.ts";
 
 /** Options of {@linkcode clientHandler}. */
 export interface ClientHandlerOptions<Command, Reply, Query = never, Answer = never> extends AccessOptions {
@@ -59,6 +62,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
   node: ServedNode<Command, Reply, Query, Answer>,
   options: ClientHandlerOptions<Command, Reply, Query, Answer>,
 ): ClientHandler {
+  options = decodeHandlerOptions(options);
   const { batches = false, clock = systemClock, codec } = options;
   const logger = watchedBy(node, options.logger ?? errorLogger);
   const limits: RequestLimits = { ...REQUEST_LIMITS, ...options.limits };
@@ -90,6 +94,25 @@ export function clientHandler<Command, Reply, Query, Answer>(
     if (members !== "") response.headers.set(MEMBERS_HEADER, members);
     return response;
   };
+}
+
+const OPTION_TABLE: OptionTable<ClientHandlerOptions<never, never>> = {
+  ...ALLOW_LISTS,
+  ...LOGGER_OPTION,
+  batches: { type: OPT_IN }, // a batch hides its commands from middleware
+  clock: {},
+  codec: {},
+  insecure: { type: OPT_IN },
+  limits: {},
+  token: {},
+};
+
+/** Every inherited option counts here, and the program's other fields are not read. */
+function decodeHandlerOptions<Command, Reply, Query, Answer>(
+  options: ClientHandlerOptions<Command, Reply, Query, Answer>,
+): ClientHandlerOptions<Command, Reply, Query, Answer> {
+  const { batches, clock, codec, hosts, insecure, limits, logger, origins, token } = options;
+  return decodeOrThrow({ batches, clock, codec, hosts, insecure, limits, logger, origins, token }, OPTION_TABLE);
 }
 
 // ---- Access ----

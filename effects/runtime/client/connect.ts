@@ -20,6 +20,8 @@ import { Batcher, type RequestKind } from "./batcher.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls, RetryingSender, type SenderParts } from "./retrying_sender.ts";
+import { LOGGER_OPTION } from "../options/common_rows.ts";
+import { decodeOrThrow } from "../options/decode.ts";
 
 /** Options of {@linkcode connect}. */
 export interface ClientOptions<Command, Reply, Query = never, Answer = never> {
@@ -116,7 +118,8 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<ClientWatchEvent<Command, Reply>> {
-    const { codec, logger = errorLogger } = this.#options;
+    const { codec } = this.#options;
+    const { logger = errorLogger } = decodeOrThrow({ logger: this.#options.logger }, LOGGER_OPTION);
     const parts = {
       ...this.#parts,
       urls: this.#urls,

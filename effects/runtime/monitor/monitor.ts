@@ -13,7 +13,6 @@ import { REQUEST_LIMITS } from "../http/limits.ts";
 import type { Logger } from "../logging/logger.ts";
 import { countingLogger } from "../logging/recurring.ts";
 import { errorLogger } from "../logging/writers.ts";
-import { type OptionNames, plainOptions } from "../own_fields.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import type { NodeSettings } from "../node/contract/settings.ts";
 import type { Address } from "../storage/storage.ts";
@@ -25,21 +24,22 @@ import { endpoint, MONITORING_ENDPOINTS } from "./routes.ts";
 import type { MonitoredNode, NodeService } from "./service.ts";
 import { getMembers } from "./status.ts";
 import { ProcessPort } from "./while_waiting.ts";
+import { decodeOrThrow, type OptionTable } from "../options/decode.ts";
+import { ALLOW_LISTS } from "../options/common_rows.ts";
 
 export type MonitorSettings = Pick<
   NodeSettings<never, never, never, never>,
   "clients" | "clock" | "logger" | "meters" | "monitor"
 >;
 
-const OPTION_NAMES: OptionNames<MonitorOptions> = {
-  listen: true,
-  advertise: true,
-  token: true,
-  readToken: true,
-  insecure: true,
-  hosts: true,
-  origins: true,
-  tls: true,
+const OPTION_TABLE: OptionTable<MonitorOptions> = {
+  listen: {},
+  advertise: {},
+  token: {},
+  readToken: {},
+  insecure: {},
+  ...ALLOW_LISTS,
+  tls: {},
 };
 
 const ENDPOINTS = [...MONITORING_ENDPOINTS, endpoint("/members", { GET: withPreconditions(getMembers) })];
@@ -71,7 +71,7 @@ export class Monitor {
     const logger = countingLogger(given.logger ?? errorLogger, clock);
     const options: MonitorOptions = this.#options = typeof monitor === "string"
       ? { listen: monitor }
-      : plainOptions(monitor ?? { listen: "" }, OPTION_NAMES);
+      : decodeOrThrow(monitor ?? { listen: "" }, OPTION_TABLE);
     const mistake = findMistake(options);
     const { readToken, tls, token } = options;
     const security = mistake === null

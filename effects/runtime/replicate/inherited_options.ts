@@ -4,16 +4,12 @@ import * as O from "fp-ts/lib/Option.js";
 import { readdirSync, realpathSync } from "node:fs";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { errorLogger } from "../logging/writers.ts";
-import { adaptStorage, nodeOptions } from "../node/contract/later_members.ts";
-import { method } from "../own_fields.ts";
+import { adaptStorage } from "../node/contract/later_members.ts";
 import type { Storage } from "../storage/storage.ts";
-import {
-  defaultDirectory,
-  type DiscoveringMemberOptions,
-  MEMBER_OPTIONS,
-  type MemberOptions,
-  membersById,
-} from "./member.ts";
+import { defaultDirectory, type DiscoveringMemberOptions, type MemberOptions, membersById } from "./member.ts";
+import { decodeNodeOptions, MEMBER_OPTIONS } from "../node/contract/option_table.ts";
+import { CALLBACK } from "../options/common_rows.ts";
+import type { OptionTable } from "../options/decode.ts";
 
 type AnyOptions = MemberOptions | DiscoveringMemberOptions;
 
@@ -23,19 +19,19 @@ type Location = string | Storage;
 /** The options that decide who a store is, where it keeps its data, and how its peers reach it. */
 const PLACEMENT_OPTIONS = ["id", "address", "dataDir", "join", "listen", "storage", "tls", "transport"] as const;
 
-/** The options of `replicate` as a plain object. */
+/** The decoded options of `replicate` as a plain object. */
 export function storeOptions<Options extends AnyOptions>(given: Options): Options {
   const own = { ...given };
-  const options = nodeOptions(given, { ...MEMBER_OPTIONS, migrate: method });
+  const options = decodeNodeOptions(given, { ...MEMBER_OPTIONS, migrate: CALLBACK });
   if (own.cluster === undefined || (own.id !== options.id && usesInheritedPlacement(own, options))) return options;
   for (const name of PLACEMENT_OPTIONS.filter((name) => name in options && !(name in own))) ignore(options, name);
   return options;
 }
 
-/** The options of `runOnLeader` as a plain object. */
+/** The decoded options of `runOnLeader` as a plain object. */
 export function jobOptions<Options extends AnyOptions>(given: Options): Options {
   const own = { ...given };
-  const options = nodeOptions(given, MEMBER_OPTIONS);
+  const options = decodeNodeOptions(given, MEMBER_OPTIONS satisfies OptionTable<DiscoveringMemberOptions>);
   if (own.cluster === undefined || own.id === options.id || hasNodeId(options) || !mayOmitId(options)) return options;
   // The `id` is the program's own. 0.5.0 used it only in the name of the default directory.
   const former = locationOf("job", options);

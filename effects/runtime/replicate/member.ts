@@ -9,7 +9,7 @@ import { LOST_MAJORITY } from "../findings/lost_majority.ts";
 import type { Config } from "../../../core/forming/state.ts";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
-import { adaptOptions, adaptStorage } from "../node/contract/later_members.ts";
+import { adaptStorage } from "../node/contract/later_members.ts";
 import { errorLogger } from "../logging/writers.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
@@ -20,11 +20,10 @@ import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import { describeStop, StartFailure } from "../node/contract/failures.ts";
 import type { RaftNode, Status } from "../node/contract/raft_node.ts";
 import { moveAside, startUntilPlaced } from "../node/forming/start_over.ts";
-import { NODE_SETTINGS, type NodeSettings } from "../node/contract/settings.ts";
+import type { NodeSettings } from "../node/contract/settings.ts";
 import type { StateReader } from "../node/peers/admission.ts";
-import { loadMonitor, mayWait, startNodeHandle } from "../start_node.ts";
+import { loadMonitor, mayWait, startDecodedNode } from "../start_node.ts";
 import type { StateMachine } from "../node/contract/state_machine.ts";
-import { number, type OptionNames } from "../own_fields.ts";
 import { Problem } from "../problem.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import { isResettable } from "../storage/set_aside.ts";
@@ -89,18 +88,6 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
   readonly ephemeralMember?: boolean;
 }
 
-export const MEMBER_OPTIONS: OptionNames<DiscoveringMemberOptions> = {
-  ...NODE_SETTINGS,
-  clients: true, // as for `onLeaderChange`
-  closeOnSignal: true,
-  dataDir: true,
-  ephemeralMember: true,
-  expect: number,
-  insecure: true,
-  listen: true,
-  tls: true,
-};
-
 /**
  * This process's membership in a cluster. Declare it with `await using`, or call `close`.
  *
@@ -130,14 +117,14 @@ export interface Start {
 /** The monitor that each member's node has. */
 export const MONITORS: WeakMap<ClusterMember["node"], Monitor> = new WeakMap();
 
+/** `options` must be decoded. */
 export async function startMember<Command, Reply, Query, Answer>(
   kind: "job" | "store" | "tie-breaker",
-  given: MemberOptions | DiscoveringMemberOptions,
+  options: MemberOptions | DiscoveringMemberOptions,
   stateMachine: StateMachine<Command, Reply, Query, Answer>,
   { canReadState, previous, signal }: Start & StateReader = {},
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
-  const options = adaptOptions(given);
-  const { closeOnSignal: _, dataDir, insecure, listen, tls, ...settings } = options;
+  const { closeOnSignal: _, dataDir, insecure, listen: _listen, tls, ...settings } = options;
   const { id } = options;
   const { address, bound, cluster } = checkPlacement(options);
   const directory = dataDir ?? (options.storage ? "" : defaultDirectory(kind, id, cluster, address ?? bound));
@@ -162,7 +149,7 @@ export async function startMember<Command, Reply, Query, Answer>(
     const place = (onWait?: (reason: string) => void): ReturnType<typeof placeMember> =>
       placeMember({ ...settings, appVersion, onWait, signal, storage, transport }, entry, isRepeated);
     const placed = await (monitor === undefined ? place() : monitor.port.whileWaiting(place));
-    return await startNodeHandle({ ...settings, ...placed, acceptJoins, recorder, stateMachine }, {
+    return await startDecodedNode({ ...settings, ...placed, acceptJoins, recorder, stateMachine }, {
       commands: { ...PROGRAM_COMMANDS, canReadState },
       entry: { ...entry, mayWait: mayListen },
       monitor,

@@ -5,17 +5,18 @@ import { errorLogger } from "../logging/writers.ts";
 import { NodeHandle } from "../node/api.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import { extendTimeout } from "../node/state/engine.ts";
-import { method, plainOptions } from "../own_fields.ts";
 import { reasonOf } from "../problem.ts";
 import { type ClusterMember, type MemberOptions, MONITORS, type Start } from "./member.ts";
 import { SignalWatch, waitForCleanup } from "./signals.ts";
 import { DEFAULT_TIMEOUT_MS, StoreError, type StoreRequestOptions } from "./store_request.ts";
+import { CALLBACK } from "../options/common_rows.ts";
+import { plainOptions } from "../options/decode.ts";
 
 type Starter<Handle> = (start: Start) => Promise<Handle>;
 
 const PLAIN_FIELD: PropertyDescriptor = { configurable: true, enumerable: true, writable: true };
 
-const REQUEST_OPTIONS = { idempotencyKey: true, result: method, signal: true } as const;
+const REQUEST_OPTIONS = { idempotencyKey: {}, result: CALLBACK, signal: {} };
 
 export class Rejoining<Handle extends ClusterMember> {
   /** Called with each member after the first, before it has applied anything. */

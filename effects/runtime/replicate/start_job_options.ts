@@ -2,7 +2,6 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { resolve } from "node:path";
-import { adaptOptions, nodeOptions } from "../node/contract/later_members.ts";
 import { checkSettings, completeSettings, type LeaseOptions } from "../node/contract/settings.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import { NO_ADDRESS, noPeers } from "../transport/no_peers.ts";
@@ -14,9 +13,9 @@ import {
   type DiscoveringMemberOptions,
   entryOf,
   invalidSetting,
-  MEMBER_OPTIONS,
   type MemberOptions,
 } from "./member.ts";
+import { decodeNodeOptions, START_JOB_OPTIONS } from "../node/contract/option_table.ts";
 
 /**
  * The options of `startJob`: either `local`, or those of `runOnLeader` except `storage`. These defaults differ:
@@ -56,7 +55,7 @@ export function jobSettings(given: StartJobOptions): JobSettings {
         "or cluster for several machines. Both are undefined.",
     );
   }
-  const options = adaptOptions(nodeOptions(given, { ...MEMBER_OPTIONS, local: true }));
+  const options = decodeNodeOptions(given, START_JOB_OPTIONS);
   const { dataDir, electionMs = ELECTION_MS } = options;
   if (Reflect.get(options, "storage") !== undefined) {
     throw invalidSetting("startJob takes dataDir instead of storage, because its workers share a directory.");

@@ -25,9 +25,11 @@ import {
   StoreMachine,
   type StoreReply,
 } from "./store_machine.ts";
+import { decodeNodeOptions, MEMBER_OPTIONS } from "../node/contract/option_table.ts";
 
 /** Starts a tie-breaker. Rejects with a `StartFailure` if its node cannot start. */
 export async function startTieBreaker(options: MemberOptions | DiscoveringMemberOptions): Promise<ClusterMember> {
+  options = decodeNodeOptions(options, MEMBER_OPTIONS);
   return (await Rejoining.start(options, (start) => startVoter(options, start))).handle({});
 }
 

@@ -1,4 +1,4 @@
-// The options of `startNode` and their defaults.
+// The options of `startNode`, and the values that are derived from them.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
@@ -6,20 +6,20 @@ import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { NODE_OPTIONS, type Options, options, type OptionsError } from "../../../../core/options.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
-import { type Clock, systemClock } from "../../clock/clock.ts";
-import { errorLogger } from "../../logging/writers.ts";
+import type { Clock } from "../../clock/clock.ts";
 import type { Logger } from "../../logging/logger.ts";
-import { arrayOf, instanceWith, method, number, numbersIn, objectWith, type OptionNames } from "../../own_fields.ts";
 import { isInstance } from "../../realm.ts";
 import type { MonitorOptions } from "./monitor_options.ts";
-import { type Random, systemRandom } from "../../random/random.ts";
+import type { Random } from "../../random/random.ts";
 import type { SessionLimits } from "../../session/sessions.ts";
 import type { Address, Storage } from "../../storage/storage.ts";
 import type { NodeTracer } from "../../telemetry/trace.ts";
 import type { Transport } from "../../transport/transport.ts";
-import { containerMemory, memoryShares, MIN_MEMORY_BYTES } from "./memory_budget.ts";
+import { containerMemory, memoryShares } from "./memory_budget.ts";
 import type { ClientAddresses, LeaderInfo } from "./raft_node.ts";
 import type { StateMachine } from "./state_machine.ts";
+import { formatValue, type OptionTable, withDefaults } from "../../options/decode.ts";
+import { NODE_SETTINGS } from "./option_table.ts";
 
 /**
  * The options of `startNode`.
@@ -155,45 +155,6 @@ export interface LeaseOptions {
   readonly leaseEndsOnDisconnect?: boolean;
 }
 
-export const NODE_SETTINGS: OptionNames<NodeSettings<never, never, never, never> & LeaseOptions> = {
-  id: true,
-  cluster: true,
-  join: true,
-  acceptJoins: true,
-  seeds: arrayOf("string"),
-  appVersion: number,
-  address: true,
-  peers: true,
-  clients: method,
-  monitor: true,
-  onLeaderChange: true, // a method of this name is the program's own
-  storage: true,
-  transport: true,
-  stateMachine: true,
-  recorder: objectWith("begin"),
-  clock: instanceWith("after"),
-  random: instanceWith("next"),
-  logger: instanceWith("log"),
-  tracer: objectWith("proposal"),
-  meters: objectWith("sync"),
-  electionMs: number,
-  heartbeatMs: number,
-  fastFailover: true,
-  requestTimeoutMs: number,
-  leaseEndsOnDisconnect: true,
-  leaseReads: true,
-  leaderPriority: number,
-  integrityCheckMs: number,
-  memoryBytes: number,
-  compaction: numbersIn(["entries", "bytes", "keep"]),
-  sessions: numbersIn(),
-  skipEntries: arrayOf("number"),
-  maxWaiting: number,
-  mostWaiting: number,
-  maxCommandBytes: number,
-  mostCommandBytes: number,
-};
-
 /** The settings that have no default. */
 type WithoutDefault =
   | "address"
@@ -228,13 +189,19 @@ export interface CompleteSettings<Command, Reply, Query, Answer>
   readonly historyBytes: number;
 }
 
-const NO_CLIENTS: ClientAddresses = {};
+/** The settings that have a default in the table. */
+type Defaulted = {
+  [Name in keyof typeof NODE_SETTINGS]: typeof NODE_SETTINGS[Name] extends { default: unknown } ? Name : never;
+}[keyof typeof NODE_SETTINGS];
 
 /** Fills in the defaults. */
 export function completeSettings<Command, Reply, Query, Answer>(
   settings: NodeSettings<Command, Reply, Query, Answer> & LeaseOptions,
 ): CompleteSettings<Command, Reply, Query, Answer> {
-  const { electionMs = 1_000, memoryBytes = containerMemory() } = settings;
+  type Given = typeof settings;
+  const table: OptionTable<Given> = NODE_SETTINGS;
+  const filled = withDefaults(settings, table) as Given & Required<Pick<Given, Defaulted>>;
+  const { electionMs, memoryBytes = containerMemory() } = filled;
   // An `electionMs` from 150 to 200 would otherwise be rounded up to 200.
   const { heartbeatMs = electionMs >= 150 ? Math.min(100, electionMs / 2) : 100 } = settings;
   const shares = memoryShares(memoryBytes);
@@ -244,29 +211,13 @@ export function completeSettings<Command, Reply, Query, Answer>(
     maxBacklogBytes: shares.backlog,
     historyBytes: wantsLongLog(settings.compaction) ? Infinity : HISTORY_BYTES,
 
-    ...settings,
-    // An explicit `undefined` also selects the default.
-    join: settings.join ?? false,
-    acceptJoins: settings.acceptJoins ?? false,
-    seeds: settings.seeds ?? [],
-    appVersion: settings.appVersion ?? 0,
-    clock: settings.clock ?? systemClock,
-    random: settings.random ?? systemRandom,
-    logger: settings.logger ?? errorLogger,
-    requestTimeoutMs: settings.requestTimeoutMs ?? 5_000,
-    fastFailover: settings.fastFailover ?? true,
-    leaseEndsOnDisconnect: settings.leaseEndsOnDisconnect ?? false,
-    leaseReads: settings.leaseReads ?? false,
-    leaderPriority: settings.leaderPriority ?? 0,
-    integrityCheckMs: settings.integrityCheckMs ?? 60_000,
+    ...filled,
     maxWaiting,
     maxCommandBytes,
     cluster: addressesOf(settings.cluster),
     memoryBytes,
     compaction: compactionLimits(shares.log, settings.compaction),
     peers: addressesOf(settings.peers),
-    clients: settings.clients ?? (() => NO_CLIENTS),
-    electionMs,
     heartbeatMs,
     tickMs: heartbeatMs,
     electionTick: Math.ceil(electionMs / heartbeatMs - 1e-9), // the margin absorbs floating-point error
@@ -278,8 +229,8 @@ export function requestLimitsOf(
   settings: Pick<NodeSettings<never, never, never, never>, `${"max" | "most"}${"CommandBytes" | "Waiting"}`>,
 ): { readonly maxCommandBytes: number; readonly maxWaiting: number } {
   return {
-    maxCommandBytes: settings.maxCommandBytes ?? settings.mostCommandBytes ?? 8 * 1024 * 1024,
-    maxWaiting: settings.maxWaiting ?? settings.mostWaiting ?? 100_000,
+    maxCommandBytes: settings.maxCommandBytes ?? settings.mostCommandBytes ?? NODE_SETTINGS.maxCommandBytes.default,
+    maxWaiting: settings.maxWaiting ?? settings.mostWaiting ?? NODE_SETTINGS.maxWaiting.default,
   };
 }
 
@@ -391,7 +342,7 @@ export function missingSetting(settings: unknown): string | null {
 }
 
 // ---- Validation ----
-// Validates the options of `startNode`.
+// Validates what `option_table.ts` cannot: values that discovery assigns, and values that depend on other options.
 
 /** The largest command that fits into a peer message, leaving room for headers. */
 const MAX_COMMAND_BYTES = 60 * 1024 * 1024;
@@ -406,17 +357,8 @@ export function checkSettings<Command, Reply, Query, Answer>(
 
 type Checked = Omit<CompleteSettings<never, never, never, never>, "stateMachine">;
 
-function findNodeError({ cluster, id, integrityCheckMs, leaderPriority, memoryBytes }: Checked): string | null {
+function findNodeError({ cluster, id }: Checked): string | null {
   if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${formatValue(id)}.`;
-  if (!Number.isSafeInteger(leaderPriority) || leaderPriority < 0) {
-    return `\`leaderPriority\` must be a non-negative integer, got ${formatValue(leaderPriority)}.`;
-  }
-  if (!Number.isSafeInteger(integrityCheckMs) || integrityCheckMs < 0) {
-    return `\`integrityCheckMs\` must be a non-negative integer, got ${formatValue(integrityCheckMs)}.`;
-  }
-  if (!(memoryBytes >= MIN_MEMORY_BYTES)) {
-    return `\`memoryBytes\` must be at least ${MIN_MEMORY_BYTES} (256 MiB), got ${formatValue(memoryBytes)}.`;
-  }
   for (const [member, address] of cluster) {
     if (!isNodeId(member)) {
       return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ${
@@ -430,20 +372,14 @@ function findNodeError({ cluster, id, integrityCheckMs, leaderPriority, memoryBy
   return null;
 }
 
-function findTimingError({ electionMs, electionTick, heartbeatMs, requestTimeoutMs }: Checked): string | null {
-  for (const [name, ms] of Object.entries({ electionMs, heartbeatMs, requestTimeoutMs })) {
-    if (typeof ms !== "number" || !(ms > 0)) {
-      return `\`${name}\` must be a positive number of milliseconds, got ${formatValue(ms)}.`;
-    }
-  }
+function findTimingError({ electionMs, electionTick, heartbeatMs }: Checked): string | null {
   if (electionMs / heartbeatMs >= 1.5 && electionTick < Infinity) return null;
   return `\`heartbeatMs\` must be at most two thirds of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
 }
 
-function findLimitError({ compaction, maxCommandBytes, maxWaiting, sessions, skipEntries }: Checked): string | null {
+function findLimitError({ compaction, maxCommandBytes, sessions }: Checked): string | null {
   const { bytes, entries, keep } = compaction;
   const limits: readonly (readonly [string, unknown])[] = [
-    ...Object.entries({ maxCommandBytes, maxWaiting }),
     ...Object.entries({ bytes, entries, keep }).map(([name, limit]) => [`compaction.${name}`, limit] as const),
     ...Object.entries(sessions ?? {}).map(([name, limit]) => [`sessions.${name}`, limit] as const),
   ];
@@ -453,17 +389,8 @@ function findLimitError({ compaction, maxCommandBytes, maxWaiting, sessions, ski
       return `\`${name}\` must be a non-negative number, got ${formatValue(limit)}.`;
     }
   }
-  const skipped: unknown = skipEntries ?? [];
-  const wrong = Array.isArray(skipped) ? skipped.find((index) => !Number.isSafeInteger(index)) : skipped;
-  if (wrong !== undefined) {
-    return `\`skipEntries\` must be an array of log indexes, as in [17], got ${formatValue(wrong)}.`;
-  }
   if (maxCommandBytes <= MAX_COMMAND_BYTES) return null;
   return `\`maxCommandBytes\` must be at most ${MAX_COMMAND_BYTES} to fit into a peer message, got ${maxCommandBytes}.`;
-}
-
-function formatValue(value: unknown): string {
-  return typeof value === "string" ? JSON.stringify(value) : String(value);
 }
 
 /** Whether `id` is a positive safe integer. */

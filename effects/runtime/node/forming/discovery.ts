@@ -27,6 +27,8 @@ import { clusterOf, loadMetadata, type NodeMetadata, saveMetadata, withStored } 
 import { LONG_WAIT_MS } from "./node_forming.ts";
 import { placeOf, raiseTerm } from "./start_over.ts";
 import { describeWait, explainWait, startFailure } from "./wording.ts";
+import { LOGGER_OPTION } from "../../options/common_rows.ts";
+import { decodeOrThrow } from "../../options/decode.ts";
 
 /** Options for {@linkcode discoverCluster}. */
 export interface DiscoveryOptions {
@@ -109,7 +111,8 @@ export interface DiscoveredSettings {
 export function discoverCluster(options: DiscoveryOptions): Promise<DiscoveredSettings> {
   // A program's `onWait` may be variadic, as `console.log` is, so it gets only the reason.
   const onWait = (reason: string): void => options.onWait?.(reason);
-  const { address, appVersion, clock, expect, logger, peers, random, signal, storage, transport } = options;
+  const { address, appVersion, clock, expect, peers, random, signal, storage, transport } = options;
+  const { logger } = decodeOrThrow({ logger: options.logger }, LOGGER_OPTION);
   return discover(
     { address, appVersion, clock, expect, logger, onWait, peers, random, signal, storage, transport },
     {},
@@ -193,7 +196,7 @@ function reusing(open: OpenStorage, storage: Storage): Storage {
   };
 }
 
-function invalidOption({ expect, peers, storage, transport }: DiscoveryOptions): string | null {
+export function invalidOption({ expect, peers, storage, transport }: DiscoveryOptions): string | null {
   if (!Array.isArray(peers) || peers.length === 0 || peers.some((peer) => typeof peer !== "string" || peer === "")) {
     return `\`peers\` must be a non-empty array of addresses, got ${JSON.stringify(peers)}.`;
   }
