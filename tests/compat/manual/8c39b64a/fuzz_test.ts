@@ -21,7 +21,7 @@ Deno.test("0.7.0: a failure's seed repeats, and its log shows the violation", as
   const faulty = (host: RaftHost) => raft(host, true);
   const { log, rule, seed } = await failureOf(faulty, { nodes: 3, electionMs: 250 });
   assert.equal((await failureOf(faulty, { seeds: [seed], nodes: 3, electionMs: 250 })).rule, rule);
-  assert(right(checkLog(log)).violations.some((violation) => violation.rule === rule));
+  assert(right(checkLog(log)).violations.some((violation) => violation.rule === rule), `No ${rule} in ${log}`);
 });
 
 Deno.test("0.7.0: a run fails if a node throws, or if nothing is applied", async () => {

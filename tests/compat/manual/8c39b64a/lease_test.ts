@@ -2,17 +2,8 @@
 import assert from "node:assert/strict";
 import * as E from "fp-ts/lib/Either.js";
 import type * as raft from "../../../../mod.ts";
-import {
-  assertRising,
-  between,
-  idle,
-  machineProgram,
-  type Options,
-  othersThan,
-  program,
-  reasonOf,
-  type World,
-} from "./world.ts";
+import type { World } from "../247f0fe0/world.ts";
+import { assertRising, between, idle, machineProgram, type Options, program, reasonOf } from "./world.ts";
 
 const AT_ONCE: Options & raft.LeaseOptions = { leaseEndsOnDisconnect: true };
 
@@ -59,7 +50,7 @@ machineProgram("a leader aborts its job at once when it loses a majority, but no
   const { signal } = w.runs.at(-1)!;
   disconnect(2);
   await w.wait(w.sleep(5_000));
-  assert(!signal.aborted);
+  assert.equal(signal.aborted, false);
   disconnect(3);
   await w.until(() => signal.aborted, 300);
 });
@@ -70,7 +61,8 @@ program("a silent leader is replaced by the election timer, and the runs do not 
   w.isolate(1);
   const next = await w.run(w.runs.length + 1);
   between(next.startedAt - silentAt, 800, 5_000);
-  assert(othersThan(1).includes(next.id) && old.abortedAt! <= next.startedAt);
+  assert.notEqual(next.id, 1);
+  between(old.abortedAt!, silentAt, next.startedAt);
 });
 
 machineProgram("a leader with leaseReads warns that the option has no effect", async (w) => {

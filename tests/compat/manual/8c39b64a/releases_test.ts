@@ -93,6 +93,6 @@ Deno.test("0.7.0: simulatedStartTime gives a reducer a simulated Date", async ()
   const seen: number[] = [];
   const release = { initialState: 0, action: () => null, reducer: () => seen.push(Date.now(), new Date().getTime()) };
   await simulateReleases([release], { seeds: 1, faults: 0, simulatedStartTime });
-  assert(new Set(seen).size > 1);
+  assert(new Set(seen).size > 1, `The date stays at ${seen[0]}.`);
   for (const date of seen) between(date - simulatedStartTime.getTime(), 0, 3_600_000);
 });
