@@ -5,7 +5,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 2 * * *" # the deep checks of `.ci/run --all`, and the mutation score
+    - cron: "17 2 * * *" # the deep checks of `.ci/run --all` with new seeds, and the mutation score
   workflow_dispatch:
   workflow_call:
 
@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, macos-latest, windows-latest]
+        os: [macos-latest, windows-latest] # the job `ci` covers Linux
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
@@ -70,9 +70,25 @@ jobs:
       - run: deno task mutate
       - run: deno task explore:forming
 
-  full:
+  list:
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    outputs:
+      steps: ${{ steps.list.outputs.steps }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "steps=$(bash .ci/run --jobs)" >>"$GITHUB_OUTPUT"
+
+  ci:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.list.outputs.steps) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
     env:
       IS_CHANGE: ${{ github.event_name == 'pull_request' || (github.event_name == 'push' && github.ref_type == 'branch') }}
     # .ci/run installs Debian packages, and some tests create network namespaces and mounts.
@@ -89,6 +105,9 @@ jobs:
           git config --global --add safe.directory '*'
           apt-get update -qq
           apt-get install -y -qq python3-venv
-      - run: bash .ci/run ${{ env.IS_CHANGE != 'true' && '--all' || '' }}
+      - run: >-
+          bash .ci/run ${{ matrix.step }}
+          ${{ env.IS_CHANGE != 'true' && '--all' || '' }}
+          ${{ github.event_name == 'schedule' && '--seed=new' || '' }}
         env:
           CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
