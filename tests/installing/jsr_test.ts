@@ -11,6 +11,7 @@ import { startRegistry } from "./registry.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { spawnProcess } from "../support/process.ts";
 import { waitFor } from "../support/wait.ts";
+import { readFragments } from "../examples/fragments.ts";
 
 const CLI = ["run", "-A", "jsr:@raftfold/raftfold/cli"];
 
@@ -63,6 +64,8 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
       await Deno.mkdir(`${project}/${i}`);
       await Deno.writeTextFile(`${project}/${i}/main.ts`, code);
     }
+    for (const { code, name } of readFragments()) await Deno.writeTextFile(`${project}/${name}`, code);
+    cpSync(new URL("docs/deploy/app", ROOT), `${project}/app`, { recursive: true });
     reference = await readReference();
     await Deno.mkdir(`${project}/reference`);
     for (const { code, name } of reference.examples) await Deno.writeTextFile(`${project}/reference/${name}.ts`, code);
@@ -81,7 +84,8 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     );
   });
 
-  it("type-checks every example of the manual and of public doc comments", async () => void await run(["check", "."]));
+  it("type-checks every program that users copy from the manual or a doc comment", async () =>
+    void await run(["check", "."]));
 
   it("runs the examples of public doc comments", async () => {
     const imports = reference.examples.filter(({ runsAlone }) => runsAlone).map(({ name }) =>
