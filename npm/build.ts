@@ -2,6 +2,7 @@
 // not install the CLI's dependencies. Skips the build if it is current, because npm runs it twice when installing from
 // git.
 import { withPlainImports } from "../effects/replay/viewer/bundle.ts";
+import { addCommonJs } from "./commonjs.ts";
 
 const ROOT = new URL("../", import.meta.url);
 const DIST = new URL("dist/", ROOT);
@@ -52,6 +53,7 @@ async function build(): Promise<void> {
   // Bundling pins the Lua interpreter, whose behavior is part of the log format.
   const lua = "effects/kv/lua/fengari_modules";
   await run(Deno.execPath(), ...BUNDLE, `dist/${lua}.js`, `${lua}.ts`);
+  await addCommonJs(DIST, (...args) => run(Deno.execPath(), ...args));
   await Deno.writeTextFile(STAMP, "");
 }
 

@@ -10,9 +10,14 @@ import { runDeno } from "../support/process.ts";
 
 Deno.test("package.json has the name, version and entry points of deno.json, but for the command line", () => {
   const { "./cli": _, ...exports } = project.exports;
-  const built = Object.entries(exports).map((
-    [name, path],
-  ) => [name, path.replace("./", "./dist/").replace(".ts", ".js")]);
+  const built = Object.entries(exports).map(([name, path]) => {
+    const [esm, cjs] = ["./dist/", "./dist/cjs/"].map((dist) => path.replace("./", dist).replace(".ts", ".js"));
+    return [name, { "module-sync": esm, module: esm, bun: esm, deno: esm, require: cjs, default: esm }];
+  });
+  // `moduleResolution: node10`, the default of `module: commonjs`, ignores `exports`.
+  const types = Object.entries(exports).filter(([name]) => name !== ".")
+    .map(([name, path]) => [name.slice(2), [path.replace("./", "./dist/cjs/").replace(".ts", ".d.ts")]]);
+  assertEquals(npm.typesVersions["*"], Object.fromEntries(types));
   const { description, license, name, version } = project;
   const expected = { ...Object.fromEntries(built), "./package.json": "./package.json" };
   assertEquals(npm, { ...npm, description, license, name, version, exports: expected });
@@ -34,6 +39,7 @@ testsThatNeed("read", "write", "run")("the output of an interrupted npm build is
   };
   await write("npm/build.ts", await Deno.readTextFile(new URL("../../npm/build.ts", import.meta.url)));
   await write("effects/replay/viewer/bundle.ts", "export const withPlainImports = String;");
+  await write("npm/commonjs.ts", "export const addCommonJs = String;");
   await write("core/mod.ts");
   // The bundles exist and are newer than the sources, but the steps after bundling have not run.
   const bundles = ["cli", "sqlite_worker", "seed_worker"].map((name) => `dist/command/${name}.js`);
