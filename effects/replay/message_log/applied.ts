@@ -3,11 +3,14 @@ import type { Entry, NodeId } from "../../../core/entry.ts";
 import { digestOf } from "../checks/safety/evidence.ts";
 import { describePosition } from "../checks/safety/leader_logs.ts";
 import { type ProofLine, type SafetyViolation, violation } from "../checks/safety/rules.ts";
-import { type AppliedCommand, type Events, peerMessageOf } from "./log_event.ts";
+import { CommandTexts } from "./command_text.ts";
+import { type AppliedCommand, type Events, type NodeNames, peerMessageOf } from "./log_event.ts";
 
 /** Each one costs a search of the log, and the later ones usually follow from the first. */
 const MAX_REPORTED = 5;
 const MAX_QUOTED_CHARS = 80;
+
+const FIELDS_DROPPED = "Compared applied commands without their trailing fields, which seem to come from a logger.";
 
 const CAUSES = {
   unknown:
@@ -49,20 +52,35 @@ interface History {
   } | null;
 }
 
-/** `indexOffset` is what was added to the indexes of the messages. */
-export function checkApplied(events: Events, indexOffset: number): readonly SafetyViolation[] {
+interface AppliedOptions {
+  /** What was added to the indexes of the messages. */
+  readonly indexOffset: number;
+  readonly names: NodeNames;
+}
+
+export function checkApplied(
+  events: Events,
+  { indexOffset, names }: AppliedOptions,
+): { readonly violations: readonly SafetyViolation[]; readonly notes: readonly string[] } {
+  const texts = new CommandTexts(events, names.nameOf);
+  const bare = (one: Application): Application => ({ ...one, text: texts.commandOf(one) });
+  const notes: string[] = [];
   const firsts = new Map<number, Application>();
   const found = new Map<number, SafetyViolation>();
   for (let at = 0; at < events.length && found.size < MAX_REPORTED; at++) {
     const { happened, line } = events.get(at);
     if (!("applied" in happened)) continue;
-    const { node, text } = happened.applied;
     const index = happened.applied.index + indexOffset;
-    const [first, second] = [firsts.get(index), { node, index, text, line, at }];
+    const [first, second] = [firsts.get(index), { ...happened.applied, index, line, at }];
     if (first === undefined) firsts.set(index, second);
-    else if (first.text !== text && !found.has(index)) found.set(index, conflict(events, first, second));
+    if (first === undefined || found.has(index)) continue;
+    const outcome = texts.compare(first, second);
+    if (outcome === "different") found.set(index, conflict(events, bare(first), bare(second)));
+    if (outcome === "sameWithoutFields" && notes.length === 0) {
+      notes.push(FIELDS_DROPPED);
+    }
   }
-  return [...found.values()];
+  return { violations: [...found.values()], notes };
 }
 
 function conflict(events: Events, first: Application, second: Application): SafetyViolation {

@@ -114,7 +114,9 @@ export interface GroupResult {
 export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   const check = new GroupCheck(events, options);
   events.forEach((event, i) => check.take(event, i));
-  check.finish(checkApplied(events, options.indexOffset));
+  const applied = checkApplied(events, options);
+  check.finish(applied.violations);
+  check.notes.push(...applied.notes);
   // The evidence is as large as the log's entries, and nothing needs it any more.
   const { deviations, gap, hints, leaders, nodes, notes, skippedRules, violations, voters } = check;
   return { gap, violations, deviations, hints, voters, leaders, skippedRules, notes, nodes };

@@ -113,6 +113,13 @@ export function nodesOf(event: LogEvent): readonly NodeId[] {
   return [node, ...others].filter((id) => id !== 0);
 }
 
+/** Like `nodesOf`, but includes stated voters and both ends of an RPC that is not resolved yet. */
+export function namedNodesOf(event: LogEvent): readonly NodeId[] {
+  const { happened } = event;
+  if ("voters" in happened) return happened.voters;
+  return "rpc" in happened ? [happened.rpc.from, happened.rpc.to] : nodesOf(event);
+}
+
 /**
  * Splits events by the sets of nodes that talk to each other, or are stated as voters together. A node that talks to
  * nobody is a group only if it leads. If the log `hidesLinks`, all applied commands stay together.

@@ -98,6 +98,8 @@ export interface AppliedCommand {
   /** As the log writes it. */
   readonly index: number;
   readonly text: string;
+  /** The keys of the fields that a logger appends to the lines of this file. Absent in a native log. */
+  readonly loggerKeys?: ReadonlySet<string>;
 }
 
 export function writerOf({ node, writer }: LogEvent): NodeId {

@@ -176,6 +176,7 @@ function* passesOver(
       empty.push({ name, error });
     }
   }
+  reviewStatements(files, names);
   const runs = runsOf(files);
   // Among the logs of a cluster's nodes, that of a node that received nothing has no messages.
   const isPartOfCluster = (): boolean =>
@@ -191,6 +192,7 @@ function* passesOver(
     for (const { index, name } of isFromZero ? run : []) {
       parsed.push(yield* parseWith(new ForeignReader(names, 1), name, index, names));
     }
+    if (isFromZero) reviewStatements(parsed, names);
     replayed.push(yield* replayFiles(parsed, names, hooksFor(), isFromZero ? [...notes, TERMS_FROM_ZERO] : notes));
   }
   return replayed;
@@ -227,8 +229,15 @@ function* parseWith(
   };
   for (const event of reader.finish() ?? []) packer.push(event);
   output.finish();
-  const events = output.statements.finish(packer.events, output.sections.map(({ line }) => line), names);
-  return { name, index, reader, output, events, lines };
+  return { name, index, reader, output, events: packer.events, lines };
+}
+
+function reviewStatements(files: readonly ParsedFile[], names: NodeNames): void {
+  const all = LazyList.concat(files.map(({ events }) => events));
+  for (const file of files) {
+    const { sections, statements } = file.output;
+    file.events = statements.finish(file.events, all, sections.map(({ line }) => line), names);
+  }
 }
 
 /**

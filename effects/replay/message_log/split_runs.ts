@@ -9,8 +9,12 @@ import { isFromLeader } from "./hints/hint.ts";
 import { type Events, type LogEvent, peerMessageOf } from "./log_event.ts";
 import { isStatement } from "./statements.ts";
 
-/** The number of events after a repeated election that are searched for signs of the old run or of a new one. */
-const MAX_FOLLOWING = 200;
+/** A run that seems new is accepted once this many events have needed nothing from the old one. */
+const MIN_INDEPENDENT_EVENTS = 200;
+/** Each repeated vote starts a search of its own, so a search may end after this many. That keeps the time linear. */
+const MAX_REPEATED_VOTES = 16;
+/** The number of entries and of applied commands that are remembered once a run has committed some. */
+const MAX_REMEMBERED = 200;
 
 /**
  * Splits runs that were concatenated with no line between them. A new run shows as an election from the initial log in
@@ -31,7 +35,9 @@ export function splitRuns(events: Events, hasSeveral = false): readonly Events[]
   const raise = (terms: Map<NodeId, number>, node: NodeId, term: number): unknown =>
     terms.set(node, Math.max(term, terms.get(node) ?? 0));
   for (let i = 0; i < events.length; i++) {
-    const message = peerMessageOf(events.get(i));
+    const event = events.get(i);
+    const message = peerMessageOf(event);
+    past.addApplied(event);
     if (message === null) continue;
     if (message.type === "RequestVote" && initial < 0) initial = message.last.index;
     // A run may also begin with a leader.
@@ -58,8 +64,9 @@ export function splitRuns(events: Events, hasSeveral = false): readonly Events[]
       if (!own.some((one) => "last" in one && one.from === to && one.to === from && one.term === term)) continue;
       const { at } = own[first];
       const isAnnounced = hasSeveral || (at > 0 && "voters" in events.get(at - 1).happened);
-      const following = events.slice(at, at + MAX_FOLLOWING);
-      if (past.allowsVote(message, events.get(i)) && !startsOver(following, past, initial, isAnnounced)) continue;
+      const mayBeDuplicate = past.allowsVote(message, event);
+      for (const one of recent) if (one.at < at) past.add(one);
+      if (mayBeDuplicate && !startsOver(events.slice(at), past, initial, isAnnounced)) continue;
       election = own.slice(first);
       starts.push(at);
       past = new RunFacts();
@@ -85,16 +92,31 @@ export function splitRuns(events: Events, hasSeveral = false): readonly Events[]
  */
 function startsOver(following: Events, past: RunFacts, initial: number, isAnnounced: boolean): boolean {
   const own = new RunFacts();
-  for (const event of following) {
+  const hadProgress = past.commit > initial || past.ledTerms.size > 1;
+  const hasWholeElection = (): boolean => 2 * own.firstVotes > own.nodeCount;
+  const seemsNew = (): boolean =>
+    isAnnounced || (hasWholeElection() && (hadProgress || own.nodeCount !== past.nodeCount));
+  for (let i = 0; i < following.length; i++) {
+    if (i >= MIN_INDEPENDENT_EVENTS && (seemsNew() || !hasWholeElection() || own.repeatedVotes > MAX_REPEATED_VOTES)) {
+      break;
+    }
+    const event = following.get(i);
+    // One duplicated vote must not excuse a node that forgets, so two voters besides the candidate must repeat theirs.
+    if (own.firstVotes > 2 && hasWholeElection() && past.isForgottenIn(event) && !own.isForgottenIn(event)) return true;
+    own.addApplied(event);
     const message = peerMessageOf(event);
     if (message === null) continue;
     if (own.lacksCauseOf(message, initial)) return false;
     if (message.type === "Append" && message.entries.some((entry) => past.hasOtherData(entry))) return true;
     own.add(message);
   }
-  const hadProgress = past.commit > initial || past.ledTerms.size > 1;
-  const hasWholeElection = 2 * own.firstVotes > own.nodeCount;
-  return isAnnounced || (hasWholeElection && (hadProgress || own.nodeCount !== past.nodeCount));
+  return seemsNew();
+}
+
+/** The node that the sender votes for, if any. */
+function candidateOf(message: PeerMessage): NodeId | null {
+  if (message.type === "RequestVote") return message.from;
+  return message.type === "RequestVoteResponse" && message.granted ? message.to : null;
 }
 
 /** What the messages of one run have shown so far. */
@@ -102,6 +124,8 @@ class RunFacts {
   commit = 0;
   /** The number of votes in the first leader's term before its first message. */
   firstVotes = 0;
+  /** The number of votes that were granted in a term that already had a leader. */
+  repeatedVotes = 0;
   readonly ledTerms = new Set<number>();
   /** The highest term in which each node has sent a message, or 0 if it has only received some. */
   readonly #terms = new Map<NodeId, number>();
@@ -109,6 +133,10 @@ class RunFacts {
   readonly #votes = new Map<number, Map<NodeId, NodeId>>();
   /** The digests of the first entries, by `index/term`. */
   readonly #digests = new Map<string, number | null>();
+  /** The first applied commands, by `node/index`. */
+  readonly #applied = new Map<string, string>();
+  /** The highest index that each node has acknowledged. */
+  readonly #acked = new Map<NodeId, number>();
   #lastSent = 0;
 
   get nodeCount(): number {
@@ -120,8 +148,11 @@ class RunFacts {
     if (type.includes("PreVote")) return;
     this.#terms.set(from, Math.max(term, this.#terms.get(from) ?? 0));
     this.#terms.set(to, this.#terms.get(to) ?? 0);
-    if (type === "RequestVote" || (type === "RequestVoteResponse" && message.granted)) {
-      entryOf(entryOf(this.#votes, term, () => new Map()), from, () => type === "RequestVote" ? from : to);
+    const candidate = candidateOf(message);
+    if (candidate !== null) entryOf(entryOf(this.#votes, term, () => new Map()), from, () => candidate);
+    if (candidate === to && this.ledTerms.has(term)) this.repeatedVotes++;
+    if (type === "AppendResponse" && O.isNone(message.hint)) {
+      this.#acked.set(from, Math.max(message.index, this.#acked.get(from) ?? 0));
     }
     if (isFromLeader(message)) {
       this.firstVotes ||= this.#votes.get(term)?.size ?? 0;
@@ -130,8 +161,30 @@ class RunFacts {
     if ("commit" in message) this.commit = Math.max(this.commit, message.commit);
     for (const entry of type === "Append" ? message.entries : []) {
       this.#lastSent = Math.max(this.#lastSent, entry.index);
-      if (this.#digests.size < MAX_FOLLOWING) this.#digests.set(`${entry.index}/${entry.term}`, digestOf(entry.data));
+      if (this.commit <= 1 || this.#digests.size < MAX_REMEMBERED) {
+        this.#digests.set(`${entry.index}/${entry.term}`, digestOf(entry.data));
+      }
     }
+  }
+
+  addApplied({ happened }: LogEvent): void {
+    if (!("applied" in happened) || this.#applied.size >= MAX_REMEMBERED) return;
+    const { index, node, text } = happened.applied;
+    this.#applied.set(`${node}/${index}`, text);
+  }
+
+  /** Whether a node acts as if it had not applied a command, acknowledged an entry or cast a vote of this run. */
+  isForgottenIn(event: LogEvent): boolean {
+    if ("applied" in event.happened) {
+      const { index, node, text } = event.happened.applied;
+      return (this.#applied.get(`${node}/${index}`) ?? text) !== text;
+    }
+    const message = peerMessageOf(event);
+    const candidate = message && candidateOf(message);
+    if (message === null || candidate === null) return false;
+    const vote = this.#votes.get(message.term)?.get(message.from);
+    if (vote !== undefined) return vote !== candidate;
+    return message.type === "RequestVote" && message.last.index < (this.#acked.get(candidate) ?? 0);
   }
 
   /** Whether a correct node of this run could have granted the vote. */

@@ -1,42 +1,38 @@
 // Decides what only a whole file shows about its statements, and reports those that are not read in full.
 import { many } from "../common/describe.ts";
+import { ADDRESS } from "./command_text.ts";
 import { depthOf } from "./foreign/line_joiner.ts";
+import { namedNodesOf } from "./groups.ts";
 import { type Events, type LogEvent, type NodeNames, withoutColors } from "./log_event.ts";
-import { fieldsOf, type Statement, STATEMENT_FORMS, withoutFields } from "./statements.ts";
-import { areSwapped } from "./swapped_statements.ts";
+import { fieldsOf, isStatement, type Statement, STATEMENT_FORMS, votersOf } from "./statements.ts";
+import { findSwap, type Swap } from "./swapped_statements.ts";
 import { runnerLineOf } from "./test_runners.ts";
 
 /** The number of lines from which a logger's fields are learned. */
 const MAX_SAMPLES = 50;
 const MAX_LINES_LISTED = 5;
 
-/** How Python, Ruby, Go and Java print an object's address, which differs between nodes. */
-const ADDRESS = new RegExp(
-  [
-    /(?<= at )0x[\da-f]{8,16}(?=>)/,
-    /(?<=#<\w{1,99}:)0x[\da-f]{8,16}\b/,
-    /\b0x(?:c00|1400)[\da-f]{7}\b/,
-    // After a word or a quote, `Name@1234567` is more likely data.
-    /(?<=(?:^|[=[(.]|, )[A-Z][\w$;]{0,99})@[\da-f]{7,8}\b/,
-  ].map(({ source }) => source).join("|"),
-  "g",
-);
 /** A command that continues on the next line, or whose printer has left out a part. */
 const INCOMPLETE = /[{[(]$|^[{[(].*,$|\[(?:object )?(?:Object|Array)\]/;
 
 /** Lines that continue no command: blank ones, comments, markers, Go's test output and the start of a message. */
 const SEPARATE_LINE = /^\s*(?:$|#|---|===|(?:PASS|FAIL|ok)\b|\S+\.go:\d)|raftfold|term\b|[{(]$/i;
 
+const PADDED_BASE64 = /^(?:[\w+/-]{4})*[\w+/-]{2}[\w+/=-]=$/;
+
 export const SWAPPED = "because the index seems to come before the node. Write `raftfold: applied NODE INDEX TEXT`.";
 
 export class StatementReview {
   readonly #refused: number[] = [];
   readonly #incomplete: number[] = [];
-  /** By line, the keys of the fields that follow a list of voters. */
-  readonly #voterFields = new Map<number, readonly string[]>();
+  /** By line, the lists of voters that seem to end with fields. */
+  readonly #unclearLists = new Map<number, string>();
+  /** The lines of the applied commands whose first word may be a label. */
+  readonly #labelled = new Set<number>();
   /** The trailing keys of the first lines with a message, and of the first lines without one. */
   readonly #messageFields: (readonly string[])[] = [];
   readonly #otherFields: (readonly string[])[] = [];
+  #swap: Swap = "none";
   #swapped: readonly number[] = [];
   /** The applied commands that are followed by an unrelated line, and those of them where that line is indented. */
   readonly #followed: number[] = [];
@@ -46,11 +42,13 @@ export class StatementReview {
   #lastCommand = { line: -1, indent: 0 };
   #lastMessageLine = -1;
   #hasStatements = false;
+  #isNative = false;
 
-  addStatement({ fields = [], happened, prefix }: Statement, line: number): void {
+  addStatement({ fields = [], happened, list = "", mayBeLabelled, prefix }: Statement, line: number): void {
     if (happened === null) return void this.#refused.push(line);
     this.#hasStatements = true;
-    if (fields.length > 0) this.#voterFields.set(line, fields);
+    if (fields.length > 0) this.#unclearLists.set(line, list);
+    if (mayBeLabelled) this.#labelled.add(line);
     if (!("applied" in happened)) return;
     const { text } = happened.applied;
     if (INCOMPLETE.test(text) || depthOf(text) > 0 || text.search(ADDRESS) >= 0) this.#incomplete.push(line);
@@ -60,6 +58,7 @@ export class StatementReview {
   /** The reader of native logs refuses malformed lines itself, but cannot see a swap. */
   addNativeStatement(): void {
     this.#hasStatements = true;
+    this.#isNative = true;
   }
 
   addOtherLine(text: string, line: number, hasMessage: boolean): void {
@@ -73,32 +72,46 @@ export class StatementReview {
     if (samples.length < MAX_SAMPLES && text.trim() !== "") samples.push(fieldsOf(withoutColors(text), hasMessage));
   }
 
-  /** Call once, after the last line. Returns the events without the refused statements. */
-  finish(logged: Events, testLines: readonly number[], { nameOf }: NodeNames): Events {
+  /** Call once, with the events of this file and of `all` files. Returns the former without the refused statements. */
+  finish(logged: Events, all: Events, testLines: readonly number[], names: NodeNames): Events {
     if (!this.#hasStatements) return logged;
-    const events = this.#withoutLoggerFields(logged);
-    if (!areSwapped(events, testLines, nameOf)) return events;
+    const events = this.#isNative ? logged : this.#resolve(logged, all, names);
+    // A leader that handles no RPC has only statements in its file.
+    const evidence = events.every(isStatement) && all.length > logged.length ? all : events;
+    this.#swap = findSwap(events, evidence, testLines, names.nameOf);
+    if (this.#swap === "none") return events;
     this.#swapped = [...events.filter(({ happened }) => "applied" in happened).map(({ line }) => line)];
-    return events.filter(({ happened }) => !("applied" in happened));
+    return this.#swap === "confirmed" ? events.filter(({ happened }) => !("applied" in happened)) : events;
   }
 
-  /** Removes the logger's fields, and the lists of voters that have other fields. */
-  #withoutLoggerFields(events: Events): Events {
+  #loggerKeys(): ReadonlySet<string> {
     // Debug output may end with a command such as `x=1`, so lines with messages are the better sample.
     const samples = this.#messageFields.length > 0 ? this.#messageFields : this.#otherFields;
     const isUsual = (key: string): boolean => 2 * samples.filter((keys) => keys.includes(key)).length > samples.length;
-    const usual = new Set(samples.flat().filter(isUsual));
-    for (const [line, keys] of this.#voterFields) if (!keys.every((key) => usual.has(key))) this.#refused.push(line);
-    if (usual.size + this.#refused.length + this.#incomplete.length === 0) return events;
-    const refused = new Set(this.#refused.sort((a, b) => a - b));
-    return events.filter(({ happened, line }) => !("voters" in happened && refused.has(line))).map(
-      (event): LogEvent => {
-        if (!("applied" in event.happened)) return event;
+    return new Set(samples.flat().filter(isUsual));
+  }
+
+  /** Decides which words are nodes, and removes the statements that have a label or an unknown field. */
+  #resolve(events: Events, all: Events, { idOf, nameOf }: NodeNames): Events {
+    const loggerKeys = this.#loggerKeys();
+    const nodes = this.#unclearLists.size + this.#labelled.size > 0 ? nodeNamesIn(all, nameOf) : new Set<string>();
+    // A voter that is down appears in no message.
+    const usesBase64 = [...nodes].some((name) => PADDED_BASE64.test(name));
+    const isNode = (word: string): boolean => nodes.has(word) || (usesBase64 && PADDED_BASE64.test(word));
+    const resolved = (event: LogEvent): LogEvent | null => {
+      if ("applied" in event.happened) {
         const { applied } = event.happened;
-        const { text } = withoutFields(` ${applied.text}`, (key) => usual.has(key));
-        return { ...event, happened: { applied: { ...applied, text: text.trim().replace(ADDRESS, "…") } } };
-      },
-    );
+        if (this.#labelled.has(event.line) && !isNode(nameOf(applied.node))) return null;
+        return { ...event, happened: { applied: { ...applied, loggerKeys } } };
+      }
+      const list = this.#unclearLists.get(event.line);
+      if (list === undefined || !("voters" in event.happened)) return event;
+      const { fields = [], happened } = votersOf(list, idOf, isNode);
+      return happened !== null && fields.every((key) => loggerKeys.has(key)) ? { ...event, happened } : null;
+    };
+    for (const event of events) if (resolved(event) === null) this.#refused.push(event.line);
+    this.#refused.sort((a, b) => a - b);
+    return events.map(resolved).filter((event) => event !== null);
   }
 
   notes(describeLine: (line: number) => string): readonly string[] {
@@ -112,7 +125,13 @@ export class StatementReview {
       const count = many(this.#refused.length, "malformed statement");
       notes.push(`Ignored ${count}, ${where(this.#refused)}. Write ${STATEMENT_FORMS}.`);
     }
-    if (this.#swapped.length > 0) {
+    if (this.#swap === "suspected") {
+      notes.push(
+        `The index may come before the node, ${where(this.#swapped)}. ` +
+          "The lines were read as `raftfold: applied NODE INDEX TEXT`.",
+      );
+    }
+    if (this.#swap === "confirmed") {
       const count = many(this.#swapped.length, "applied command");
       return [...notes, `Ignored ${count}, ${where(this.#swapped)}, ${SWAPPED}`];
     }
@@ -132,6 +151,18 @@ export class StatementReview {
     }
     return notes;
   }
+}
+
+/** The nodes that messages or lists of voters name, or else those that apply commands. */
+function nodeNamesIn(events: Events, nameOf: NodeNames["nameOf"]): ReadonlySet<string> {
+  const [named, appliers] = [new Set<string>(), new Set<string>()];
+  for (const event of events) {
+    for (const id of namedNodesOf(event)) named.add(nameOf(id));
+    if ("applied" in event.happened) appliers.add(nameOf(event.happened.applied.node));
+  }
+  // A label is the same on every line, or stands among numbered nodes.
+  const areNames = appliers.size > 1 && ![...appliers].some((name) => /^\d+$/.test(name));
+  return named.size === 0 && areNames ? appliers : named;
 }
 
 function mayContinue(text: string): boolean {

@@ -33,7 +33,7 @@ const MAX_VOTERS_CHARS = 10_000;
 const COLLECTION = /^(?:Set\(\d+\) |(?:frozen|hash)?set|dict_keys|list|vector|\[\][\w.]+|#)?[[({](.*)[\])}]$/is;
 /** Brackets belong to a name only as in `[::1]:80` or `Node(1)`. */
 const NAME = /^(?:[^[\](){}]*\[[\w:.%]+\](?=:))?[^[\](){}]*[^[\](){}:](?:[[({][^[\](){}]+[\])}])?$/;
-/** In `applied node 1 7 …` or `applied index 7 …`, the first word is no node. But a node may be named `server`. */
+/** In `applied node 1 7 …` or `applied index 7 …`, the first word is a label, unless a node has that name. */
 const LABELLED = /^(?:(?:node|server|peer):?\s+\d+\s+(?:\d+\s|index\b|at\b)|(?:index|entry|at|by|on):?\s)/i;
 const PROSE = /^(?:and|are|is|now|of|for|in|nodes?|peers|ids|initial|\P{Alphabetic}(?<!\d)\W*)$/iu;
 
@@ -55,6 +55,10 @@ export interface Statement {
   readonly happened: LogEvent["happened"] | null;
   /** The keys of the fields after a list of voters. The statement holds only if a logger added them. */
   readonly fields?: readonly string[];
+  /** The list of voters as printed, with those fields. */
+  readonly list?: string;
+  /** Whether the first word looks like a label. The statement holds only if a node has that name. */
+  readonly mayBeLabelled?: boolean;
   /** Whether the line of a refused statement may also hold a message. */
   readonly mayHoldMessage?: boolean;
 }
@@ -97,35 +101,63 @@ function unescaped(text: string): string {
 
 function appliedOf(rest: string, idOf: (name: string) => NodeId): Omit<Statement, "prefix"> {
   const [, name, index, text = ""] = APPLIED.exec(rest) ?? [];
-  if (name === undefined || LABELLED.test(rest)) return { happened: null };
+  if (name === undefined) return { happened: null };
   const node = idOf(name.replace(/^["'](.+)["']$/, "$1"));
-  return { happened: { applied: { node, index: Number(index), text: sharedText(text) } } };
+  return {
+    happened: { applied: { node, index: Number(index), text: sharedText(text) } },
+    mayBeLabelled: LABELLED.test(rest),
+  };
 }
 
-function votersOf(rest: string, idOf: (name: string) => NodeId): Omit<Statement, "prefix"> {
+/** `isNode` recognizes the names that look like a field, such as `YQ==`. */
+export function votersOf(
+  rest: string,
+  idOf: (name: string) => NodeId,
+  isNode: (word: string) => boolean = () => false,
+): Omit<Statement, "prefix"> {
   if (rest.length > MAX_VOTERS_CHARS) return { happened: null };
-  const { keys, text } = withoutFields(rest, (key) => !rest.startsWith(`${key}=`)); // `id=1 id=2` are names
+  // In `id=1 id=2`, both words are names.
+  const { keys, text } = withoutFields(rest, ({ field, key }) => !rest.startsWith(`${key}=`) && !isNode(field.trim()));
   const unwrapped = (list: string): string => COLLECTION.exec(list)?.[1] ?? list;
   const names = unwrapped(unwrapped(text)).match(/[^\s,"'\\]+/g);
   if (names === null || !names.every((name) => NAME.test(name))) return { happened: null };
-  return { happened: { voters: [...new Set(names.map(idOf))].sort((a, b) => a - b) }, fields: keys };
+  return { happened: { voters: [...new Set(names.map(idOf))].sort((a, b) => a - b) }, fields: keys, list: rest };
 }
 
-/** Removes the fields at the end of a line, for as long as `isField` accepts a key and the text before it. */
+interface TrailingField {
+  readonly key: string;
+  /** As printed, with its separator. */
+  readonly field: string;
+  readonly before: string;
+}
+
+/** Yields what look like fields at the end of a line, the last one first. */
+export function* trailingFields(line: string): Generator<TrailingField> {
+  const keys = new Set<string>();
+  let before = line.trimEnd();
+  while (keys.size < MAX_FIELDS) {
+    const found = LAST_FIELD.exec(before.slice(-MAX_FIELD_CHARS));
+    if (found === null) return;
+    let key = found[1] ?? found[2] ?? found[3] ?? found[4].replace(/\w+/g, "_");
+    // A repeated key counts as another one, because only the last field of `add node=4 node=1` is the logger's.
+    while (keys.has(key)) key += "'";
+    keys.add(key);
+    before = before.slice(0, -found[0].length).trimEnd();
+    yield { key, field: found[0], before };
+  }
+}
+
+/** Removes the fields at the end of a line, for as long as `isField` accepts them. */
 export function withoutFields(
   line: string,
-  isField: (key: string, before: string) => boolean,
+  isField: (candidate: TrailingField) => boolean,
 ): { readonly text: string; readonly keys: readonly string[] } {
   const keys: string[] = [];
   let text = line.trimEnd();
-  while (keys.length < MAX_FIELDS) {
-    const found = LAST_FIELD.exec(text.slice(-MAX_FIELD_CHARS));
-    if (found === null) break;
-    const key = found[1] ?? found[2] ?? found[3] ?? found[4].replace(/\w+/g, "_");
-    const before = text.slice(0, -found[0].length).trimEnd();
-    if (!isField(key, before)) break;
-    keys.push(key);
-    text = before;
+  for (const candidate of trailingFields(line)) {
+    if (!isField(candidate)) break;
+    keys.push(candidate.key);
+    text = candidate.before;
   }
   return { text, keys };
 }
@@ -134,7 +166,7 @@ export function withoutFields(
 export function fieldsOf(line: string, hasMessage: boolean): readonly string[] {
   const wrapped = /^\{.*?"(?:log|message)": ?"((?:[^"\\]|\\.){0,99999})"/i.exec(line)?.[1];
   // A message may itself look like fields. Any other line may end with a command, such as `x=1`.
-  const isField = (key: string, before: string): boolean => hasMessage ? /term/i.test(before) : LOGGER_KEY.test(key);
+  const isField = ({ before, key }: TrailingField): boolean => hasMessage ? /term/i.test(before) : LOGGER_KEY.test(key);
   return withoutFields(wrapped === undefined ? line : unescaped(wrapped), isField).keys;
 }
 

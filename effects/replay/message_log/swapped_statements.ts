@@ -3,34 +3,59 @@ import type { NodeId } from "../../../core/entry.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { pushTo } from "../common/push_to.ts";
-import { nodesOf } from "./groups.ts";
+import { CommandTexts } from "./command_text.ts";
+import { namedNodesOf } from "./groups.ts";
 import type { AppliedCommand, Events } from "./log_event.ts";
 
 /** One print statement writes all lines, so the first ones decide. */
 const MAX_SAMPLES = 1_000;
 /** Without stated voters, a log may show only some nodes of a cluster of this size. */
 const ASSUMED_NODES = 5;
+/** If a log names no node, more than this many different numbers are indexes. */
+const MAX_UNNAMED_NODES = 9;
 
-/** `testLines` has the first line of each test, in order, after a 0. */
-export function areSwapped(events: Events, testLines: readonly number[], nameOf: (id: NodeId) => string): boolean {
-  const tests = new Map<number, AppliedCommand[]>();
-  const ids = new Set<NodeId>();
-  let hasVoters = false;
-  let samples = 0;
-  for (const event of events) {
-    const { happened, line } = event;
-    hasVoters ||= "voters" in happened;
-    for (const id of "voters" in happened ? happened.voters : nodesOf(event)) ids.add(id);
-    if ("rpc" in happened) ids.add(happened.rpc.from);
+/** Diverged replicas can print the same pattern as a swap, so the pattern alone is only a suspicion. */
+export type Swap = "none" | "suspected" | "confirmed";
+
+/** `evidence` has the messages and the voters. `testLines` has the first line of each test, in order, after a 0. */
+export function findSwap(
+  events: Events,
+  evidence: Events,
+  testLines: readonly number[],
+  nameOf: (id: NodeId) => string,
+): Swap {
+  const texts = new CommandTexts(evidence, nameOf);
+  const samples: { readonly applied: AppliedCommand; readonly line: number }[] = [];
+  for (const { happened, line } of events) {
     if (!("applied" in happened)) continue;
-    if (!/^\d+$/.test(nameOf(happened.applied.node))) return false;
-    pushTo(tests, lastUpTo(testLines.length, (i) => testLines[i], line), happened.applied);
-    if (++samples === MAX_SAMPLES) break;
+    if (!/^\d+$/.test(nameOf(happened.applied.node))) return "none";
+    if (samples.push({ applied: happened.applied, line }) === MAX_SAMPLES) break;
   }
-  const names = new Set([...ids].map(nameOf));
-  const maxNodes = hasVoters ? ids.size : Math.max(ids.size, ASSUMED_NODES);
-  const mayBeNode = ({ index }: AppliedCommand): boolean => names.size === 0 || names.has(String(index));
-  return [...tests.values()].flat().every(mayBeNode) && [...tests.values()].some((test) => showsSwap(test, maxNodes));
+  const names = new Set<string>();
+  let hasVoters = false;
+  for (const event of evidence) {
+    hasVoters ||= "voters" in event.happened;
+    for (const id of namedNodesOf(event)) names.add(nameOf(id));
+  }
+  if (names.size > 0 && !samples.every(({ applied }) => names.has(String(applied.index)))) return "none";
+  const tests = new Map<number, AppliedCommand[]>();
+  for (const { applied, line } of samples) {
+    pushTo(tests, lastUpTo(testLines.length, (i) => testLines[i], line), {
+      ...applied,
+      text: texts.commandOf(applied),
+    });
+  }
+  const maxNodes = hasVoters ? names.size : Math.max(names.size, ASSUMED_NODES);
+  if (![...tests.values()].some((test) => showsSwap(test, maxNodes))) return "none";
+
+  const commands = [...tests.values()].flat();
+  const fitAsWritten = commands.filter(({ index, text }) => texts.isEntry(index, text));
+  const fitSwapped = commands.filter(({ node, text }) => texts.isEntry(Number(nameOf(node)), text));
+  if (fitAsWritten.length > 0 && fitAsWritten.length >= fitSwapped.length) return "none";
+  const matchesEntries = new Set(fitSwapped.map(({ text }) => text)).size > 1;
+  const hasTooManyNodes =
+    new Set(commands.map(({ node }) => node)).size > (names.size > 0 ? maxNodes : MAX_UNNAMED_NODES);
+  return matchesEntries || hasTooManyNodes ? "confirmed" : "suspected";
 }
 
 /** A real conflict must stay one, so it is not enough that the swapped reading has fewer. */

@@ -254,18 +254,6 @@ describe("a statement", () => {
     assertEquals([notesOn("a\ntimer reset", noisy), notesOn('say "("\n'), notesOn("a\n# remark")], ["", "", ""]);
   });
 
-  it("is refused if it has the index before a numbered node", () => {
-    const swapped = (commands: string, nodes: readonly number[]): readonly string[] =>
-      [...commands].flatMap((text, i) => nodes.map((node) => applied(`${i + 1} ${node} ${text}`)));
-    for (const start of [[], firstTerm(2, 3), ['{"nodes":[1,2,3]}', '{"node":1,"type":"Campaign"}']]) {
-      for (const lines of [swapped("ab", [1, 2, 3]), swapped("aabaaab", [1, 2]), swapped("abcdef", [2])]) {
-        const { notes, statements, violations } = right(checkLog([...start, ...lines]));
-        assertEquals([statements, violations], [undefined, []]);
-        assertMatch(notes.join(), /index seems to come before the node/);
-      }
-    }
-  });
-
   it("keeps a conflict that a swap would merely explain", () => {
     for (const log of ["1 1 a,2 1 b,3 1 c,4 1 d", "1 1 a,1 2 a,2 1 a,2 2 a,3 1 b,3 2 c", "1 7 a,1 8 a,2 7 b,2 8 b"]) {
       assertEquals(findings(...firstTerm(2, 3), ...log.split(",").map(applied))[0], "invariant", log);

@@ -83,15 +83,22 @@ export function pairResponses(
 
   const pairById = ({ from, id, to }: LoggedRpc, response: RpcResponse, at: number): Pairing | null => {
     const termAt = (one: number): number | undefined => rpcs.get(one).request?.term;
-    // A node that restarts may use an id again.
+    const typeAt = (one: number): string | undefined => rpcs.get(one).request?.type;
+    const isVote = response.answers === "vote" || response.answers === "preVote";
+    // A node that restarts may use an id again, and each kind of request may have its own counter.
     const sameId = byId.get(`${to} ${from}`)?.get(String(id))?.slice(-MAX_CANDIDATES) ?? [];
-    const sameTerm = sameId.filter((one) => termAt(one) === response.term);
-    const known = sameTerm.length > 0 ? sameTerm : sameId;
+    const sameKind = sameId.filter((one) => response.answers === null || typeAt(one)?.endsWith("Vote") === isVote);
+    // A bare `success` is only assumed to answer an append, so its id counts for more.
+    const possible = sameKind.length > 0 || isVote ? sameKind : sameId;
+    const sameTerm = possible.filter((one) => termAt(one) === response.term);
+    const known = sameTerm.length > 0 ? sameTerm : possible;
     const latest = known.findLast((one) => one < at) ?? known.at(0);
     if (latest === undefined) return null;
     const end = endAt(latest);
     const copies = known.filter((one) =>
-      one === latest || ((one < at || !isOrdered) && termAt(one) === termAt(latest) && endAt(one) === end)
+      one === latest ||
+      ((one < at || !isOrdered) && typeAt(one) === typeAt(latest) && termAt(one) === termAt(latest) &&
+        endAt(one) === end)
     );
     // A follower may answer a late append with the end of a longer one that overtook it.
     const match = response.index?.isMatch ? reportedIn(response) ?? 0 : 0;
