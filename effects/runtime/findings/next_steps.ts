@@ -21,112 +21,195 @@ export interface Situation {
 const KEEP_DATA = "Keep the data directories, which may hold the only copy: to replace a broken release in " +
   "Kubernetes, change the image of the existing pods.";
 
-/**
- * Returns the next steps, the most urgent first. `recover` can lose writes, so it is named only if a majority of the
- * voters is known to be empty or stopped. A voter that is merely silent may be part of a quorum elsewhere.
- */
-export function nextSteps(
-  findings: readonly Finding[],
-  { ephemeral, hasLeader, hasRival = false, protocols = [], voters }: Situation,
-): readonly string[] {
-  const ongoing = findings.filter(({ to }) => to === null).map(({ cause }) => cause);
-  const having = (isMatch: (cause: Cause) => boolean, except: readonly NodeId[] = []): readonly NodeId[] =>
-    [...new Set(ongoing.filter(isMatch).flatMap((cause) => "node" in cause ? cause.node : nodesOf(cause)))]
-      .filter((id) => !except.includes(id)).sort((a, b) => a - b);
-  const alerted = (code: AlertCode): readonly NodeId[] => having((cause) => "code" in cause && cause.code === code);
-  const empty = having(({ type }) => type === "Empty");
-  const outdated = having(({ type }) => type === "LostData", empty);
-  // These nodes have a quorum of their own, so neither a removal nor a recovery is the next step.
-  const rivals = having((cause) => cause.type === "Empty" && cause.isInSecondCluster === true);
-  const lost = [...empty, ...outdated].filter((id) => !rivals.includes(id)).sort((a, b) => a - b);
-  const failed = having((cause) => cause.type === "Refused" && cause.stopped, lost);
-  const stopped = having(({ type }) => type === "Down", [...lost, ...rivals, ...failed]);
-  const missing = [...new Set([...alerted("DeadVoter"), ...stopped])].sort((a, b) => a - b);
-  // The leader removes these, so an operator need not.
-  const replaceable = missing.filter((id) => hasLeader && ephemeral?.has(id));
-  const [dead, down] = [alerted("DeadVoter"), stopped].map((ids) => ids.filter((id) => !replaceable.includes(id)));
-  const silent = having(({ type }) => type === "Unheard", [...lost, ...rivals, ...failed, ...missing]);
-  const full = having(isFullDisk, stopped);
-  const absent = having((cause) => cause.type === "Down" && cause.recordingEnd !== undefined).filter((id) =>
-    down.includes(id)
-  );
-  const cut = having(({ type }) => type === "Cut");
-  const removed = having(({ type }) => type === "Removed");
-  const survivors = voters.filter((id) => !lost.includes(id));
-  const isMinority = (ids: readonly NodeId[]): boolean =>
-    !hasLeader && rivals.length === 0 && voters.length > 0 && 2 * ids.length <= voters.length;
-  const step = (ids: readonly NodeId[], text: (nodes: string) => string): readonly string[] =>
-    ids.length === 0 ? [] : [text(nodesInWords(ids))];
-  const recover = (candidates: readonly NodeId[]): string =>
-    candidates.length === 0
-      ? "restore a backup"
-      : `stop ${nodesInWords(candidates)}, run \`raftfold recover --force-new-cluster\` on ${
-        candidates.length === 1 ? "it" : "the one with the longest log"
-      }, and start it again`;
-  const running = survivors.filter((id) => !down.includes(id));
+/** The nodes with each kind of ongoing problem. A node is listed under the most specific one. */
+interface Trouble extends Situation {
+  readonly findings: readonly Finding[];
+  readonly protocols: readonly string[];
+  /** Empty or rolled back. */
+  readonly lost: Nodes;
+  /** In a second cluster with a quorum of its own, so that neither a removal nor a recovery is the next step. */
+  readonly rivals: Nodes;
+  /** Stopped by an error. */
+  readonly failed: Nodes;
+  readonly stopped: Nodes;
+  /** Stopped, or silent for so long that an alarm was raised. */
+  readonly missing: Nodes;
+  /** The missing nodes that the leader removes, so that an operator need not. */
+  readonly replaceable: Nodes;
+}
 
+type Nodes = readonly NodeId[];
+type Steps = readonly string[];
+
+/** The most urgent first. */
+const RULES: readonly ((trouble: Trouble) => Steps)[] = [
+  keepOneCluster,
+  restoreDeadVoters,
+  replaceEphemeralMembers,
+  replaceLostData,
+  renewCertificates,
+  runCompatibleRelease,
+  freeSpace,
+  restartFailedNodes,
+  freeSpaceBeforeStart,
+  startStoppedNodes,
+  askWaitingProcesses,
+  checkSilentNodes,
+  checkNetwork,
+  stopRemovedNodes,
+];
+
+/** Returns the next steps, the most urgent first. */
+export function nextSteps(findings: readonly Finding[], situation: Situation): Steps {
+  const trouble = troubleIn(findings, situation);
+  return RULES.flatMap((rule) => rule(trouble));
+}
+
+function troubleIn(findings: readonly Finding[], situation: Situation): Trouble {
+  const { ephemeral, hasLeader, protocols = [] } = situation;
+  const rivals = having(findings, (cause) => cause.type === "Empty" && cause.isInSecondCluster === true);
+  const lost = without(having(findings, ({ type }) => type === "Empty" || type === "LostData"), rivals);
+  const failed = without(having(findings, (cause) => cause.type === "Refused" && cause.stopped), lost);
+  const stopped = without(having(findings, ({ type }) => type === "Down"), lost, rivals, failed);
+  const missing = ascending([...alerted(findings, "DeadVoter"), ...stopped]);
+  const replaceable = missing.filter((id) => hasLeader && ephemeral?.has(id));
+  return { ...situation, findings, protocols, lost, rivals, failed, stopped, missing, replaceable };
+}
+
+function keepOneCluster({ findings, hasRival, rivals }: Trouble): Steps {
+  if (!hasRival && rivals.length + alerted(findings, "OtherCluster").length === 0) return [];
   return [
-    ...hasRival || rivals.length + alerted("OtherCluster").length > 0
-      ? [
-        "If both clusters were meant to be one, keep the one with the right data. Stop the nodes of the other, move " +
-        "their data directories aside, and add them as new nodes. Otherwise give each cluster its own addresses, " +
-        "also in its list of peers.",
-      ]
-      : [],
-    ...step(
-      dead,
-      (nodes) =>
-        `Before you stop or replace another node, bring ${nodes} back or, if gone for good, ${
-          removals(dead, protocols)
-        }.${ephemeral ? "" : " An ephemeral member needs no removal, only a process in its place."}`,
-    ),
-    ...step(replaceable, (nodes) => adviseOnEphemeral(nodes, replaceable, voters, ephemeral ?? new Map())),
-    ...isMinority(survivors)
-      ? step(
-        lost,
-        (nodes) =>
-          `No quorum can form without the data of ${nodes}. Attach the original volumes if they exist. If they are ` +
-          `gone for good, ${recover(survivors)}. Empty nodes that use discovery then join by themselves.`,
-      )
-      : step(
-        lost,
-        (nodes) =>
-          `If the current data of ${nodes} is gone for good, ${removals(lost, protocols)}, and add an empty ` +
-          "node under a new id; with discovery it joins by itself. Otherwise start the node with its own volume.",
-      ),
-    ...step(
-      alerted("CertificateExpiry"),
-      (nodes) => `Replace the certificate files of ${nodes}. A node reloads them without a restart.`,
-    ),
-    ...step(
-      alerted("UnreadableState"),
-      (nodes) => `Run a release that can read the state on ${nodes}. ${KEEP_DATA}`,
-    ),
-    ...step(full, (nodes) => `Free some space on ${nodes}: delete data or enlarge the volume.`),
-    ...step(failed, (nodes) => `Remove the cause named in the message of ${nodes}, then restart the process.`),
-    ...step(
-      stopped.filter((id) => wasFullWhenStopped(id, findings)),
-      (nodes) => `Free some space on ${nodes} first: a node cannot start on a full disk.`,
-    ),
-    ...step(down, (nodes) =>
-      `Start ${nodes}. ` +
-      (!hasLeader && down.some((id) => ephemeral?.has(id)) ? `${KEEP_DATA} ` : "") +
-      (isMinority(running) && !isMinority(survivors)
-        ? `Only if a majority of the volumes is gone for good, ${recover(running)}.`
-        : `If a node is gone for good, ${removals(down.length === 1 ? down : ["ID"], protocols)}.`)),
-    ...step(
-      absent,
-      (nodes) => `If the process of ${nodes} is running already, \`raftfold doctor\` says what it waits for.`,
-    ),
-    ...step(silent, (nodes) => `Check the process and the network of ${nodes}, and ask there too if you can.`),
-    ...step(cut, (nodes) => `Check the network between ${nodes}.`),
-    ...step(
-      removed,
-      (nodes) =>
-        `Stop ${nodes}, and ask a current member about the cluster. A removed node can rejoin only with an empty data ` +
-        "directory.",
-    ),
+    "If both clusters were meant to be one, keep the one with the right data. Stop the nodes of the other, move " +
+    "their data directories aside, and add them as new nodes. Otherwise give each cluster its own addresses, " +
+    "also in its list of peers.",
   ];
+}
+
+function restoreDeadVoters({ ephemeral, findings, protocols, replaceable }: Trouble): Steps {
+  const dead = without(alerted(findings, "DeadVoter"), replaceable);
+  return step(dead, (nodes) =>
+    `Before you stop or replace another node, bring ${nodes} back or, if gone for good, ` +
+    `${removals(dead, protocols)}.` +
+    (ephemeral ? "" : " An ephemeral member needs no removal, only a process in its place."));
+}
+
+function replaceEphemeralMembers({ ephemeral = new Map(), replaceable, voters }: Trouble): Steps {
+  return step(replaceable, (nodes) => adviseOnEphemeral(nodes, replaceable, voters, ephemeral));
+}
+
+function replaceLostData(trouble: Trouble): Steps {
+  const { lost, protocols, voters } = trouble;
+  const survivors = without(voters, lost);
+  return step(
+    lost,
+    (nodes) =>
+      needsRecovery(trouble, survivors)
+        ? `No quorum can form without the data of ${nodes}. Attach the original volumes if they exist. If they are ` +
+          `gone for good, ${recover(survivors)}. Empty nodes that use discovery then join by themselves.`
+        : `If the current data of ${nodes} is gone for good, ${removals(lost, protocols)}, and add an empty ` +
+          "node under a new id; with discovery it joins by itself. Otherwise start the node with its own volume.",
+  );
+}
+
+function renewCertificates({ findings }: Trouble): Steps {
+  const expiring = alerted(findings, "CertificateExpiry");
+  return step(expiring, (nodes) => `Replace the certificate files of ${nodes}. A node reloads them without a restart.`);
+}
+
+function runCompatibleRelease({ findings }: Trouble): Steps {
+  const unreadable = alerted(findings, "UnreadableState");
+  return step(unreadable, (nodes) => `Run a release that can read the state on ${nodes}. ${KEEP_DATA}`);
+}
+
+function freeSpace({ findings, stopped }: Trouble): Steps {
+  const full = without(having(findings, isFullDisk), stopped);
+  return step(full, (nodes) => `Free some space on ${nodes}: delete data or enlarge the volume.`);
+}
+
+function restartFailedNodes({ failed }: Trouble): Steps {
+  return step(failed, (nodes) => `Remove the cause named in the message of ${nodes}, then restart the process.`);
+}
+
+function freeSpaceBeforeStart({ findings, stopped }: Trouble): Steps {
+  const full = stopped.filter((id) => wasFullWhenStopped(id, findings));
+  return step(full, (nodes) => `Free some space on ${nodes} first: a node cannot start on a full disk.`);
+}
+
+function startStoppedNodes(trouble: Trouble): Steps {
+  const { ephemeral, hasLeader, lost, protocols, replaceable, stopped, voters } = trouble;
+  const down = without(stopped, replaceable);
+  const survivors = without(voters, lost);
+  const running = without(survivors, down);
+  const caution = !hasLeader && down.some((id) => ephemeral?.has(id)) ? `${KEEP_DATA} ` : "";
+  const lastResort = needsRecovery(trouble, running) && !needsRecovery(trouble, survivors)
+    ? `Only if a majority of the volumes is gone for good, ${recover(running)}.`
+    : `If a node is gone for good, ${removals(down.length === 1 ? down : ["ID"], protocols)}.`;
+  return step(down, (nodes) => `Start ${nodes}. ${caution}${lastResort}`);
+}
+
+/** A recording also ends if the next process waits before it starts its node. */
+function askWaitingProcesses({ findings, replaceable, stopped }: Trouble): Steps {
+  const unrecorded = having(findings, (cause) => cause.type === "Down" && cause.recordingEnd !== undefined);
+  return step(
+    without(stopped, replaceable).filter((id) => unrecorded.includes(id)),
+    (nodes) => `If the process of ${nodes} is running already, \`raftfold doctor\` says what it waits for.`,
+  );
+}
+
+function checkSilentNodes({ failed, findings, lost, missing, rivals }: Trouble): Steps {
+  const silent = without(having(findings, ({ type }) => type === "Unheard"), lost, rivals, failed, missing);
+  return step(silent, (nodes) => `Check the process and the network of ${nodes}, and ask there too if you can.`);
+}
+
+function checkNetwork({ findings }: Trouble): Steps {
+  return step(having(findings, ({ type }) => type === "Cut"), (nodes) => `Check the network between ${nodes}.`);
+}
+
+function stopRemovedNodes({ findings }: Trouble): Steps {
+  const removed = having(findings, ({ type }) => type === "Removed");
+  return step(
+    removed,
+    (nodes) =>
+      `Stop ${nodes}, and ask a current member about the cluster. A removed node can rejoin only with an empty data ` +
+      "directory.",
+  );
+}
+
+/**
+ * `recover` can lose writes, so it is named only if a majority of the voters is known to be empty or stopped. A voter
+ * that is merely silent may be part of a quorum elsewhere, and so counts as `remaining`.
+ */
+function needsRecovery({ hasLeader, rivals, voters }: Trouble, remaining: Nodes): boolean {
+  return !hasLeader && rivals.length === 0 && voters.length > 0 && 2 * remaining.length <= voters.length;
+}
+
+function recover(candidates: Nodes): string {
+  if (candidates.length === 0) return "restore a backup";
+  const which = candidates.length === 1 ? "it" : "the one with the longest log";
+  return `stop ${nodesInWords(candidates)}, run \`raftfold recover --force-new-cluster\` on ${which}, ` +
+    "and start it again";
+}
+
+function step(ids: Nodes, text: (nodes: string) => string): Steps {
+  return ids.length === 0 ? [] : [text(nodesInWords(ids))];
+}
+
+/** The nodes of the ongoing findings that match. */
+function having(findings: readonly Finding[], isMatch: (cause: Cause) => boolean): Nodes {
+  const ongoing = findings.filter(({ cause, to }) => to === null && isMatch(cause));
+  return ascending(ongoing.flatMap(({ cause }) => "node" in cause ? cause.node : nodesOf(cause)));
+}
+
+function alerted(findings: readonly Finding[], code: AlertCode): Nodes {
+  return having(findings, (cause) => "code" in cause && cause.code === code);
+}
+
+function without(ids: Nodes, ...excluded: readonly Nodes[]): Nodes {
+  return ids.filter((id) => !excluded.some((others) => others.includes(id)));
+}
+
+function ascending(ids: Nodes): Nodes {
+  return [...new Set(ids)].sort((a, b) => a - b);
 }
 
 /** Silent ephemeral voters are removed down to the `expect` of the newest one, as in `core/forming/ephemeral.ts`. */

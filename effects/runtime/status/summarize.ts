@@ -1,6 +1,4 @@
 // Combines the members' own views into one cluster overview.
-import * as t from "io-ts";
-import { MARKS, roomAbove } from "../../../core/disk/reserve.ts";
 import { SYMPTOMS } from "../diagnosis/diagnose.ts";
 import {
   adviseCollected,
@@ -12,82 +10,56 @@ import { removedIn } from "../diagnosis/node_report.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
 import type { Finding } from "../findings/finding.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
-import { JobStatusCodec } from "../node/contract/job_status.ts";
 import { supports } from "../node/state/cluster_record.ts";
 import { nodesInWords } from "../words.ts";
-import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } from "./cluster_status.ts";
+import { blockedVoters, type ClusterView, failureTolerance, isQuorumUp, whyUnavailable } from "./availability.ts";
+import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
 import { adviseOnJob, jobAlarm } from "./describe_job.ts";
+import { hears, isNodeView, memberIn, type MemberView, type NodeView } from "./node_view.ts";
 import { isHarmlessLoss, remarksIn } from "./remarks.ts";
-import { spareAmong, toleratedFailures } from "./tolerance.ts";
 import { describeMove } from "../findings/move_reasons.ts";
-
-const MemberView = t.intersection([
-  t.type({ id: t.number, address: StringOrNull, part: t.string, match: NumberOrNull, connected: t.boolean }),
-  t.partial({
-    lastContactMs: t.number,
-    appendWaitMs: t.number,
-    clockAheadMs: t.number,
-    stalled: t.string,
-    version: t.number,
-    appVersion: t.number,
-    diskFreeBytes: t.number,
-    tieBreaker: t.boolean,
-  }),
-]);
-
-const Volume = t.type({ freeBytes: t.number, totalBytes: t.number, reserveBytes: t.number });
-
-/** The fields that the overview needs of a report's `status`. Older releases do not send it. */
-const NodeView = t.intersection([
-  t.type({
-    id: t.number,
-    cluster: t.string,
-    release: t.string,
-    running: t.boolean,
-    role: t.string,
-    lead: NumberOrNull,
-    term: t.number,
-    commit: t.number,
-    applied: t.number,
-    configuration: t.type({ voters: t.array(t.number), votersOutgoing: t.array(t.number) }),
-    members: t.array(MemberView),
-  }),
-  t.partial({ clusterId: t.string, disk: Volume, freeDiskBytes: t.number, job: JobStatusCodec, stalled: t.string }),
-]);
-
-type MemberView = t.TypeOf<typeof MemberView>;
-type NodeView = t.TypeOf<typeof NodeView>;
 
 /** Members exchange reports once a second, so this is several missed ones. */
 const MAX_SILENCE_MS = 3_000;
 
 const MIN_CRASH_LOOP = 3;
 
+/** What every rule of the overview is given. */
+interface Facts extends ClusterView {
+  readonly removed: readonly number[];
+  readonly findings: readonly Finding[];
+  /** The findings that affect the health now. */
+  readonly ongoing: readonly Finding[];
+}
+
+type Sentences = readonly string[];
+type Rule = (facts: Facts) => Sentences;
+
+/** Any of these makes the cluster degraded. The most severe comes first. */
+const PROBLEMS: readonly Rule[] = [
+  otherClusters,
+  outdatedVoters,
+  outageAndFindings,
+  unexplainedMembers,
+  risks,
+  missingProgram,
+];
+
+/** These affect neither the health nor an exit code. Screens show warnings near the top, and footnotes at the end. */
+const WARNINGS: readonly Rule[] = [remarks, harmlessLosses, crashLoops];
+const FOOTNOTES: readonly Rule[] = [pendingRollout, missingReports, lastMove];
+
 /** The overview, unless no report has a status. */
 export function summarizeIfPossible(answers: CollectedReports): ClusterStatus | undefined {
-  const id = answers.reports.find((report) => NodeView.is(Object(report).status))?.id;
+  const id = answers.reports.find((report) => isNodeView(Object(report).status))?.id;
   return id === undefined ? undefined : summarize(id, answers);
 }
 
 /** Builds the overview. `answers` must include the report of the node `askedId`, with its status. */
 export function summarize(askedId: number, answers: CollectedReports): ClusterStatus {
-  const views = answers.reports.map((report): unknown => Object(report).status).filter(NodeView.is);
-  const removed = removedIn(answers.reports);
-  const current = views.filter(({ id }) => !removed.includes(id));
-  const [asked] = views.filter(({ id }) => id === askedId);
-  // A deposed leader may not know it yet, so the highest term wins.
-  const leaders = current.filter(({ role, running }) => running && role === "leader").sort((a, b) => b.term - a.term);
-  const isJoining = ({ id, members }: NodeView): boolean =>
-    members.length > 0 && answers.reports.some((report) => report.id === id && report.members.length === 0);
-  const isOutdated = !current.includes(asked) || isJoining(asked) ||
-    asked.members.some(({ id }) => removed.includes(id));
-  const newest = current.toSorted((a, b) => b.applied - a.applied).at(0);
-  const observer = leaders.at(0) ?? (isOutdated ? newest ?? asked : asked);
-  const findings = diagnoseCollected(answers);
-  const ongoing = findings.filter((one) => one.to === null && !isHarmlessLoss(one));
-  const losses = findings.filter((one) => one.to === null && isHarmlessLoss(one)).map(describeFinding);
-  const { risks, warnings: remarked } = remarksIn(answers.reports);
-  const warnings = [...remarked, ...losses, ...describeCrashLoops(findings, answers)];
+  const facts = factsOf(askedId, answers);
+  const { findings, observer } = facts;
+  const warnings = WARNINGS.flatMap((rule) => rule(facts));
   const common = {
     ...warnings.length > 0 && { warnings },
     nextSteps: adviseCollected(findings, answers),
@@ -96,83 +68,17 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
     commit: observer.commit,
     observer: observer.id,
   };
-  const isRemoved = removed.includes(observer.id);
-  const isEmpty = (id: number): boolean => ongoing.some(({ cause }) => cause.type === "Empty" && cause.node === id);
-  // The members ignore such a node, or it does not know them, so their silence says nothing about the quorum.
-  if (isRemoved || isJoining(observer) || (isEmpty(observer.id) && observer.applied === 0)) {
-    const self = { id: observer.id, address: null, part: "voter", match: null, connected: true };
-    const own = overviewOf(observer.members.find(({ id }) => id === observer.id) ?? self, observer, observer, 0);
-    const standing: Partial<MemberOverview> = isRemoved
-      ? { role: "removed" }
-      : isJoining(observer)
-      ? { role: "learner" }
-      : { role: "none", state: "empty" };
-    return {
-      ...{ ...common, health: "unavailable", failureTolerance: null, leader: null },
-      problems: [
-        ...isJoining(observer) ? [`Node ${observer.id} has not received the cluster's state yet.`] : [],
-        ...ongoing.map(describeFinding),
-        ...risks,
-      ],
-      notes: [...warnings, "This node knows nothing about the health of the cluster. Ask a member."],
-      members: [{ ...own, lag: null, ...standing }],
-    };
-  }
-  const maxSilenceMs = Math.max(MAX_SILENCE_MS, ...answers.reports.map(({ timing }) => timing?.electionMs ?? 0));
-  const members = observer.members.map((member): MemberOverview => {
-    const overview = overviewOf(member, current.find(({ id }) => id === member.id), observer, maxSilenceMs);
-    if (removed.includes(member.id)) return { ...overview, role: "removed" };
-    return isEmpty(member.id) && overview.state !== "up" ? { ...overview, state: "empty" } : overview;
-  });
-  const { configuration } = observer;
-  const voters = [...configuration.voters, ...configuration.votersOutgoing];
-  const votersIn = (...states: readonly string[]): readonly number[] =>
-    members.filter(({ id, state }) => voters.includes(id) && states.includes(state)).map(({ id }) => id);
-  const spare = spareAmong(configuration, votersIn("up"));
-  const blocked = votersIn("up").filter((id) => (memberIn(observer, id)?.appendWaitMs ?? 0) > maxSilenceMs);
-  const appending = votersIn("up").filter((id) => !blocked.includes(id));
-  const misses = (from: number, to: number): boolean =>
-    current.some((view) => view.id === from && !hears(view, memberIn(view, to), maxSilenceMs));
-  const tolerance = toleratedFailures(
-    configuration,
-    keepingUp(appending, observer, current, answers),
-    (a, b) => !misses(a, b) && !misses(b, a),
-  );
-  const stalled = members.filter(({ role, state }) => state === "stalled" && role !== "learner").map(({ id }) => id);
-  const leader = members.find(({ role }) => role === "leader")?.id ?? null;
-  const outage = voters.length === 0
-    ? [`Node ${observer.id} has not joined a cluster yet.`]
-    : spareAmong(configuration, votersIn("up", "stalled")) < 0
-    ? [`No quorum: node ${observer.id} cannot reach a majority of the voters.`]
-    : spare < 0
-    ? [`Requests wait for a stalled disk or state machine on ${nodesInWords(stalled)}.`]
-    : leader === null
-    ? [`Node ${observer.id} is not in contact with a leader.`]
-    : spareAmong(configuration, appending) < 0
-    ? [`Writes cannot commit: they wait for ${nodesInWords(blocked)} to store new entries.`]
-    : [];
-  // The diagnosis waits for evidence, so it may not mention a member that has only just failed.
-  const unexplained = members.filter(({ id, state }) =>
-    !removed.includes(id) && (state !== "up" || blocked.includes(id)) &&
-    !ongoing.some(({ cause }) => "node" in cause && cause.node === id && !SYMPTOMS.includes(cause.type))
-  );
-  const losesQuorum = ongoing.filter(({ effects }) => spare < 0 && effects.some(({ type }) => type === "NoQuorum"));
-  const up = members.filter(({ state }) => state === "up");
-  const lacksProgram = outage.length === 0 && up.every(({ tieBreaker }) => tieBreaker);
-  // A member that leaves does not store that it has left, so after a restart it lists the voters of that time.
-  const isUnsure = leader === null &&
-    answers.reports.some(({ forming, id }) => id === observer.id && forming?.state === "Settling");
-  const problems = [
-    ...describeForeign(answers),
-    ...isUnsure ? [`These voters are the last that node ${observer.id} knew. It and others may have left since.`] : [],
-    ...losesQuorum.length > 0 ? losesQuorum.map(describeFinding) : outage,
-    ...ongoing.filter((finding) => !losesQuorum.includes(finding)).map(describeFinding),
-    ...unexplained.map(({ id, state }) =>
-      `Node ${id} is ${state === "up" ? "up, but is not storing new entries" : state}.`
-    ),
-    ...risks,
-    ...lacksProgram ? ["Only tie-breakers are up, so no process runs your program."] : [],
-  ];
+  const standing = outsiderStanding(facts);
+  return standing === null ? clusterOverview(facts, common) : outsiderOverview(facts, common, standing);
+}
+
+type Common = Pick<ClusterStatus, "cluster" | "commit" | "observer" | "term" | "warnings"> & {
+  readonly nextSteps: Sentences;
+};
+
+function clusterOverview(facts: Facts, common: Common): ClusterStatus {
+  const { current, leader, members, observer } = facts;
+  const problems = PROBLEMS.flatMap((rule) => rule(facts));
   // A leader of an older release knows nothing about jobs.
   const job = observer.job ?? current.find(({ job, term }) => job !== undefined && term === observer.term)?.job;
   const alarm = jobAlarm({ job, leader });
@@ -180,53 +86,79 @@ export function summarize(askedId: number, answers: CollectedReports): ClusterSt
     ...common,
     ...job && { job },
     nextSteps: [...common.nextSteps, ...adviseOnJob(job)],
-    health: outage.length > 0 ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
+    health: whyUnavailable(facts) !== null ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
     problems,
-    notes: [
-      ...alarm ? [alarm] : [],
-      ...warnings,
-      ...describeRollout(observer.members),
-      ...missingReports(members, answers),
-      ...describeLastMove(observer.term, answers),
-    ],
-    failureTolerance: spare < 0 ? null : tolerance,
+    notes: [...alarm ? [alarm] : [], ...common.warnings ?? [], ...FOOTNOTES.flatMap((rule) => rule(facts))],
+    failureTolerance: failureTolerance(facts),
     leader,
     members: relativeToMedianClock(members),
   };
 }
 
-function memberIn({ members }: NodeView, id: number): MemberView | undefined {
-  return members.find((member) => member.id === id);
+/** Null for a member. The members ignore an outsider, or it does not know them, so their silence means nothing. */
+function outsiderStanding({ answers, observer, ongoing, removed }: Facts): Partial<MemberOverview> | null {
+  if (removed.includes(observer.id)) return { role: "removed" };
+  if (isJoining(observer, answers)) return { role: "learner" };
+  return isEmpty(observer.id, ongoing) && observer.applied === 0 ? { role: "none", state: "empty" } : null;
 }
 
-function hears(view: NodeView, member: MemberView | undefined, maxSilenceMs: number): boolean {
-  if (member === undefined) return false;
-  const { connected, id, lastContactMs = 0, version } = member;
-  // Followers of an older release send nothing to each other, so their silence means nothing.
-  const expectsContact = view.role === "leader" || id === view.lead || supports(version, "record");
-  return id === view.id || (connected && !(expectsContact && lastContactMs > maxSilenceMs));
+function outsiderOverview(facts: Facts, common: Common, standing: Partial<MemberOverview>): ClusterStatus {
+  const { answers, observer, ongoing } = facts;
+  const self = { id: observer.id, address: null, part: "voter", match: null, connected: true };
+  const own = overviewOf(memberIn(observer, observer.id) ?? self, observer, observer, 0);
+  return {
+    ...{ ...common, health: "unavailable", failureTolerance: null, leader: null },
+    problems: [
+      ...isJoining(observer, answers) ? [`Node ${observer.id} has not received the cluster's state yet.`] : [],
+      ...ongoing.map(describeFinding),
+      ...risks(facts),
+    ],
+    notes: [...common.warnings ?? [], "This node knows nothing about the health of the cluster. Ask a member."],
+    members: [{ ...own, lag: null, ...standing }],
+  };
 }
 
-/** Leaves out the voters that could not take the next entry, although they may have taken the last one. */
-function keepingUp(
-  ids: readonly number[],
-  observer: NodeView,
-  views: readonly NodeView[],
-  { reports }: CollectedReports,
-): readonly number[] {
-  const ongoing = reports.flatMap(({ observations }) => observations).filter(({ to }) => to === null);
-  const current = ids.filter((id) =>
-    (memberIn(observer, id)?.match ?? 0) >= observer.commit ||
-    !ongoing.some((one) => one.type === "Behind" && one.peer === id)
-  );
-  const withRoom = current.filter((id) => {
-    // The reserve follows from the replicated state, so the observer's stands in for that of a voter without a report.
-    const freeBytes = memberIn(observer, id)?.diskFreeBytes ?? Infinity;
-    const disk = views.find((view) => view.id === id)?.disk ?? (observer.disk && { ...observer.disk, freeBytes });
-    return roomAbove(MARKS.resume, disk) >= 0;
+// ---- Facts ----
+
+function factsOf(askedId: number, answers: CollectedReports): Facts {
+  const views = answers.reports.map((report): unknown => Object(report).status).filter(isNodeView);
+  const removed = removedIn(answers.reports);
+  const current = views.filter(({ id }) => !removed.includes(id));
+  const [asked] = views.filter(({ id }) => id === askedId);
+  const observer = chooseObserver(asked, current, removed, answers);
+  const findings = diagnoseCollected(answers);
+  const ongoing = findings.filter((one) => one.to === null && !isHarmlessLoss(one));
+  const maxSilenceMs = Math.max(MAX_SILENCE_MS, ...answers.reports.map(({ timing }) => timing?.electionMs ?? 0));
+  const members = observer.members.map((member): MemberOverview => {
+    const overview = overviewOf(member, current.find(({ id }) => id === member.id), observer, maxSilenceMs);
+    if (removed.includes(member.id)) return { ...overview, role: "removed" };
+    return isEmpty(member.id, ongoing) && overview.state !== "up" ? { ...overview, state: "empty" } : overview;
   });
-  // A minority with full disks falls behind. If the others are no majority, writes are limited so that all keep up.
-  return spareAmong(observer.configuration, withRoom) < 0 ? current : withRoom;
+  const leader = members.find(({ role }) => role === "leader")?.id ?? null;
+  return { answers, current, observer, members, leader, maxSilenceMs, removed, findings, ongoing };
+}
+
+/** The leader, or else the asked node unless its list of members is outdated. */
+function chooseObserver(
+  asked: NodeView,
+  current: readonly NodeView[],
+  removed: readonly number[],
+  answers: CollectedReports,
+): NodeView {
+  // A deposed leader may not know it yet, so the highest term wins.
+  const leaders = current.filter(({ role, running }) => running && role === "leader").sort((a, b) => b.term - a.term);
+  const isOutdated = !current.includes(asked) || isJoining(asked, answers) ||
+    asked.members.some(({ id }) => removed.includes(id));
+  const newest = current.toSorted((a, b) => b.applied - a.applied).at(0);
+  return leaders.at(0) ?? (isOutdated ? newest ?? asked : asked);
+}
+
+function isJoining({ id, members }: NodeView, { reports }: CollectedReports): boolean {
+  return members.length > 0 && reports.some((report) => report.id === id && report.members.length === 0);
+}
+
+function isEmpty(id: number, ongoing: readonly Finding[]): boolean {
+  return ongoing.some(({ cause }) => cause.type === "Empty" && cause.node === id);
 }
 
 function overviewOf(
@@ -270,16 +202,71 @@ function relativeToMedianClock(members: readonly MemberOverview[]): readonly Mem
   );
 }
 
+// ---- Problems ----
+
+function otherClusters({ answers }: Facts): Sentences {
+  return describeForeign(answers);
+}
+
+/** A member that leaves does not store that it has left, so after a restart it lists the voters of that time. */
+function outdatedVoters({ answers, leader, observer }: Facts): Sentences {
+  const isSettling = answers.reports.some(({ forming, id }) => id === observer.id && forming?.state === "Settling");
+  if (leader !== null || !isSettling) return [];
+  return [`These voters are the last that node ${observer.id} knew. It and others may have left since.`];
+}
+
+/** The findings that explain a lost quorum come first, and replace the general sentence about the outage. */
+function outageAndFindings(facts: Facts): Sentences {
+  const { ongoing } = facts;
+  const causes = isQuorumUp(facts)
+    ? []
+    : ongoing.filter(({ effects }) => effects.some(({ type }) => type === "NoQuorum"));
+  const described = [...causes, ...ongoing.filter((finding) => !causes.includes(finding))].map(describeFinding);
+  const outage = whyUnavailable(facts);
+  return causes.length > 0 || outage === null ? described : [outage, ...described];
+}
+
+/** The diagnosis waits for evidence, so it may not mention a member that has only just failed. */
+function unexplainedMembers(facts: Facts): Sentences {
+  const { members, ongoing, removed } = facts;
+  const blocked = blockedVoters(facts);
+  const isExplained = (id: number): boolean =>
+    ongoing.some(({ cause }) => "node" in cause && cause.node === id && !SYMPTOMS.includes(cause.type));
+  return members
+    .filter(({ id, state }) => !removed.includes(id) && (state !== "up" || blocked.includes(id)) && !isExplained(id))
+    .map(({ id, state }) => `Node ${id} is ${state === "up" ? "up, but is not storing new entries" : state}.`);
+}
+
+function risks({ answers }: Facts): Sentences {
+  return remarksIn(answers.reports).risks;
+}
+
+function missingProgram(facts: Facts): Sentences {
+  const hasProgram = facts.members.some(({ state, tieBreaker }) => state === "up" && !tieBreaker);
+  if (hasProgram || whyUnavailable(facts) !== null) return [];
+  return ["Only tie-breakers are up, so no process runs your program."];
+}
+
+// ---- Warnings and footnotes ----
+
+function remarks({ answers }: Facts): Sentences {
+  return remarksIn(answers.reports).warnings;
+}
+
+function harmlessLosses({ findings }: Facts): Sentences {
+  return findings.filter((one) => one.to === null && isHarmlessLoss(one)).map(describeFinding);
+}
+
 /** A member that keeps crashing is up most of the time, and has no chance to log anything. */
-function describeCrashLoops(findings: readonly Finding[], { reports }: CollectedReports): readonly string[] {
+function crashLoops({ answers: { reports }, findings }: Facts): Sentences {
   const now = reports.map(({ at }) => at).sort((a, b) => a - b)[(reports.length - 1) >> 1];
   return findings.filter(({ cause, to }) =>
     cause.type === "Crashed" && cause.times >= MIN_CRASH_LOOP && to !== null && now - to < THRESHOLDS.restartGapMs
   ).map(describeFinding);
 }
 
-/** Quotes why the leader of `term` has replaced its predecessor, if a node decided that. */
-function describeLastMove(term: number, { reports }: CollectedReports): readonly string[] {
+/** Quotes why the current leader has replaced its predecessor, if a node decided that. */
+function lastMove({ answers: { reports }, observer: { term } }: Facts): Sentences {
   return reports.flatMap(({ observations }) => observations).flatMap((one) =>
     one.type === "Elected" && one.term === term && one.moveReason !== undefined
       ? describeMove(one.leader, one.moveReason)
@@ -288,16 +275,13 @@ function describeLastMove(term: number, { reports }: CollectedReports): readonly
 }
 
 /** Upgraded processes of `replicate` cannot write during a rollout, so a forgotten member must be easy to find. */
-function describeRollout(members: readonly MemberView[]): readonly string[] {
+function pendingRollout({ observer: { members } }: Facts): Sentences {
   const newest = Math.max(...members.map(({ appVersion = 0 }) => appVersion));
   const behind = members.filter(({ appVersion = newest }) => appVersion < newest).map(({ id }) => id);
   return behind.length === 0 ? [] : [`The rollout of appVersion ${newest} is waiting for ${nodesInWords(behind)}.`];
 }
 
-function missingReports(
-  members: readonly MemberOverview[],
-  { reports, unanswered }: CollectedReports,
-): readonly string[] {
+function missingReports({ answers: { reports, unanswered }, members }: Facts): Sentences {
   const missing = members.filter(({ id, state }) =>
     state !== "unreachable" && state !== "empty" && !reports.some((report) => report.id === id)
   );

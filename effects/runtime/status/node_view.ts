@@ -1,0 +1,58 @@
+// One node's view of the cluster, as its report carries it.
+import * as t from "io-ts";
+import { JobStatusCodec } from "../node/contract/job_status.ts";
+import { supports } from "../node/state/cluster_record.ts";
+import { NumberOrNull, StringOrNull } from "./cluster_status.ts";
+
+const MemberView = t.intersection([
+  t.type({ id: t.number, address: StringOrNull, part: t.string, match: NumberOrNull, connected: t.boolean }),
+  t.partial({
+    lastContactMs: t.number,
+    appendWaitMs: t.number,
+    clockAheadMs: t.number,
+    stalled: t.string,
+    version: t.number,
+    appVersion: t.number,
+    diskFreeBytes: t.number,
+    tieBreaker: t.boolean,
+  }),
+]);
+
+const Volume = t.type({ freeBytes: t.number, totalBytes: t.number, reserveBytes: t.number });
+
+/** The fields that the overview needs of a report's `status`. Older releases do not send it. */
+const NodeView = t.intersection([
+  t.type({
+    id: t.number,
+    cluster: t.string,
+    release: t.string,
+    running: t.boolean,
+    role: t.string,
+    lead: NumberOrNull,
+    term: t.number,
+    commit: t.number,
+    applied: t.number,
+    configuration: t.type({ voters: t.array(t.number), votersOutgoing: t.array(t.number) }),
+    members: t.array(MemberView),
+  }),
+  t.partial({ clusterId: t.string, disk: Volume, freeDiskBytes: t.number, job: JobStatusCodec, stalled: t.string }),
+]);
+
+export type MemberView = t.TypeOf<typeof MemberView>;
+export type NodeView = t.TypeOf<typeof NodeView>;
+
+export function isNodeView(status: unknown): status is NodeView {
+  return NodeView.is(status);
+}
+
+export function memberIn({ members }: NodeView, id: number): MemberView | undefined {
+  return members.find((member) => member.id === id);
+}
+
+export function hears(view: NodeView, member: MemberView | undefined, maxSilenceMs: number): boolean {
+  if (member === undefined) return false;
+  const { connected, id, lastContactMs = 0, version } = member;
+  // Followers of an older release send nothing to each other, so their silence means nothing.
+  const expectsContact = view.role === "leader" || id === view.lead || supports(version, "record");
+  return id === view.id || (connected && !(expectsContact && lastContactMs > maxSilenceMs));
+}
