@@ -7,6 +7,7 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { splitLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
+import { isInstance } from "../../runtime/realm.ts";
 import { many } from "../common/describe.ts";
 import { previewJson } from "../recording/json_struct.ts";
 import { lastUpTo } from "../common/binary_search.ts";
@@ -129,7 +130,7 @@ export async function replayLogs(
 function replayText(log: string | Bytes | Iterable<string>): ReplayedLog {
   const source = typeof log === "string"
     ? splitLines(log.replace(/^\ufeff/, ""))
-    : log instanceof Uint8Array
+    : isInstance(log, Uint8Array)
     ? log
     : [...log];
   const passes = passesOver(["log"], () => ({}));

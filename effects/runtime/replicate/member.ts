@@ -22,6 +22,7 @@ import type { RaftNode, Status } from "../node/contract/raft_node.ts";
 import { moveAside, startUntilPlaced } from "../node/forming/start_over.ts";
 import type { NodeSettings } from "../node/contract/settings.ts";
 import type { StateReader } from "../node/peers/admission.ts";
+import { isInstance } from "../realm.ts";
 import { loadMonitor, mayWait, startDecodedNode } from "../start_node.ts";
 import type { StateMachine } from "../node/contract/state_machine.ts";
 import { Problem } from "../problem.ts";
@@ -336,7 +337,7 @@ export function invalidSetting(message: string): StartFailure {
 
 export function membersById(cluster: MemberOptions["cluster"]): ReadonlyMap<NodeId, Address> {
   const offset = Array.isArray(cluster) ? 1 : 0;
-  const members: ReadonlyMap<NodeId, Address> = cluster instanceof Map ? cluster : new Map(
+  const members: ReadonlyMap<NodeId, Address> = isInstance(cluster, Map) ? cluster : new Map(
     Object.entries(typeof cluster === "object" ? cluster ?? {} : {}).map(([key, at]) => [Number(key) + offset, at]),
   );
   const addresses = [...members.values()];
