@@ -125,7 +125,7 @@ function toleratesWrongReports({ checkQuorum, preVote, readOnlyOption }: Options
 }
 
 /** Whether the host reports its connections. With any other host, elections follow the timer alone. */
-function isWatching(node: Node): boolean {
+export function isWatching(node: Node): boolean {
   return reportsConnections(node) && toleratesWrongReports(node.options);
 }
 
@@ -141,13 +141,14 @@ function reportsConnections({ election }: Node): boolean {
   return election.status.connected === true;
 }
 
-function hasJustClosed(before: Node, node: Node, id: NodeId): boolean {
+/** Whether the latest report says that `id` has closed its connection. */
+export function hasJustClosed(before: Node, node: Node, id: NodeId): boolean {
   return connectionTo(node, id) === "closed" && connectionTo(before, id) !== "closed";
 }
 
 // `connected` and `early` are optional fields of released types. The functions below convert them.
 
-function connectionTo({ election }: Node, id: NodeId): Connection {
+export function connectionTo({ election }: Node, id: NodeId): Connection {
   const connected = election.peers.find(({ peer }) => peer === id)?.connected;
   return connected === undefined ? "unreported" : connected ? "open" : "closed";
 }

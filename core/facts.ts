@@ -9,6 +9,7 @@ import { ageLease, agePromise, endShortPromise, forgetWaivedRounds, reviewShortL
 import type { EntriesRecovered, Fact, PeerStatus, TermAnnounced, TimeElapsed } from "./message.ts";
 import type { ElectionState, Node } from "./node.ts";
 import { ageProbation } from "./priority.ts";
+import { reviewTransfer } from "./transfer.ts";
 import { durableEnd, isAsUpToDate } from "./vote.ts";
 
 /** Records a fact. It may rule out a campaign, or allow an early one. */
@@ -17,6 +18,7 @@ export function stepFact(node: Node, fact: Fact): Handled {
   if (!integersIn(fact).every(isWhole)) return refuse(node, { type: "NotAWholeNumber" });
   if (fact.type === "EntriesRecovered") return recover(node, fact);
   const after = reviewEarlyElection(node, reviewShortLease(node, withdrawIfBarred(learn(node, fact))));
+  if (after.role === "leader") return reviewTransfer(node, after);
   return hasLostVoter(node, after) ? stepCampaign(after, "preVote") : campaignEarly(after);
 }
 
@@ -40,6 +42,7 @@ function learn(node: Node, fact: Exclude<Fact, EntriesRecovered>): Node {
         ...waivesLease === true && { waivesLease },
         ...leaseEndsOnDisconnect === true && { leaseEndsOnDisconnect },
         ...connected === true && { connected },
+        ...fact.hasLongTimeout === true && { hasLongTimeout: true },
       };
       const election = { ...node.election, status: { corrupt, stalled, priority, needsLease, ...flags } };
       return forgetWaivedRounds({ ...node, election: ageProbation(election, node.options, 0) });

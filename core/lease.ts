@@ -39,7 +39,19 @@ export function makesPromises({ promiseMs = 0 }: Options): boolean {
 
 /** Whether the node must neither vote nor campaign, except in a leadership transfer. */
 export function isPromised({ election }: Node): boolean {
-  return election.isPromiseRenewed || election.promisedMs > 0 || election.shortPromise !== undefined;
+  return hasFullPromise(election) || election.shortPromise !== undefined;
+}
+
+/**
+ * Whether the node would still owe a promise after a restart. A restart closes its connections, which ends a short promise.
+ * Unless the timeout is long, the node keeps even that one, for a leader that is late to see the close.
+ */
+export function isPromisedBeyondRestart({ election }: Node): boolean {
+  return hasFullPromise(election) || (election.shortPromise !== undefined && election.status.hasLongTimeout !== true);
+}
+
+function hasFullPromise({ isPromiseRenewed, promisedMs }: ElectionState): boolean {
+  return isPromiseRenewed || promisedMs > 0;
 }
 
 /** Whether the node's lease, if it leads, rests on short promises. */

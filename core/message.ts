@@ -310,6 +310,12 @@ export interface OwnStatus extends Tagged<"OwnStatus"> {
    * soon as all other members are connected. Default: false.
    */
   readonly connected?: boolean;
+  /**
+   * Whether the election timeout is long so that hosts may block. A transfer then ends when its target closes its
+   * connection. With `leaseEndsOnDisconnect`, a node that has entries and no leader also asks for pre-votes every one to
+   * two seconds. Default: false.
+   */
+  readonly hasLongTimeout?: boolean;
   /** Why the current leader has replaced the previous one, if the host knows. It is only for recordings. */
   readonly moveReason?: string;
 }

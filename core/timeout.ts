@@ -6,6 +6,7 @@ import { defaultCampaign, isPromotable, stepCampaign, whyBarred } from "./campai
 import { positionOf } from "./configuration.ts";
 import { isFirstRound, isInEarlyElection, tickEarlyElection } from "./early_election.ts";
 import { type Handled, noEffects, refuse } from "./handled.ts";
+import { tickLeaderless } from "./leaderless.ts";
 import { isPromised } from "./lease.ts";
 import type { Tick } from "./message.ts";
 import type { Candidate, Follower, PreCandidate } from "./node.ts";
@@ -43,7 +44,7 @@ export function hastenSplitVote(node: PreCandidate | Candidate): PreCandidate | 
 
 /** Repeats an early pre-vote on every tick after its first round, because voters may have ignored it or missed it. */
 function retryEarlyCampaign(node: NonLeader): Handled {
-  if (!isInEarlyElection(node)) return noEffects(node);
+  if (!isInEarlyElection(node)) return tickLeaderless(node);
   const ticked = tickEarlyElection(node);
   return isFirstRound(ticked) || !isInEarlyElection(ticked) ? noEffects(ticked) : stepCampaign(ticked, "preVote");
 }

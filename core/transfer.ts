@@ -6,6 +6,7 @@ import { campaign, stepCampaign } from "./campaign.ts";
 import { isQuorumActive, resetActivity } from "./check_quorum.ts";
 import { isLearner, positionOf } from "./configuration.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
+import { connectionTo, hasJustClosed } from "./early_election.ts";
 import type { NodeId } from "./entry.ts";
 import { avoidsStalls } from "./etcd_stalls.ts";
 import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
@@ -13,6 +14,7 @@ import { revokeLease } from "./lease.ts";
 import type { ForwardedTransferLeader, Ticket, TimeoutNow, TransferLeader } from "./message.ts";
 import type { Candidate, ElectionState, Follower, Leader, Node, PreCandidate, Transfer } from "./node.ts";
 import type { Effect, Rejected, RejectReason } from "./outbox.ts";
+import { voteResult } from "./quorum.ts";
 import { Replication } from "./replicate.ts";
 import { send } from "./send.ts";
 
@@ -56,6 +58,27 @@ function restartTimer(leader: DraftLeader): void {
     leader.own.progress = resetActivity(leader);
   }
   leader.electionElapsed = 0;
+}
+
+/**
+ * Ends a transfer whose target has just closed its connection, instead of rejecting writes for a long timeout. The next
+ * attempt need not back off. The lease stays revoked, because the target may be alive and have the `TimeoutNow`.
+ */
+export function reviewTransfer(before: Node, leader: Leader): Handled {
+  const { election: { status }, own } = leader;
+  const isLost = O.isSome(own.transfer) && hasJustClosed(before, leader, own.transfer.value.transferee);
+  if (!isLost || status.hasLongTimeout !== true) return noEffects(leader);
+  const after = { ...leader, own: { ...own, transfer: O.none, succession: { ...own.succession, attempt: O.none } } };
+  const aborted = abortedTransfer(leader, "TransferTimedOut");
+  return O.isSome(aborted) ? withEffect(after, aborted.value) : noEffects(after);
+}
+
+/** Whether a node with a long timeout would wait in vain for the election of `successor`, as connections have closed. */
+export function isOutOfReach(node: Node, successor: NodeId): boolean {
+  const { configuration, election: { status } } = node;
+  const mayRun = (id: NodeId): boolean => connectionTo(node, id) !== "closed";
+  return status.hasLongTimeout === true &&
+    !(mayRun(successor) && voteResult(configuration, configuration.members.map(mayRun)) === "won");
 }
 
 /** Asks the up-to-date target of a transfer to campaign, which ends the leader's lease. */

@@ -169,6 +169,8 @@ export interface Settling {
 export interface Leaving {
   readonly type: "Leaving";
   readonly remainingMs: number;
+  /** For how long its countdowns have been held, because a long election timeout kept it waiting. Absent for 0. */
+  readonly heldMs?: number;
   /** How much longer the last voter waits for a sign of a process that could take over. */
   readonly lingerMs: number;
   /** For how long it has kept leading beside a voter that could take over. */

@@ -2,6 +2,7 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { shortTimeoutMs } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";
 import type { FormingStep } from "./action.ts";
 import { type Address, sharedNameOf } from "./addresses.ts";
@@ -38,8 +39,9 @@ export function isSoleVoter(view: View): boolean {
   return votersOf(view).every(({ id }) => id === view.id);
 }
 
-export function isLive({ config }: Running, { silentMs }: MemberView): boolean {
-  return silentMs < config.electionMs;
+/** A member that only blocks keeps its connection. */
+export function isLive({ config: { electionMs } }: Running, { isConnected, silentMs }: MemberView): boolean {
+  return silentMs < (isConnected ? electionMs : shortTimeoutMs(electionMs));
 }
 
 /** Whether `id` has been a member, given that it is none now. */

@@ -1,5 +1,6 @@
 // What the recent round trips of probes say about a link. Probes queue behind everything else that a node sends, so a
 // round trip reflects latency, bandwidth and the load of both processes.
+import { toleratedDelayMs } from "../blocking.ts";
 
 /** Members probe each other this often. */
 export const PROBE_INTERVAL_MS = 1_000;
@@ -33,7 +34,7 @@ export interface Timing {
 }
 
 export function timingOf(tickMs: number, electionMs: number, promiseMs: number): Timing {
-  const lateMs = Math.max(MIN_LATE_MS, promiseMs / LATE_DIVISOR);
+  const lateMs = Math.max(MIN_LATE_MS, promiseMs / LATE_DIVISOR, toleratedDelayMs(electionMs));
   return { tickMs, electionMs, promiseMs, lateMs, timeoutMs: 2 * Math.max(PROBE_INTERVAL_MS, electionMs) };
 }
 

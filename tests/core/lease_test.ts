@@ -98,6 +98,11 @@ describe("A short promise", () => {
     }
   });
 
+  it("remembers a reopening when another member reconnects too", () => {
+    const first = [report(1, false), ...ROUND, report(1, true)];
+    assertEquals(leaseAfter(...first, report(3, true), elapsed(0), response(2)), 0);
+  });
+
   it("counts whatever happens to another member's connections", () => {
     assertEquals(leaseAfter(report(3, false), report(3, true), response(1), report(3, false)), 810);
   });

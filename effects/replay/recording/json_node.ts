@@ -100,7 +100,12 @@ const election: JsonCodec<ElectionState> = t.intersection([
   t.type({
     status: t.intersection([
       t.type({ corrupt: t.boolean, stalled: t.boolean, priority: nonNegativeInteger, needsLease: t.boolean }),
-      t.partial({ waivesLease: t.boolean, leaseEndsOnDisconnect: t.boolean, connected: t.boolean }),
+      t.partial({
+        waivesLease: t.boolean,
+        leaseEndsOnDisconnect: t.boolean,
+        connected: t.boolean,
+        hasLongTimeout: t.boolean,
+      }),
     ]),
     peers: t.readonlyArray(t.intersection([
       t.type({ peer: nonNegativeInteger, healthy: t.boolean, priority: nonNegativeInteger, promiseMs: anyNumber }),

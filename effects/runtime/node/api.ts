@@ -79,6 +79,11 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#node.job;
   }
 
+  /** Aborts when the leadership under which work last started ends. It is not part of `RaftNode`. */
+  tenure(): AbortSignal {
+    return this.#node.leaderWork.tenure;
+  }
+
   /** Reports the end of a write that may have taken several entries. It is not part of `RaftNode`. */
   writeEnded(beganAt: number): void {
     this.#node.selfWatch.writeEnded(beganAt);
@@ -257,7 +262,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
       await leaving;
     }
     if (transferLeadership && !signal.aborted && engine.node.role === "leader") {
-      const transferred = leadership.transfer({ to: O.none, reason: "Shutdown" }, { timeoutMs: settings.electionMs });
+      const transferred = leadership.transferForShutdown();
       if (O.isSome(engine.node.own.transfer)) {
         await transferred;
         // Requests forwarded during the transfer need an answer, or their outcome would be unknown.

@@ -6,6 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
+import { isLongTimeout } from "../../../core/blocking.ts";
 import { type Bytes, NO_BYTES, type NodeId, type Proposal } from "../../../core/entry.ts";
 import { maxRedialMs } from "../../../core/forming/start.ts";
 import type { IgnoreReason, InstallSnapshot, MessageIgnored, PeerMessage } from "../../../core/message.ts";
@@ -15,6 +16,7 @@ import type { SnapshotReceiver } from "../storage/storage.ts";
 import {
   type ConnectionWatcher,
   MAX_REDIAL_MS,
+  MIN_SILENCE_MS,
   WATCH_CONNECTIONS,
   type WatchingHandler,
 } from "../transport/connection_watcher.ts";
@@ -81,6 +83,11 @@ export class Inbound implements WatchingHandler {
   [MAX_REDIAL_MS](peer: NodeId): number {
     const { identity, system } = this.#parts;
     return maxRedialMs(identity.members, peer, system.addresses.get(peer));
+  }
+
+  get [MIN_SILENCE_MS](): number {
+    const { electionMs } = this.#parts.settings;
+    return isLongTimeout(electionMs) ? electionMs : 0;
   }
 
   admit(identity: PeerIdentity): Either<string, void> {

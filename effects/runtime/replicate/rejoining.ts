@@ -8,7 +8,7 @@ import { extendTimeout } from "../node/state/engine.ts";
 import { reasonOf } from "../problem.ts";
 import { type ClusterMember, type MemberOptions, MONITORS, type Start } from "./member.ts";
 import { SignalWatch, waitForCleanup } from "./signals.ts";
-import { DEFAULT_TIMEOUT_MS, StoreError, type StoreRequestOptions } from "./store_request.ts";
+import { StoreError, type StoreRequestOptions, timeoutsOf } from "./store_request.ts";
 import { CALLBACK } from "../options/common_rows.ts";
 import { plainOptions } from "../options/decode.ts";
 
@@ -119,9 +119,9 @@ export class Rejoining<Handle extends ClusterMember> {
     const ended = this.#ended.signal;
     const startedAt = this.#clock.now();
     const delayMs = member.node instanceof NodeHandle ? member.node.forming.delayMs : 0;
-    if (delayMs > 0) options = extendTimeout(options, this.#options.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS, delayMs);
+    if (delayMs > 0) options = extendTimeout(options, timeoutsOf(this.#options).timeoutMs, delayMs);
     return send(member, options).catch(async (error) => {
-      const { signal, timeoutMs = this.#options.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS } = options;
+      const { signal, timeoutMs = timeoutsOf(this.#options).timeoutMs } = options;
       if (!this.#isLeaving(member) || !(error instanceof StoreError) || error.reason !== "Aborted") throw error;
       const remainingMs = (): number => startedAt + timeoutMs - this.#clock.now();
       await wait(remainingMs(), this.#clock, AbortSignal.any([ended, signal ?? ended]));

@@ -28,9 +28,7 @@ import { Migration } from "./migration.ts";
 import { FENCE_WRITER, type KeyRecord, type Part, StoreMachine, type StoreNode } from "./store_machine.ts";
 import {
   checkTimeout,
-  DEFAULT_TIMEOUT_MS,
   isPermanent,
-  MAX_ATTEMPT_MS,
   type Outcome,
   reducerError,
   type Request,
@@ -40,6 +38,7 @@ import {
   StoreError,
   storeError,
   type StoreRequestOptions,
+  timeoutsOf,
   withRetries,
 } from "./store_request.ts";
 import { type Shown, StoreView } from "./store_view.ts";
@@ -160,8 +159,7 @@ export class Store {
     logger: Logger,
     shownBefore?: Shown,
   ) {
-    const { appVersion = 0, clock = systemClock, random = systemRandom, requestTimeoutMs = DEFAULT_TIMEOUT_MS } =
-      options;
+    const { appVersion = 0, clock = systemClock, random = systemRandom } = options;
     this.#options = options;
     this.#appVersion = appVersion;
     this.#clock = clock;
@@ -170,7 +168,7 @@ export class Store {
     this.#retries = {
       clock,
       stopped: this.#stopped.signal,
-      timeoutMs: requestTimeoutMs,
+      ...timeoutsOf(options),
       status: () => this.#node.status(),
     };
     this.#tokenPrefix = randomName(random, 8);
@@ -303,7 +301,7 @@ export class Store {
     });
   }
 
-  /** Call when `leading` aborts. Rejects the dispatches of that run of the job, and ends its subscriptions. */
+  /** Call when `leading` aborts. Rejects the dispatches and ends the subscriptions that a run of the job made with it. */
   endRun(leading: AbortSignal): void {
     for (const request of this.#requests) {
       if (request.leading === leading) request.settle(E.left(runEnded(request.isSent)));
@@ -432,7 +430,7 @@ export class Store {
   }
 
   async #sync(): Promise<boolean> {
-    const result = await this.#node.barrier({ timeoutMs: MAX_ATTEMPT_MS });
+    const result = await this.#node.barrier({ timeoutMs: this.#retries.attemptMs });
     if (E.isLeft(result)) {
       await this.#backOff(result.left.type === "Rejected" ? result.left : rejection("NoLeader"));
       return false;
@@ -475,7 +473,7 @@ export class Store {
 
   async #askForTurn(): Promise<void> {
     const part = { ...this.#newHeader(), index: 0, count: 0, text: "" };
-    const result = await this.#node.propose(part, { timeoutMs: MAX_ATTEMPT_MS });
+    const result = await this.#node.propose(part, { timeoutMs: this.#retries.attemptMs });
     if (E.isLeft(result)) await this.#backOff(result.left);
   }
 
@@ -619,7 +617,7 @@ export class Store {
     for (const request of waiting) request.isSent = true;
     for (let next = 0; this.machine.revision === base; next %= parts.length) {
       const now = this.#clock.now();
-      const timeoutMs = waiting.reduce((ms, { deadline }) => Math.min(ms, deadline - now), MAX_ATTEMPT_MS);
+      const timeoutMs = waiting.reduce((ms, { deadline }) => Math.min(ms, deadline - now), this.#retries.attemptMs);
       const result = await this.#node.propose(parts[next], { signal: leading, timeoutMs: Math.max(1, timeoutMs) });
       if (E.isRight(result)) {
         next++;

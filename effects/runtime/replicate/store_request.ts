@@ -2,6 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { toleratedDelayMs } from "../../../core/blocking.ts";
 import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";
 import { type Clock, wait } from "../clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
@@ -75,17 +76,25 @@ export interface Request {
 
 export type Outcome = Either<StoreError, unknown>;
 
-/** The default `requestTimeoutMs` of a store. */
-export const DEFAULT_TIMEOUT_MS = 30_000;
+const DEFAULT_TIMEOUT_MS = 30_000;
+const ATTEMPT_MS = 5_000;
+
+/** How long a store's request and each of its attempts may take. By default, both outlast a tolerated block. */
+export function timeoutsOf(
+  { electionMs = 0, requestTimeoutMs }: { readonly electionMs?: number; readonly requestTimeoutMs?: number },
+): Pick<RetryContext, "attemptMs" | "timeoutMs"> {
+  const attemptMs = Math.max(ATTEMPT_MS, toleratedDelayMs(electionMs));
+  return { attemptMs, timeoutMs: requestTimeoutMs ?? Math.max(DEFAULT_TIMEOUT_MS, attemptMs) };
+}
 
 export interface RetryContext {
   readonly clock: Clock;
   readonly stopped: AbortSignal;
   readonly timeoutMs: number;
+  readonly attemptMs: number;
   readonly status: () => Status;
 }
 
-export const MAX_ATTEMPT_MS = 5_000;
 export const RETRY_DELAY_MS = 100;
 const PERMANENT: ReadonlySet<WhyRejected> = new Set(["TooLarge", "InvalidRequest", "QueryFailed", "KeyReused"]);
 
@@ -111,7 +120,7 @@ export async function withRetries<A>(
   let deadline = clock.now() + timeoutMs;
   let isUncertain = false;
   for (let now = clock.now();;) {
-    const result = await send({ signal, timeoutMs: Math.min(MAX_ATTEMPT_MS, deadline - now) });
+    const result = await send({ signal, timeoutMs: Math.min(context.attemptMs, deadline - now) });
     if (E.isRight(result)) return result.right;
     const error = result.left;
     if (kind === "write" && error.type !== "Rejected") {

@@ -20,7 +20,7 @@ export interface TransportLimits {
   readonly aliveMs: number;
   /**
    * A connection is closed when sent data goes unanswered for one to two times this many milliseconds. Defaults to
-   * 5,000.
+   * 5,000, or to the node's `electionMs` if that is at least 10,000.
    */
   readonly silenceMs: number;
   /** The first reconnect delay, in milliseconds. It doubles with each attempt. Defaults to 50. */

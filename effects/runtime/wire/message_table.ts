@@ -170,7 +170,7 @@ export const FLAGS: {
 } = {
   Heartbeat: flags(["waivesLease"], ["leaseEndsOnDisconnect"]),
   PromiseInherited: flags(["exact"]),
-  OwnStatus: flags(["waivesLease", "connected"], ["leaseEndsOnDisconnect"]),
+  OwnStatus: flags(["waivesLease", "connected"], ["leaseEndsOnDisconnect", "hasLongTimeout"]),
   PeerStatus: flags(["connected"]),
 };
 

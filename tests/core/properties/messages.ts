@@ -160,6 +160,7 @@ export function arbitraries(number: fc.Arbitrary<number>): Arbitraries {
       "waivesLease",
       "leaseEndsOnDisconnect",
       "connected",
+      "hasLongTimeout",
     ),
     PeerStatus: flagged(
       record({

@@ -89,7 +89,7 @@ const RULED_RUNS = NODE_PROFILES.flatMap((profile) =>
 /** Random runs never ask for short promises. */
 const WITH_SHORT_PROMISES: readonly Node[] = [
   follower({ election: { shortPromise: { to: 1, remainingMs: 12.5, isRenewed: false } } }),
-  leader({ status: { leaseEndsOnDisconnect: true } }, {
+  leader({ status: { leaseEndsOnDisconnect: true, hasLongTimeout: true } }, {
     lease: { ...NO_LEASE, reopenings: [{ peer: 3, position: 7 }] },
   }),
 ];
@@ -195,6 +195,7 @@ function assertOfEveryKind({ halves, names }: VariantCoverage): void {
   assertEquals(halves, [
     // The reducer omits these instead of storing false.
     "election.status.connected: true",
+    "election.status.hasLongTimeout: true",
     "election.status.leaseEndsOnDisconnect: true",
     "election.status.waivesLease: true",
     "own.progress: […]",

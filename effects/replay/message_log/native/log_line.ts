@@ -13,9 +13,9 @@ import { isObject, optional, previewJson, required, struct } from "../../recordi
 
 /**
  * The version of the format that this program writes. 1.1 added the optional election rules, 1.3 the flags for fast
- * failover, 1.4 `moveReason`, and 1.5 short promises and `among`.
+ * failover, 1.4 `moveReason`, 1.5 short promises and `among`, and 1.6 `hasLongTimeout`.
  */
-export const LOG_VERSION: Version = { major: 1, minor: 5 };
+export const LOG_VERSION: Version = { major: 1, minor: 6 };
 
 /** Logs up to this version come from releases that had etcd's stalls, and are replayed with them. */
 export const LAST_VERSION_WITH_STALLS: Version = { major: 1, minor: 2 };

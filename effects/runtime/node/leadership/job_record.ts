@@ -23,7 +23,7 @@ import type { LeaderWork } from "./leader_work.ts";
 import { LostRuns, type LostRunsParts } from "./lost_runs.ts";
 
 interface JobRecordParts extends LostRunsParts {
-  readonly leaderWork: Pick<LeaderWork, "leaseEndsAt" | "measure" | "wasDisconnected">;
+  readonly leaderWork: Pick<LeaderWork, "leaseEndsAt" | "measure" | "wasBlocked" | "wasDisconnected">;
 }
 
 /** How long a leader may take to start a run before the job counts as absent. */
@@ -31,6 +31,8 @@ const START_GRACE_MS = 3_000;
 
 const OVERRUN = "The leader job outlasted its lease, because the event loop was blocked or the process was paused. " +
   "Another process may have run the job meanwhile. Move blocking work to a worker, or increase electionMs.";
+
+const BLOCKED = "the event loop was blocked, or the process paused, beyond the lease";
 
 const AWAITS_TAKEOVER = "no process that has one has taken over. After a stall, a full disk or repeated aborts, " +
   "such a process waits a minute";
@@ -144,12 +146,13 @@ export class JobRecord {
   /** Null if the abort was planned. */
   #whyAborted(): string | null {
     const { clock, engine: { node }, leaderWork, settings: { tickMs }, signal } = this.#parts;
-    if (this.#run?.hasOverrun) return "the event loop was blocked, or the process paused, beyond the lease";
+    if (this.#run?.hasOverrun) return BLOCKED;
     if (signal.aborted) return null;
     if (!isFit(node)) return "the node's disk or state machine was not working";
     if (node.role !== "leader") return "the node lost the leadership";
     if (O.isSome(node.own.transfer) || isLeaseRevoked(node)) return null;
     if (leaderWork.wasDisconnected) return CONNECTIONS_CLOSED;
+    if (leaderWork.wasBlocked) return BLOCKED;
     const now = clock.now();
     return now - leaderWork.measure(now).clockSteppedAt <= 2 * tickMs
       ? "the wall clock jumped, which ends the lease because the machine may have been suspended"

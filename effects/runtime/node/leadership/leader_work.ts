@@ -23,6 +23,9 @@ interface LeaderWorkParts extends NodeContext {
 /** How many election timeouts a leader may go without a lease before it warns. */
 const WARNING_TIMEOUTS = 10;
 
+/** A block of this many election timeouts takes a good part of a lease. */
+const BLOCK_TIMEOUTS = 0.25;
+
 const LEASE_LAPSED = "The leader's work was aborted because its lease lapsed: no quorum answered in time. " +
   "If this happens on a busy machine or a slow network, increase electionMs";
 
@@ -50,6 +53,8 @@ export class LeaderWork {
   leaseEndsAt = -Infinity;
   /** Whether the latest lapse of the lease was due to closed connections. */
   wasDisconnected = false;
+  /** Whether it was due to a blocked event loop or a pause. */
+  wasBlocked = false;
   readonly #parts: LeaderWorkParts;
   /** The tasks that are waiting or running, and not aborted. */
   readonly #tasks = new Set<Task>();
@@ -62,17 +67,27 @@ export class LeaderWork {
   #lapsedAt = -Infinity;
   /** When time alone ends the work's share of the lease, as of the last completed `update`. */
   #workEndsAt = -Infinity;
+  #updatedAt = Infinity;
+  /** Until when the latest block of this process explains a lapse. */
+  #blamesBlockUntil = -Infinity;
+  #tenure: { readonly term: number; readonly controller: AbortController } | null = null;
 
   constructor(parts: LeaderWorkParts) {
     this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
     parts.signal.addEventListener("abort", () => {
       this.#cancelTimer?.();
+      this.#endTenure();
       for (const task of this.#tasks) this.#abort(task);
     });
   }
 
   get needsLease(): boolean {
     return this.#tasks.size > 0;
+  }
+
+  /** Aborts just before the running work does, unless only the lease has lapsed and the node leads on in the same term. */
+  get tenure(): AbortSignal {
+    return this.#tenure?.controller.signal ?? AbortSignal.abort();
   }
 
   /** Unlike `needsLease`, this stays true while work that a lapsed lease has aborted is ending. */
@@ -119,14 +134,16 @@ export class LeaderWork {
 
   /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
   update(): void {
+    if (this.#tenure !== null && !keepsLeading(this.#parts.engine.node, this.#tenure.term)) this.#endTenure();
     if (this.#tasks.size === 0) return void (this.#waitingSince = null);
     const { clock, engine: { node }, lease, logger, readRounds, settings: { leaseEndsOnDisconnect, tickMs } } =
       this.#parts;
+    this.#noteBlock();
     const remainingMs = isFit(node) ? lease.remainingMs(WORK_SHARE) : 0;
     // A failed transfer revokes the lease, so the time until a successor is found counts too.
     const isWaiting = node.role === "leader" && remainingMs === 0 && isFit(node);
     this.#waitingSince = isWaiting ? this.#waitingSince ?? clock.now() : null;
-    const isStarved = isWaiting && !isLeaseRevoked(node) && O.isNone(node.own.transfer);
+    const isStarved = isWaiting && keepsLeading(node, node.term);
     if (isStarved) this.#warnIfStarved();
     for (const task of [...this.#tasks]) {
       if (task.term !== null) {
@@ -139,6 +156,8 @@ export class LeaderWork {
       } else if (remainingMs > 0 && hasAppliedEarlierTerms(node)) {
         if (leaseEndsOnDisconnect && !asksForShortPromises(node)) logger.log("warn", OPTION_UNUSED);
         task.term = node.term;
+        this.#tenure ??= { term: node.term, controller: new AbortController() };
+        this.#blamesBlockUntil = -Infinity;
         task.start();
         this.#cancelTimer?.(); // it was set before the lease's length was known
         this.#cancelTimer = null;
@@ -166,6 +185,20 @@ export class LeaderWork {
     this.#parts.readRounds.renewLease();
   }
 
+  /** Every tick ends with an update, so a long gap is a block. The lease may lapse just after it, during the renewal. */
+  #noteBlock(): void {
+    const { clock, settings: { electionMs, tickMs } } = this.#parts;
+    const now = clock.now();
+    if (now - this.#updatedAt > tickMs + BLOCK_TIMEOUTS * electionMs) this.#blamesBlockUntil = now + tickMs;
+    this.#updatedAt = now;
+  }
+
+  #endTenure(): void {
+    const tenure = this.#tenure;
+    this.#tenure = null;
+    tenure?.controller.abort();
+  }
+
   #explainLapse(node: Leader): void {
     const { clock, lease, logger, settings: { tickMs } } = this.#parts;
     const now = clock.now();
@@ -174,7 +207,8 @@ export class LeaderWork {
     const hasJumped = isEarly && now - lease.steppedAt <= tickMs;
     this.wasDisconnected = isEarly && !hasJumped && asksForShortPromises(node);
     // A process that runs notices the lapse well before the end of the whole lease.
-    const lapse = now > this.leaseEndsAt ? NOT_RENEWED : LEASE_LAPSED;
+    this.wasBlocked = !isEarly && (now > this.leaseEndsAt || now <= this.#blamesBlockUntil);
+    const lapse = this.wasBlocked ? NOT_RENEWED : LEASE_LAPSED;
     logger.log("warn", hasJumped ? CLOCK_JUMPED : this.wasDisconnected ? DISCONNECTED : lapse);
   }
 
@@ -197,6 +231,12 @@ export class LeaderWork {
 /** How often the lease must be renewed to stay ahead of the shortest promise. */
 function renewalMs({ own: { lease } }: Leader): number {
   return Math.min(...lease.grants.map(({ promiseMs }) => promiseMs / 4));
+}
+
+/** Whether the node leads `term`, and is not about to give that up. */
+function keepsLeading(node: Node, term: number): boolean {
+  return node.role === "leader" && node.term === term && isFit(node) && !isLeaseRevoked(node) &&
+    O.isNone(node.own.transfer);
 }
 
 function mayAcquireLease(node: Node): boolean {

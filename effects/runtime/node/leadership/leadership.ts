@@ -4,6 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { isLongTimeout } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import {
   decideLeadership,
@@ -14,7 +15,7 @@ import {
   whyIgnored,
 } from "../../../../core/leadership/decide.ts";
 import { stallLimitMs } from "../../../../core/leadership/fitness.ts";
-import { resign, successorForOlderLeader } from "../../../../core/leadership/resignation.ts";
+import { resign, shutdownTransferMs, successorForOlderLeader } from "../../../../core/leadership/resignation.ts";
 import type {
   LeadershipAction,
   LeadershipEvent,
@@ -26,6 +27,7 @@ import { workReportOf } from "../../../../core/leadership/work.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Leader, Transfer } from "../../../../core/node.ts";
 import { claimedPriority } from "../../../../core/priority.ts";
+import { isOutOfReach } from "../../../../core/transfer.ts";
 import { WHY_MOVED } from "../../findings/move_reasons.ts";
 import type { ProposeError, RequestOptions, StalledComponent } from "../contract/raft_node.ts";
 import { type PeerClient, reasonFor, type TransferRequest } from "../peers/peer_rpc.ts";
@@ -111,6 +113,21 @@ export class Leadership {
     return this.#parts.transfers.transfer(to, reason, options, among);
   }
 
+  /** Transfers leadership before a shutdown, to another voter if the first one ends. */
+  async transferForShutdown(): Promise<void> {
+    const { clock, connections, engine, settings: { electionMs }, signal } = this.#parts;
+    const deadline = clock.now() + shutdownTransferMs(electionMs, connections.canEndLease);
+    const tried = new Set<NodeId>();
+    while (engine.node.role === "leader" && !signal.aborted && clock.now() < deadline) {
+      const transferred = this.transfer({ to: O.none, reason: "Shutdown" }, { timeoutMs: deadline - clock.now() });
+      const target = O.toUndefined(engine.node.own.transfer)?.transferee;
+      if (target === undefined || tried.has(target)) break;
+      tried.add(target);
+      await transferred;
+      if (!isOutOfReach(engine.node, target)) break;
+    }
+  }
+
   /** The request for a transfer, in the form that `leader` understands. */
   requestFor(leader: NodeId, { reason, removed, to }: Required<Omit<TransferRequest, "type">>): TransferRequest {
     const version = this.#parts.cluster.versionOf(leader);
@@ -178,14 +195,17 @@ export class Leadership {
     const waivesLease = connections.areWatched && !needsLease && !settings.leaseReads;
     const leaseEndsOnDisconnect = connections.canEndLease;
     const connected = status.connected ?? connections.isListening;
+    const hasLongTimeout = connections.areWatched && isLongTimeout(settings.electionMs);
     const isKnown = corrupt === status.corrupt && stalled === status.stalled && priority === status.priority &&
       needsLease === status.needsLease && waivesLease === (status.waivesLease ?? false) &&
-      connected === (status.connected ?? false) && leaseEndsOnDisconnect === (status.leaseEndsOnDisconnect ?? false);
+      connected === (status.connected ?? false) && leaseEndsOnDisconnect === (status.leaseEndsOnDisconnect ?? false) &&
+      hasLongTimeout === (status.hasLongTimeout ?? false);
     if (isKnown) return;
     const flags = {
       ...waivesLease && { waivesLease },
       ...leaseEndsOnDisconnect && { leaseEndsOnDisconnect },
       ...connected && { connected },
+      ...hasLongTimeout && { hasLongTimeout },
     };
     engine.step({ type: "OwnStatus", corrupt, stalled, priority, needsLease, ...flags });
   }

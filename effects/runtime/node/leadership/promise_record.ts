@@ -1,10 +1,10 @@
-// Records on disk that a node owes no promise, so that it may vote and campaign right after a restart. Without the
+// Records on disk that a restart would leave a node without a promise, so that it may then vote at once. Without the
 // record, a restarted node must assume that it promised just before it stopped (`core/lease.ts`).
 //
 // The record must be gone before a leader counts a promise. A leader counts only heartbeat responses that confirm a read
 // round, so those wait for one fsync when a cluster begins to use leases.
 import * as O from "fp-ts/lib/Option.js";
-import { isPromised } from "../../../../core/lease.ts";
+import { isPromisedBeyondRestart } from "../../../../core/lease.ts";
 import type { HeartbeatResponse } from "../../../../core/message.ts";
 import type { LocalState } from "../peers/admission.ts";
 import type { Connections } from "./connections.ts";
@@ -40,13 +40,17 @@ export class PromiseRecord {
 
   /** Returns what may be sent now in place of `response`. The response itself follows if it had to wait. */
   guard(response: HeartbeatResponse): HeartbeatResponse {
-    const { engine, local } = this.#parts;
+    const { local } = this.#parts;
     const wasHolding = this.#held !== null;
-    if (!(wasHolding || this.#isRecorded) || O.isNone(response.read) || !isPromised(engine.node)) return response;
+    if (!(wasHolding || this.#isRecorded) || O.isNone(response.read) || !this.#owesPromise) return response;
     this.#held = response;
     const { unpromisedStart: _, ...metadata } = local.metadata;
     if (!wasHolding) local.save(metadata, () => this.#release());
     return { ...response, read: O.none }; // keeps the leader's quorum active while the disk is slow
+  }
+
+  get #owesPromise(): boolean {
+    return isPromisedBeyondRestart(this.#parts.engine.node);
   }
 
   get #isRecorded(): boolean {
@@ -55,8 +59,8 @@ export class PromiseRecord {
   }
 
   #recordIfFree(): void {
-    const { connections, engine, local } = this.#parts;
-    if (this.#isRecorded || this.#held !== null || !connections.areWatched || isPromised(engine.node)) return;
+    const { connections, local } = this.#parts;
+    if (this.#isRecorded || this.#held !== null || !connections.areWatched || this.#owesPromise) return;
     local.save({ ...local.metadata, unpromisedStart: local.metadata.starts });
   }
 

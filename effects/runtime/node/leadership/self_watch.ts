@@ -1,6 +1,7 @@
 // Records elections, unreachable or restarted members and stalled writes in the journal. It samples once per tick,
 // which keeps the cost off the request path.
 import * as O from "fp-ts/lib/Option.js";
+import { toleratedDelayMs } from "../../../../core/blocking.ts";
 import { positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Leader } from "../../../../core/node.ts";
@@ -33,8 +34,6 @@ const DEAD_AFTER_MS = 10_000;
 
 const MIN_APPEND_WAIT_MS = 2_000;
 
-const MAX_LAG_SECONDS = THRESHOLDS.lagMs / 1_000;
-
 export class SelfWatch {
   readonly #parts: SelfWatchParts;
   readonly #began: number;
@@ -63,6 +62,8 @@ export class SelfWatch {
   /** On a leader, the match index of each member that lacks entries, and when it was first sampled. */
   #lacking = new Map<NodeId, { readonly match: number; readonly since: number }>();
   readonly #tickMs: number;
+  /** A blocked process may keep writes and replication waiting for this long. */
+  readonly #toleratedMs: number;
   /** One entry whose latency is being measured, and when it was seen in the log. */
   #probe = { index: 0, at: 0 };
   /** When a write was last seen to be slow. */
@@ -80,6 +81,7 @@ export class SelfWatch {
     this.#progress = { applied: parts.applier.index, at: this.#began };
     const { engine: { node }, journal, settings: { electionMs, tickMs } } = parts;
     this.#tickMs = tickMs;
+    this.#toleratedMs = toleratedDelayMs(electionMs);
     journal.poll(() => {
       const certificate = parts.network.transport?.certificate?.();
       return certificate === undefined ? null : expiryAlarm(node.id, "peer", certificate, journal.now);
@@ -150,10 +152,9 @@ export class SelfWatch {
     this.#secondAt = now;
     this.#checkClocks(instant);
     this.#sampleMatches(now);
-    this.#commitPerSecond = node.role === "leader"
-      ? [...this.#commitPerSecond, node.commit].slice(-MAX_LAG_SECONDS)
-      : [];
-    if (node.role === "leader" && this.#commitPerSecond.length === MAX_LAG_SECONDS) this.#checkLaggards(node, now);
+    const lagSeconds = Math.ceil((THRESHOLDS.lagMs + this.#toleratedMs) / 1_000);
+    this.#commitPerSecond = node.role === "leader" ? [...this.#commitPerSecond, node.commit].slice(-lagSeconds) : [];
+    if (node.role === "leader" && this.#commitPerSecond.length === lagSeconds) this.#checkLaggards(node, now);
   }
 
   /** A write that takes several entries, as a `dispatch` can, may wait for much longer than the slowest of them. */
@@ -236,7 +237,7 @@ export class SelfWatch {
       } else if (connected && (probes.lastContactMs(peer, now) ?? Infinity) <= 2 * this.#tickMs) {
         journal.recordOver({ type: "Unreachable", peer, connected });
       }
-      if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs) {
+      if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs && !this.#links.mayBeBlock(peer, this.#awakeSince)) {
         journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs }, roundTripMs);
       }
     }
@@ -282,7 +283,7 @@ export class SelfWatch {
       this.#probe = { index: node.log.lastIndex, at: now };
     }
     const ms = now - Math.min(this.#progress.at, this.#probe.at);
-    if (ms < THRESHOLDS.slowWriteMs) return;
+    if (ms < THRESHOLDS.slowWriteMs + this.#toleratedMs) return;
     this.#stalledAt = now;
     journal.recordOngoing({ type: "Stalled", longestMs: ms }, ms);
   }

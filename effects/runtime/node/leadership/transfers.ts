@@ -6,6 +6,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Ticket } from "../../../../core/message.ts";
 import type { Rejected } from "../../../../core/outbox.ts";
+import { isOutOfReach } from "../../../../core/transfer.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import { type Requests, Waiter } from "../requests/requests.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
@@ -27,6 +28,8 @@ interface Transfer {
 export class Transfers {
   readonly #parts: TransferParts;
   readonly #transfers = new Map<Ticket, Transfer>();
+  /** The target of the latest transfer. The reducer forgets it when it votes for it. */
+  #target: NodeId | undefined;
 
   constructor(parts: TransferParts) {
     this.#parts = parts;
@@ -72,11 +75,21 @@ export class Transfers {
   /** Settles the transfers once another node is known to lead. */
   observe(): void {
     const { node } = this.#parts.engine;
-    if (this.#transfers.size === 0 || O.isNone(node.lead) || node.lead.value === node.id) return;
+    if (this.#transfers.size === 0) return;
+    if (node.role === "leader") this.#target = O.toUndefined(node.own.transfer)?.transferee;
+    if (O.isNone(node.lead) || node.lead.value === node.id) return this.#releaseShutdown();
     for (const [ticket, { to, waiter }] of this.#transfers) {
       this.#transfers.delete(ticket);
       if (O.isNone(to) || node.lead.value === to.value) waiter.resolve(node.lead.value);
       else waiter.reject(this.#parts.requests.rejected("TransferReplaced"));
+    }
+  }
+
+  /** A shutdown does not wait for members that have gone. */
+  #releaseShutdown(): void {
+    if (this.#target === undefined || !isOutOfReach(this.#parts.engine.node, this.#target)) return;
+    for (const { reason, waiter } of this.#transfers.values()) {
+      if (reason === "Shutdown") waiter.reject({ type: "Timeout" });
     }
   }
 

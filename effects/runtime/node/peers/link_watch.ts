@@ -1,6 +1,7 @@
 // Tells a silent link from a slow or lossy one, by the probes that all members exchange, followers included.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { toleratedDelayMs } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { ClusterGuard } from "./admission.ts";
@@ -24,6 +25,9 @@ const MAX_ROUND_TRIP_MS = 30_000;
 
 /** A link is lossy if this many of its recent probes were lost. */
 const MIN_LOST_PROBES = 3;
+
+/** A link is evenly slow if this many round trips or more differ by less than a probe interval and by less than half. */
+const MIN_EVEN_TRIPS = 5;
 
 /** What is known about the link to one member. */
 export interface LinkCondition {
@@ -72,6 +76,18 @@ export class LinkWatch {
     if (quietMs >= Math.max(OVERDUE_MS, electionMs)) return { silentMs: quietMs - PROBE_INTERVAL_MS, roundTripMs: 0 };
     if (!link.isMeasuring && quietMs < PROBE_INTERVAL_MS) void this.#measure(peer, link);
     return { silentMs: 0, roundTripMs: link.slowTripMs };
+  }
+
+  /** Whether tolerated blocks can explain slow round trips. They delay each probe differently, unlike a slow link. */
+  mayBeBlock(peer: NodeId, awakeSince: number): boolean {
+    const { probes, settings: { electionMs } } = this.#parts;
+    const toleratedMs = toleratedDelayMs(electionMs);
+    if (toleratedMs === 0) return false;
+    const trips = (probes.peers.get(peer)?.trips ?? []).flatMap(({ ms, sentAt }) =>
+      sentAt >= awakeSince && ms !== null && ms < Infinity ? ms : []
+    );
+    const [min, max] = [Math.min(...trips), Math.max(...trips)];
+    return trips.length < MIN_EVEN_TRIPS || (min <= toleratedMs && max - min >= Math.min(min, PROBE_INTERVAL_MS));
   }
 
   #recordLosses(peer: NodeId, now: number, awakeSince: number): void {

@@ -12,7 +12,7 @@ import {
   withTrip,
 } from "../../../../core/leadership/links.ts";
 import type { LeadershipState } from "../../../../core/leadership/decide.ts";
-import { silenceLimitMs } from "../../../../core/leadership/fitness.ts";
+import { isCloseDecisive, silenceLimitMs } from "../../../../core/leadership/fitness.ts";
 import type { Peer } from "../../../../core/leadership/view.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { type Instant, instantOf } from "../../clock/clock.ts";
@@ -183,8 +183,9 @@ export class PeerProbes {
     const isSilent = engine.node.role === "leader" &&
       now - cluster.heardAt(peer) >= silenceLimitMs(this.timing, this.#needsNewTerm);
     const isWilling = (isEligible || this.#isLastResort(peer)) && !this.#parts.isLeaving(peer);
-    const healthy = isWilling && !isSilent && probed?.keepsUp !== false;
     const isOpen = this.#inbound.get(peer);
+    const isGone = isOpen === false && isCloseDecisive(this.timing);
+    const healthy = isWilling && !isSilent && !isGone && probed?.keepsUp !== false;
     const isReady = probed?.isAnswering === true && cluster.isConfirmed(peer) &&
       !cluster.isRefused(peer);
     const connected = isOpen === true && !isReady ? undefined : isOpen;

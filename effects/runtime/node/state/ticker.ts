@@ -4,9 +4,11 @@
 // count against an election timer that the message has just reset. The ticks of a long pause are dropped. A follower
 // must get the chance to hear from a live leader before it campaigns, and a leader must not reset its followers'
 // election timers with a burst of heartbeats just before stepping down.
+import { toleratedDelayMs } from "../../../../core/blocking.ts";
 import { type Pause, recentPauses } from "../../../../core/leadership/links.ts";
 import type { Tick } from "../../../../core/message.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
+import { THRESHOLDS } from "../../findings/thresholds.ts";
 import type { Random } from "../../random/random.ts";
 import type { Engine, NodeContext } from "./engine.ts";
 
@@ -75,12 +77,15 @@ export class Ticker {
 
 // ---- Pauses ----
 // Detects process pauses (SIGSTOP, a suspended VM, a blocked thread), so that they are logged and not blamed on the
-// disk.
+// disk. A block that a long election timeout tolerates is not logged.
+
+/** This much of each tolerated block counts as awake, so that time passes even in a process that always blocks. */
+const AWAKE_PER_BLOCK_MS = 100;
 
 export class PauseDetector {
   /** The latest pause and those shortly before it, oldest first. */
   latest: readonly Pause[] = [];
-  /** When the latest pause ended. */
+  /** When the latest pause or tolerated block ended. */
   endedAt = -Infinity;
   readonly #parts: NodeContext;
   #lastSampleAt = Infinity;
@@ -98,7 +103,10 @@ export class PauseDetector {
     const now = clock.now();
     const ms = now - this.#lastSampleAt;
     this.#lastSampleAt = now;
-    if (ms > Math.max(electionMs / 2, 2 * tickMs)) {
+    if (ms >= tickMs + THRESHOLDS.lateTickMs && ms <= toleratedDelayMs(electionMs)) {
+      this.#pausedMs += ms - AWAKE_PER_BLOCK_MS;
+      this.endedAt = now;
+    } else if (ms > Math.max(electionMs / 2, 2 * tickMs)) {
       this.#pausedMs += ms;
       this.endedAt = now;
       this.latest = [...recentPauses(this.latest, now), { ms, at: now }];

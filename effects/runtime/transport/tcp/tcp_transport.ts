@@ -12,7 +12,8 @@ import type { Logger } from "../../logging/logger.ts";
 import { reasonOf } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
 import { formatAddress, type HostAndPort, isLoopback, isWildcard, parseAddress } from "../address.ts";
-import { DEFAULT_LIMITS, type TransportLimits } from "../limits.ts";
+import { defaultLimitsFor } from "../connection_watcher.ts";
+import type { TransportLimits } from "../limits.ts";
 import { type TlsFiles, tlsTcp } from "../tls/tls_tcp.ts";
 import type { LocalNode, OpenTransport, Transport, TransportError, TransportHandler } from "../transport.ts";
 import { type Listener, type Network, resolver, type Socket } from "./socket.ts";
@@ -37,7 +38,7 @@ export interface TcpTransportOptions {
    * Allows a non-loopback address without TLS. Anyone who reaches it can read and write all data. Defaults to false.
    */
   readonly insecure?: boolean;
-  /** Overrides for {@linkcode DEFAULT_LIMITS}. */
+  /** Overrides for `DEFAULT_LIMITS`. */
   readonly limits?: Partial<TransportLimits>;
   /** How long to wait for the host name in `listen` to resolve to this machine, in milliseconds. Defaults to 120,000. */
   readonly resolveTimeoutMs?: number;
@@ -69,7 +70,7 @@ function open(
   local: LocalNode,
   handler: TransportHandler,
 ): Promise<Either<TransportError, OpenTransport>> {
-  const context = newContext(local, handler, { ...DEFAULT_LIMITS, ...options.limits });
+  const context = newContext(local, handler, { ...defaultLimitsFor(handler), ...options.limits });
   return pipe(
     E.Do,
     E.apSW("address", listenAddress(options, local.address)),

@@ -17,6 +17,7 @@ import type { Random } from "../../../runtime/random/random.ts";
 import type { Storage } from "../../../runtime/storage/storage.ts";
 import {
   MAX_REDIAL_MS,
+  MIN_SILENCE_MS,
   redialMs,
   WATCH_CONNECTIONS,
   type WatchingHandler,
@@ -208,6 +209,7 @@ function gatedHandler(
       };
     },
     [MAX_REDIAL_MS]: (peer) => redialMs(handler, peer, Infinity),
+    [MIN_SILENCE_MS]: handler[MIN_SILENCE_MS],
     admit: (peer) => {
       if (isDead()) return E.left("The node is down.");
       const admitted = handler.admit(peer);

@@ -1,0 +1,25 @@
+// What a long election timeout means. Programs choose one so that they may block their event loops, and it should cost
+// them only the time to notice silence. Every wait that has another cause stays as short as with the default timeout.
+
+/** The default election timeout of a running node. */
+export const DEFAULT_ELECTION_MS = 1_000;
+
+/** A shorter timeout is taken to allow for slow links or disks, which all waits must allow for too. */
+const MIN_LONG_TIMEOUT_MS = 10_000;
+
+/** A block is measured between two probes or ticks, so it can appear this much longer than it is. */
+const MEASURING_MARGIN_MS = 2_000;
+
+export function isLongTimeout(electionMs: number): boolean {
+  return electionMs >= MIN_LONG_TIMEOUT_MS;
+}
+
+/** The longest delay that is no fault, because a process may block for half of a long timeout. Otherwise 0. */
+export function toleratedDelayMs(electionMs: number): number {
+  return isLongTimeout(electionMs) ? electionMs / 2 + MEASURING_MARGIN_MS : 0;
+}
+
+/** The timeout of a wait that need not allow for a blocked process. */
+export function shortTimeoutMs(electionMs: number): number {
+  return isLongTimeout(electionMs) ? DEFAULT_ELECTION_MS : electionMs;
+}
