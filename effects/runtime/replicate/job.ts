@@ -10,15 +10,16 @@ import type { NodeHandle } from "../node/api.ts";
 import type { JobRecord } from "../node/leadership/job_record.ts";
 import { type FenceBase, fenceFor } from "./fence.ts";
 import type { MemberOptions } from "./member.ts";
+import { SaveWindow } from "./save_window.ts";
 import { isRolloutTimeout } from "./store_request.ts";
 
 /** A job, and what differs between `runOnLeader` and `replicate`. */
 export interface Job {
   /**
    * Starts a run. `signal` asks it to stop. `leading` aborts with it, except during `close`: the run then keeps the
-   * lease until it has returned, so that it can save its progress.
+   * lease until it has returned, so that it can save its progress. `saving` says for how long it may dispatch.
    */
-  run(signal: AbortSignal, fence: number, leading: AbortSignal): unknown;
+  run(signal: AbortSignal, fence: number, leading: AbortSignal, saving: SaveWindow): unknown;
   readonly fenceBase: FenceBase;
   /** Added to `leaderPriority` while this process can run the job, so that it outranks processes without the job. */
   readonly priorityBonus: number;
@@ -33,7 +34,7 @@ export class LatestRun {
 
 type JobNode = Pick<
   NodeHandle<never, unknown, never, unknown>,
-  "id" | "journal" | "notifyLeadership" | "now" | "recordJob" | "status" | "stopped" | "whileLeader"
+  "id" | "journal" | "notifyLeadership" | "now" | "recordJob" | "status" | "stopped" | "tenure" | "whileLeader"
 >;
 
 const RESTART_DELAY_MS = 1_000;
@@ -107,17 +108,20 @@ export class JobRunner {
   async #run(fence: number, lease: AbortSignal): Promise<LogFields | null> {
     const [run, leading, returned] = [new AbortController(), new AbortController(), new AbortController()];
     const aborted = new Promise((resolve) => run.signal.addEventListener("abort", resolve));
+    const saving = new SaveWindow(this.#clock, this.#node.tenure());
     const stop = (): void => {
       this.#record.ended();
       run.abort();
     };
     const end = (): void => {
-      leading.abort(); // first, so that no listener of the run's signal can still dispatch
+      leading.abort();
       stop();
     };
     this.#closing.signal.addEventListener("abort", stop);
     lease.addEventListener("abort", () => {
       this.#record.leaseEnded();
+      if (this.#closed.signal.aborted) saving.close();
+      else saving.leaseEnded();
       end();
     });
     returned.signal.addEventListener("abort", () => this.#record.returned());
@@ -125,7 +129,7 @@ export class JobRunner {
     this.#job.latestRun.returned = returned.signal;
     void aborted.then(() => this.#reportIfStuck(returned.signal));
     try {
-      await this.#job.run(run.signal, fence, leading.signal);
+      await this.#job.run(run.signal, fence, leading.signal, saving);
       returned.abort();
       await aborted;
       return null;
@@ -136,7 +140,9 @@ export class JobRunner {
       return errorFields(error);
     } finally {
       this.#closing.signal.removeEventListener("abort", stop);
+      const saved = saving.finish(); // first, so that no listener of a failed run's signal can still dispatch
       end();
+      await saved;
     }
   }
 

@@ -8,6 +8,7 @@ import { storeOptions } from "./inherited_options.ts";
 import { JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, invalidSetting, Member, type Start, startMember } from "./member.ts";
 import { Rejoining } from "./rejoining.ts";
+import type { SaveWindow } from "./save_window.ts";
 import { type DispatchOptions, type ReplicateOptions, Store } from "./store.ts";
 import type { Shown } from "./store_view.ts";
 import { ENTRIES_PER_SNAPSHOT } from "./store_machine.ts";
@@ -47,7 +48,8 @@ export interface ReplicatedStore<State, Action> extends ClusterMember {
  * A job that shares a cluster with a store. `signal` and `fence` are those of a {@linkcode LeaderJob}.
  *
  * `store` belongs to this run. It starts with every change of the earlier runs, and its `dispatch` takes effect before
- * the next run starts or not at all. When the run stops leading, its requests reject and its subscriptions end.
+ * the next run starts or not at all. When the run stops leading, its requests reject and its subscriptions end. If only
+ * the lease has lapsed, it can still save its current step.
  *
  * @category Start here
  */
@@ -152,7 +154,7 @@ async function startStore<State, Action>(
   const isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
   if (isEphemeral) void node.notifyLeadership({ type: "EphemeralStoreAdded" });
   const runner: JobRunner | undefined = job && new JobRunner(node, {
-    run: (signal, fence, leading) => job(signal, fence, handle(leading)),
+    run: (signal, fence, leading, saving) => job(signal, fence, handle(leading, saving)),
     fenceBase: { get: () => store.machine.fenceBase, propose: (base, signal) => store.proposeFenceBase(base, signal) },
     latestRun,
     priorityBonus: JOB_PRIORITY_BONUS,
@@ -161,15 +163,16 @@ async function startStore<State, Action>(
   void store.view.announceResumedState();
   return handle();
 
-  /** The program's handle, or with `leading` that of one run of the job. */
-  function handle(leading?: AbortSignal): ReplicatedStore<State, Action> {
-    leading?.addEventListener("abort", () => store.endRun(leading));
+  /** The program's handle, or with the arguments that of one run of the job. */
+  function handle(leading?: AbortSignal, saving?: SaveWindow): ReplicatedStore<State, Action> {
+    for (const ended of [leading, saving?.closed]) ended?.addEventListener("abort", () => store.endRun(ended));
     return member.handle<Omit<ReplicatedStore<State, Action>, keyof ClusterMember>>({
       get state() {
         return store.view.state as State;
       },
       dispatch: (action: Action, options: DispatchOptions = {}) =>
-        store.dispatch(action, options, leading) as Promise<State>,
+        (saving?.admit((closed) => store.dispatch(action, options, closed)) ??
+          store.dispatch(action, options)) as Promise<State>,
       read: ({ signal, timeoutMs } = {}) =>
         store.read({ signal: signal ?? leading, timeoutMs }, leading) as Promise<State>,
       subscribe: (listener: (state: State) => unknown) => store.view.subscribe(listener, leading),

@@ -1,0 +1,62 @@
+// Decides for how long a run of the job may dispatch.
+//
+// A step that blocks can outlast the lease although its node still leads. Its work is done by then, and would be repeated
+// if it could not be saved. Saving needs no lease: an entry of this term either precedes those of every later leader, or
+// never commits. The window therefore closes at once with the leadership, before a proposal could be forwarded to a
+// successor, but stays open for one step after a lapse. The next run in this process waits until it has closed.
+import type { Clock } from "../clock/clock.ts";
+
+/** How long the step may take after the lapse. A run that ends by a rejection must do so before it counts as stuck. */
+const MAX_LAST_STEP_MS = 3_000;
+
+/** A dispatch that follows the step's first one within this time is part of the same step. */
+const FOLLOW_UP_MS = 100;
+
+export class SaveWindow {
+  readonly #clock: Clock;
+  readonly #closing = new AbortController();
+  /** Aborts when the run's pending dispatches must be withdrawn. */
+  readonly closed: AbortSignal = this.#closing.signal;
+  readonly #pending = new Set<Promise<void>>();
+  #hasLapsed = false;
+  #admitsUntil = Infinity;
+
+  /** `tenure` aborts when the node stops leading in the run's term. */
+  constructor(clock: Clock, tenure: AbortSignal) {
+    this.#clock = clock;
+    const close = (): void => this.close();
+    tenure.addEventListener("abort", close);
+    this.closed.addEventListener("abort", () => tenure.removeEventListener("abort", close));
+    if (tenure.aborted) close();
+  }
+
+  /** Calls `dispatch` with the signal that withdraws it. That signal has aborted already if the call is too late. */
+  async admit<A>(dispatch: (closed: AbortSignal) => Promise<A>): Promise<A> {
+    if (this.#clock.now() >= this.#admitsUntil) return await dispatch(AbortSignal.abort());
+    const result = dispatch(this.closed);
+    const note = (): void => {
+      this.#pending.delete(settled);
+      if (this.#hasLapsed) this.#admitsUntil = Math.min(this.#admitsUntil, this.#clock.now() + FOLLOW_UP_MS);
+    };
+    const settled: Promise<void> = result.then(note, note);
+    this.#pending.add(settled);
+    return await result;
+  }
+
+  leaseEnded(): void {
+    if (this.closed.aborted) return;
+    this.#hasLapsed = true;
+    this.closed.addEventListener("abort", this.#clock.after(MAX_LAST_STEP_MS, () => this.close()));
+  }
+
+  /** Call when the run is over. After a lapse, it waits for the dispatches that the run has not awaited. */
+  async finish(): Promise<void> {
+    this.#admitsUntil = -Infinity;
+    if (this.#hasLapsed) await Promise.all(this.#pending);
+    this.close();
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+}
