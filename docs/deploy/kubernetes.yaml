@@ -74,7 +74,10 @@ spec:
           # The Redis port opens once the node has found its peers and opened its data.
           startupProbe: { tcpSocket: { port: 6379 }, periodSeconds: 2, failureThreshold: 900 }
           # Not /health, which fails without a quorum: a restart would not help then.
-          livenessProbe: { tcpSocket: { port: 8080 }, failureThreshold: 6 }
+          livenessProbe:
+            httpGet: { path: /live, port: 8080, scheme: HTTPS }
+            timeoutSeconds: 10
+            failureThreshold: 6
           readinessProbe: { httpGet: { path: /ready, port: 8080, scheme: HTTPS }, periodSeconds: 2, timeoutSeconds: 3 }
           resources:
             requests: { cpu: 500m, memory: 1Gi }

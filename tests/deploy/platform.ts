@@ -15,7 +15,7 @@ export const APP = `${ROOT}/docs/deploy/app`;
 interface Container {
   env: { name: string; value: string }[];
   readinessProbe: { httpGet: { path: string; port: number } };
-  livenessProbe: { tcpSocket: { port: number } };
+  livenessProbe: { httpGet: { port: number } };
 }
 
 /** A program, and the directory of the raftfold that it imports. */
@@ -166,7 +166,7 @@ export class Platform {
 
   untilMembers(count: number): Promise<void> {
     const token = Deno.readTextFileSync(`${this.directory}/secrets/token`).trim();
-    const url = `${this.pods[0].name}:${this.#container.livenessProbe.tcpSocket.port}/status`;
+    const url = `${this.pods[0].name}:${this.#container.livenessProbe.httpGet.port}/status`;
     return this.until(
       `${count} members`,
       async () => JSON.parse(await this.curl("--oauth2-bearer", token, url) || "{}").members?.length === count,

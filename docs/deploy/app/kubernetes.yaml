@@ -60,8 +60,9 @@ spec:
             - { name: http, containerPort: 8000 }
             - { name: monitor, containerPort: 8080 }
           # Not /health, which fails without a quorum: a restart would not help then.
-          livenessProbe: { tcpSocket: { port: 8080 }, failureThreshold: 6 }
-          readinessProbe: { httpGet: { path: /ready, port: 8080 }, periodSeconds: 2, timeoutSeconds: 3 }
+          # Both timeouts must exceed the longest block of the event loop, which is half of `electionMs`.
+          livenessProbe: { httpGet: { path: /live, port: 8080 }, timeoutSeconds: 20, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /ready, port: 8080 }, periodSeconds: 2, timeoutSeconds: 20 }
           # Requests still arrive for a moment after a pod is deleted.
           lifecycle: { preStop: { sleep: { seconds: 5 } } }
           resources:

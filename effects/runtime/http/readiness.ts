@@ -1,6 +1,8 @@
 // Checks whether a node is caught up and in contact with a quorum.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { toleratedDelayMs } from "../../../core/blocking.ts";
+import { type Clock, wait } from "../clock/clock.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";
 
 type AnyNode = RaftNode<never, unknown, never, unknown>;
@@ -16,4 +18,36 @@ export async function isCaughtUp(node: ProbedNode, timeoutMs: number): Promise<b
   if (node.barrier !== undefined) return E.isRight(await node.barrier({ timeoutMs }));
   const { applied, commit, lead } = node.status();
   return O.isSome(lead) && applied >= commit;
+}
+
+/** Below the default timeout of a Kubernetes probe, which is one second. */
+const READY_TIMEOUT_MS = 800;
+
+/**
+ * Creates the check behind `/ready`. With a long `electionMs`, a read may wait for a blocked process. The previous result
+ * stands meanwhile, or a blocked leader would make every node unready.
+ */
+export function readinessCheck(node: ProbedNode, clock: Clock, electionMs = 0): () => Promise<boolean> {
+  const toleratedMs = toleratedDelayMs(electionMs);
+  if (toleratedMs === 0) return () => isCaughtUp(node, READY_TIMEOUT_MS);
+  let wasReady = false;
+  let checked = AbortSignal.abort();
+  const check = async (): Promise<void> => {
+    const done = new AbortController();
+    checked = done.signal;
+    wasReady = await isCaughtUp(node, toleratedMs).catch(() => false);
+    done.abort();
+  };
+  return async () => {
+    if (checked.aborted) void check();
+    await wait(READY_TIMEOUT_MS, clock, checked);
+    return wasReady && (checked.aborted || isConnectedToMajority(node));
+  };
+}
+
+/** A blocked process keeps its connections, unlike one that has ended. */
+function isConnectedToMajority(node: ProbedNode): boolean {
+  const { configuration: { voters }, id: self, members } = node.status();
+  return 2 * members.filter(({ connected, id }) => voters.includes(id) && (connected || id === self)).length >
+    voters.length;
 }

@@ -9,7 +9,7 @@ import { Admission, LargeReplies } from "../http/admission.ts";
 import { EventStreams } from "../http/event_stream.ts";
 import { type Endpoint, frontEnd, type RouteMatch } from "../http/front_end.ts";
 import type { RequestLimits } from "../http/limits.ts";
-import { isCaughtUp } from "../http/readiness.ts";
+import { readinessCheck } from "../http/readiness.ts";
 import { currentOf, type ServerCertificate } from "../http/server_certificate.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
@@ -89,7 +89,8 @@ function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(
   const service: NodeService<Node, Limits> = {
     node,
     dataDir,
-    isCaughtUp: singleFlight(() => isCaughtUp(node, READY_TIMEOUT_MS)),
+    // A program's own wrapper of a node may lack the journal.
+    isCaughtUp: singleFlight(readinessCheck(node, clock, node.journal?.timing?.electionMs)),
     overview: singleFlight(() => collectOverview(service, token?.() ?? O.none, tls && currentOf(tls))),
     limits,
     admission,
@@ -105,9 +106,6 @@ function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(
   };
   return service;
 }
-
-/** Below the default timeout of a Kubernetes probe, which is one second. */
-const READY_TIMEOUT_MS = 800;
 
 /** Lets concurrent callers share one call, which bounds the work that probes and open status pages cause. */
 function singleFlight<A>(run: () => Promise<A>): () => Promise<A> {

@@ -1,4 +1,5 @@
-// Monitoring: `/status`, `GET /members`, `/diagnosis`, `/cluster`, `/metrics`, and the probes `/health`, `/ready` and `/leader`.
+// Monitoring: `/status`, `GET /members`, `/diagnosis`, `/cluster`, `/metrics`, and the probes `/live`, `/health`,
+// `/ready` and `/leader`.
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -42,6 +43,11 @@ export function statusJson(service: Pick<NodeService, "node" | "stopped">): obje
     members: status.members.map(memberJson),
     running: service.stopped() === undefined,
   };
+}
+
+/** Always responds with 200, which shows that the event loop runs. A restart would cure no other fault. */
+export function getLive(): HttpResult {
+  return TE.right(jsonReply({ live: true }));
 }
 
 /** Responds with 200 if the node is healthy, has applied everything committed so far, and can reach a quorum. */

@@ -19,6 +19,7 @@ const DELAY_MS = 3_000;
 const GRACE_MS = 1_000;
 
 const PAGE_URL = /^https?:\/\/[^/]*\/(\?|$)/;
+const LIVE_URL = /^https?:\/\/[^/]*\/live(\?|$)/;
 
 interface PortParts {
   readonly clock: Clock;
@@ -54,7 +55,7 @@ export class ProcessPort {
     this.#parts = parts;
   }
 
-  /** Runs `discover`, and meanwhile answers every request with what it waits for. */
+  /** Runs `discover`, and meanwhile answers every request but `/live` with what it waits for. */
   whileWaiting<A>(discover: Discover<A>): Promise<A> {
     const { clock, listen = "", logger, security } = this.#parts;
     const hasFixedPort = E.exists(({ port }: { readonly port: number }) => port > 0)(parseAddress(listen));
@@ -99,6 +100,7 @@ function describeMet({ address, clusterId, leader }: MetCluster): string {
 }
 
 function waitingReply({ headers, url }: Request, security: ClientSecurity, details: string): Response {
+  if (LIVE_URL.test(url)) return Response.json({ live: true });
   const maySee = rightsOf(security, (token) => isAuthorized(headers.get("authorization"), token)) !== "none";
   const message = `The node is empty and has no id yet. ${maySee ? details : "Send the token for details."}`;
   if (PAGE_URL.test(url) && headers.get("accept")?.includes("text/html")) {
