@@ -1,9 +1,10 @@
 // Runs seeds of a scenario of whole processes.
+import { runBusy } from "../busy/busy.ts";
 import { runDeploys } from "./deploys.ts";
 import { runIncidents } from "./incidents.ts";
 import { Sweep } from "./sweep.ts";
 
-const USAGE = `Usage: deno task simulate:processes incidents|deploys FIRST[..LAST] [PLAN_AS_JSON]
+const USAGE = `Usage: deno task simulate:processes incidents|deploys|busy FIRST[..LAST] [PLAN_AS_JSON]
 
 Prints each failure, and counts the seeds whose faults were beyond a limit. A single seed that fails also prints its
 story. The fields of the plan replace what a seed draws.
@@ -17,11 +18,11 @@ if (Deno.args.includes("--help")) {
   console.log(USAGE);
   Deno.exit(0);
 }
-if (!["incidents", "deploys"].includes(scenario) || !/^\d+(\.\.\d+)?$/.test(seeds) || last < first) {
+if (!["incidents", "deploys", "busy"].includes(scenario) || !/^\d+(\.\.\d+)?$/.test(seeds) || last < first) {
   console.error(USAGE);
   Deno.exit(2);
 }
-const run = scenario === "deploys" ? runDeploys : runIncidents;
+const run = scenario === "busy" ? runBusy : scenario === "deploys" ? runDeploys : runIncidents;
 const sweep = new Sweep();
 for (let seed = first; seed <= last; seed++) {
   const outcome = await run(seed, JSON.parse(fixed));

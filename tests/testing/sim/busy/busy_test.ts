@@ -1,0 +1,76 @@
+// Busy programs with a long election timeout, on the real TCP transport with simulated sockets and time.
+import { assert, assertEquals } from "@std/assert";
+import { readinessCheck } from "../../../../effects/runtime/http/readiness.ts";
+import { longTest } from "../../../support/long.ts";
+import { times } from "../../../support/times.ts";
+import { Sweep } from "../processes/sweep.ts";
+import { EPISODE_NAMES, runBusy } from "./busy.ts";
+import { BusyFleet, type BusyOptions } from "./busy_fleet.ts";
+
+const OPTIONS: BusyOptions = {
+  size: 3,
+  electionMs: 30_000,
+  heartbeatMs: 500,
+  leaseEndsOnDisconnect: true,
+  ephemeralMember: false,
+  readsLast: true,
+};
+
+async function assertPasses(fleet: BusyFleet, scenario: (fleet: BusyFleet) => Promise<void>): Promise<void> {
+  const failure = await fleet.run(() => scenario(fleet));
+  assertEquals(failure && `${failure.check}: ${failure.sentence}`, null);
+}
+
+for (const episode of EPISODE_NAMES) {
+  longTest(`a long timeout passes the episode ${episode}`, async () => {
+    const plan = { ...OPTIONS, ephemeralMember: episode.includes("Beside"), episodes: [episode] };
+    assertEquals((await Sweep.of(2, (seed) => runBusy(seed, plan))).failures, []);
+  });
+}
+
+longTest("a long timeout passes random episodes", async () => {
+  assertEquals((await Sweep.of(times(100, 3), runBusy)).failures, []);
+});
+
+Deno.test("a sole voter with a long timeout starts and restarts at once", async () => {
+  await assertPasses(new BusyFleet(1, { ...OPTIONS, size: 1 }), async (fleet) => {
+    const { aborts, pods, saved } = fleet;
+    assertEquals([aborts, saved > 2], [0, true]);
+    fleet.kill(pods);
+    fleet.start(pods);
+    await fleet.until("A restart is quick", 100, () => fleet.saved > saved);
+  });
+});
+
+Deno.test("a full promise survives the restart of a follower that would itself ask for short ones", async () => {
+  let leader = "";
+  const fleet = new BusyFleet(
+    1,
+    { ...OPTIONS, electionMs: 10_000 },
+    ({ name }) => ({ leaseReads: name === (leader ||= name) }),
+  );
+  await assertPasses(fleet, async ({ pods: [first, ...others], runner, world }) => {
+    await runner.node?.transferLeadership(first.node?.id);
+    await fleet.until("The job moves", 2_000, () => fleet.runner === first);
+    fleet.kill([first, ...others], { isSilent: true });
+    fleet.start(others);
+    await world.sleep(9_000);
+    assert(others.every(({ node }) => node?.status().role === "follower"), "a node campaigns during its promise");
+    await fleet.works("The job runs after the promise", 6_000);
+  });
+});
+
+Deno.test("a node stays ready beside a blocked leader, but not beside a hung one or without a majority", async () => {
+  for (const fault of ["hang", "kill"]) {
+    await assertPasses(new BusyFleet(1, { ...OPTIONS, electionMs: 10_000 }), async (fleet) => {
+      const { followers: [asked, other], runner, world } = fleet;
+      const isReady = readinessCheck(asked.node!, world.clock, 10_000);
+      assertEquals(await isReady(), true);
+      world.spawn(fleet.block(runner, 60_000));
+      for (const until = world.clock.now() + 5_000; world.clock.now() < until;) assertEquals(await isReady(), true);
+      if (fault === "kill") fleet.kill([runner, other]);
+      else await world.sleep(2_500);
+      assertEquals(await isReady(), false, fault);
+    });
+  }
+});
