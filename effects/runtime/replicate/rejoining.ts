@@ -6,8 +6,9 @@ import { NodeHandle } from "../node/api.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import { extendTimeout } from "../node/state/engine.ts";
 import { reasonOf } from "../problem.ts";
+import { expectClose } from "./early_exit.ts";
 import { type ClusterMember, type MemberOptions, MONITORS, type Start } from "./member.ts";
-import { SignalWatch, waitForCleanup } from "./signals.ts";
+import { SignalWatch } from "./signals.ts";
 import { StoreError, type StoreRequestOptions, timeoutsOf } from "./store_request.ts";
 import { CALLBACK } from "../options/common_rows.ts";
 import { plainOptions } from "../options/decode.ts";
@@ -42,7 +43,7 @@ export class Rejoining<Handle extends ClusterMember> {
       if (signal.aborted) {
         // The start was complete, so a program that handles the signal gets a closed member instead of an error.
         await first.close();
-        await waitForCleanup();
+        await signals?.waitForCleanup();
       } else {
         signals?.started();
       }
@@ -50,7 +51,7 @@ export class Rejoining<Handle extends ClusterMember> {
     } catch (error) {
       await signals?.end();
       if (!signal.aborted) throw error;
-      await waitForCleanup();
+      await signals?.waitForCleanup();
       throw new StartFailure({ type: "Identity", message: "Cannot start: a signal has asked this process to stop." });
     }
   }
@@ -68,13 +69,16 @@ export class Rejoining<Handle extends ClusterMember> {
     this.#current = first;
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
-    this.#stopped = this.#supervise(start).finally(() => {
+    const supervised = this.#supervise(start);
+    this.#stopped = supervised.finally(() => {
       const signalsReleased = signals?.end(this.#clock);
       this.#ended.abort();
       // A node that gives way leaves the monitor's port open.
       return Promise.all([signalsReleased, MONITORS.get(this.#current.node)?.port.close()]);
     });
     this.#stopped.catch(() => {}); // awaiting it is optional, and the failure is logged
+    // A test may abandon its own clock in the middle of a close.
+    if (this.#clock === systemClock) this.#watchForEarlyExit(supervised);
   }
 
   get current(): Handle {
@@ -132,6 +136,14 @@ export class Rejoining<Handle extends ClusterMember> {
         ? error
         : new StoreError("NoLeader", STILL_JOINING);
     });
+  }
+
+  #watchForEarlyExit(stopped: Promise<void>): void {
+    const options = this.#options;
+    const expect = (): void => expectClose(stopped, options.logger ?? errorLogger);
+    // The program's listener may exit before ours gets the signal, which is as harmful to an ephemeral member.
+    if (options.closeOnSignal && "ephemeralMember" in options && options.ephemeralMember) expect();
+    else this.#closing.signal.addEventListener("abort", expect);
   }
 
   #isLeaving({ node }: Handle): boolean {

@@ -2,6 +2,8 @@
 import process from "node:process";
 import { clearTimeout, setTimeout } from "node:timers";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
+import { threadState } from "../platform/thread_state.ts";
+import { reportEarlyExit } from "./early_exit.ts";
 
 /** The signals, and the exit code that a shell reports for each. */
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
@@ -16,24 +18,37 @@ export const DUPLICATE_SIGNAL_MS = 500;
 /** How long the program's own cleanup may run after a signal, before this module does anything that could end it. */
 const CLEANUP_MS = 2_000;
 
+/** The same for the cleanup after one member's `stopped`, if the signal has also cancelled the start of another. */
+const CLEANUP_BESIDE_START_MS = 5_000;
+
+/** `deno run --watch` calls the listeners of SIGTERM without a signal, and restarts the program after this time. */
+const WATCH_RESTART_MS = 500;
+
 /** How long a signal may take from the runtime's handler to a listener. */
 const DELIVERY_MS = 100;
 
 /** The listeners that are not the program's own. */
-const OWN_LISTENERS = new WeakSet<object>();
+const OWN_LISTENERS = threadState("signalListeners", new WeakSet<object>());
 
 /** One promise for each running member of this process that a signal is closing. */
-const CLOSING = new Set<Promise<void>>();
+const CLOSING = threadState("closingOnSignal", new Set<Promise<void>>());
 
 /** For each recent signal, the function that stops catching its duplicates. */
-const CATCHING = new Map<Signal, () => void>();
+const CATCHING = threadState("caughtSignals", new Map<Signal, () => void>());
+
+/** Has `unwatch` while `watchRepeats` is in effect. */
+const REPEATS = threadState<{ unwatch?: () => void }>("repeatedSignals", {});
 
 /** Listens for the first signal on behalf of one member. A later one has its default effect. */
 export class SignalWatch {
   readonly #close: () => void;
   /** An earlier `once` listener has run and removed itself by the time a signal reaches this one. */
   readonly #handledAtStart = SIGNALS.filter(hasProgramListener);
+  /** Deno's own listeners run before this one even during the start, and may remove themselves. */
+  readonly #handledByDeno = this.#handledAtStart.filter((signal) => process.listenerCount(signal) === 0);
   #isStarting = true;
+  /** Resolves if the process outlives a signal that has cancelled the start. */
+  #exiting: Promise<void> | undefined;
   /** The received signal, if the program's own listener has got it too and may repeat it. */
   #repeatable: Signal | undefined;
   #resolveEnded: () => void = () => {};
@@ -65,19 +80,33 @@ export class SignalWatch {
     }
     CLOSING.delete(this.#ended);
     // Programs rely on having their signals back once `stopped` settles.
-    if (CLOSING.size === 0) SIGNALS.forEach(stopCatching);
+    if (CLOSING.size === 0) {
+      SIGNALS.forEach(stopCatching);
+      REPEATS.unwatch?.();
+    }
     this.#resolveEnded();
   }
 
+  /** Call before a cancelled start settles. A rejection that the program does not catch would end its cleanup. */
+  async waitForCleanup(): Promise<void> {
+    await Promise.all([...CLOSING, this.#exiting]);
+    await wait(CLEANUP_MS, systemClock);
+  }
+
   #receive(signal: Signal): void {
-    const isHandledByProgram = this.#handledAtStart.includes(signal) || hasProgramListener(signal);
+    const hasListener = hasProgramListener(signal);
     if (!this.#isStarting) {
       CLOSING.add(this.#ended);
-      if (isHandledByProgram) this.#repeatable = signal;
-      if (hasProgramListener(signal)) catchAfterListeners(signal);
+      const isHandledByProgram = hasListener || this.#handledAtStart.includes(signal);
+      if (isHandledByProgram) {
+        this.#repeatable = signal;
+        watchRepeats(signal);
+      }
+      // An exit hook that has yet to run acts only if it is the sole listener.
+      if (hasListener) queueMicrotask(() => catchDuplicates(signal, true));
       else catchDuplicates(signal, isHandledByProgram);
-    } else if (!isHandledByProgram) {
-      queueMicrotask(() => exitAfterClosing(signal)); // the other members get the signal first
+    } else if (!hasListener && !this.#handledByDeno.includes(signal)) {
+      this.#exiting = Promise.resolve(signal).then(exitAfterClosing); // the other members get the signal first
     }
     this.#unlisten();
     this.#close();
@@ -88,17 +117,18 @@ export class SignalWatch {
   }
 }
 
-/** Call before a cancelled start settles. A rejection that the program does not catch would end its listener's work. */
-export async function waitForCleanup(): Promise<void> {
-  await Promise.all(CLOSING);
-  await wait(CLEANUP_MS, systemClock);
-}
-
 /** A program that is still starting cannot await `stopped`, so a signal that it does not handle ends the process. */
 async function exitAfterClosing(signal: Signal): Promise<void> {
+  const hasRunningMembers = CLOSING.size > 0;
   await Promise.all(CLOSING);
-  // The kernel gives no signal a default effect in PID 1.
-  if (process.pid === 1 && !hasProgramListener(signal)) process.exit(EXIT_CODES[signal]);
+  if (hasProgramListener(signal)) return;
+  if (hasRunningMembers) {
+    await wait(CLEANUP_BESIDE_START_MS, systemClock);
+  } else if ("Deno" in globalThis && signal === "SIGTERM") {
+    // A real signal would end the watcher too. With two timers, the restart comes first even if the thread was blocked.
+    await wait(WATCH_RESTART_MS, systemClock);
+    await wait(DELIVERY_MS, systemClock);
+  }
   raise(signal);
 }
 
@@ -149,7 +179,7 @@ function catchDuplicates(signal: Signal, isHandledByProgram: boolean): void {
   queueMicrotask(() => isFirstOver = true);
   const listener = (): void => {
     if (!isFirstOver || !isHandledByProgram || hasProgramListener(signal)) return;
-    void Promise.all(CLOSING).then(() => setTimeout(() => raise(signal), CLEANUP_MS).unref());
+    afterCleanup(() => hasProgramListener(signal) || raise(signal));
   };
   OWN_LISTENERS.add(listener);
   process.on(signal, listener);
@@ -160,15 +190,34 @@ function catchDuplicates(signal: Signal, isHandledByProgram: boolean): void {
   });
 }
 
-/** A listener that has yet to run may remove itself and repeat the signal, as an exit hook does. That ends the process. */
-function catchAfterListeners(signal: Signal): void {
-  // The wrapper of a `once` listener has the field `listener`.
-  const permanent = process.rawListeners(signal).filter((one) => !OWN_LISTENERS.has(one) && !("listener" in one));
-  queueMicrotask(() => {
-    // Deno applies a signal's default effect in another thread, so a new listener could still swallow the repeat.
-    const mayBeEnding = "Deno" in globalThis && permanent.length > 0 && !hasProgramListener(signal);
-    if (!mayBeEnding) catchDuplicates(signal, true);
-  });
+/**
+ * An exit hook or a framework ends the process by removing its listener and repeating the signal. No listener can catch
+ * that in time, and no exit event follows, so `process.kill` is wrapped until the members have closed. A prompt repeat is
+ * postponed like any duplicate. A later one may be the program's deadline, and is only reported.
+ */
+function watchRepeats(signal: Signal): void {
+  if (REPEATS.unwatch !== undefined) return;
+  const { kill } = process;
+  let isFirstOver = false;
+  queueMicrotask(() => isFirstOver = true);
+  const wrapper: typeof kill = (pid, sent = "SIGTERM") => {
+    const isEnding = pid === process.pid && sent === signal && !hasProgramListener(signal);
+    if (isEnding && (!isFirstOver || CATCHING.has(signal))) {
+      afterCleanup(() => raise(signal));
+      return true;
+    }
+    if (isEnding) reportEarlyExit();
+    return kill.call(process, pid, sent);
+  };
+  Reflect.set(process, "kill", wrapper);
+  REPEATS.unwatch = () => {
+    delete REPEATS.unwatch;
+    if (process.kill === wrapper) process.kill = kill;
+  };
+}
+
+function afterCleanup(end: () => void): void {
+  void Promise.all(CLOSING).then(() => setTimeout(end, CLEANUP_MS).unref());
 }
 
 function stopCatching(signal: Signal): void {
@@ -176,10 +225,11 @@ function stopCatching(signal: Signal): void {
   CATCHING.delete(signal);
 }
 
-/** Ends the process by the signal, unless the program listens for it. */
+/** Ends the process by the signal, or passes it to a listener that the program has added meanwhile. */
 function raise(signal: Signal): void {
   stopCatching(signal);
-  if (hasProgramListener(signal)) return;
+  // The kernel gives no signal a default effect in PID 1.
+  if (process.pid === 1 && !hasProgramListener(signal)) process.exit(EXIT_CODES[signal]);
   try {
     process.kill(process.pid, signal);
   } catch {

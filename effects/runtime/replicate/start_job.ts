@@ -1,8 +1,8 @@
 // A singleton job inside an application that owns the start and the signals. One worker of each machine holds the job's
 // directory, and runs the member of `runOnLeader` there.
-import process from "node:process";
 import { systemClock } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
+import { threadState } from "../platform/thread_state.ts";
 import { reasonOf } from "../problem.ts";
 import { LatestRun } from "./job.ts";
 import { type ClusterMember, invalidSetting, type Start } from "./member.ts";
@@ -54,7 +54,7 @@ export interface JobHandle {
 export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);
   const settings = jobSettings(options);
-  const jobs = jobsOfThread();
+  const jobs = threadState("closeJobByDirectory", new Map<string, () => Promise<void>>());
   const worker = new JobWorker(settings, job, jobs.get(settings.dataDir)?.());
   const stopped = worker.stopped.finally(() => jobs.get(settings.dataDir) === close && jobs.delete(settings.dataDir));
   const settled = stopped.catch(() => {}); // awaiting `stopped` is optional, and the failure is logged
@@ -74,14 +74,6 @@ export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
     close,
     [Symbol.asyncDispose]: close,
   };
-}
-
-/** The `close` of each job, by directory. Every copy and release of this module shares it, so its form is fixed. */
-function jobsOfThread(): Map<string, () => Promise<void>> {
-  // Unlike `globalThis`, `process` is the same in every `vm` context of a thread.
-  const key = Symbol.for("raftfold.jobs");
-  if (!(key in process)) Object.defineProperty(process, key, { value: new Map() });
-  return Reflect.get(process, key);
 }
 
 /** Stands by, and runs a member while it holds the directory. */

@@ -2,13 +2,17 @@
 import process from "node:process";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { systemRandom } from "../../../effects/runtime/random/random.ts";
-import { memoryNetwork, memoryStorage, runOnLeader } from "../../../mod.ts";
+import { memoryNetwork, memoryStorage, runOnLeader, startJob } from "../../../mod.ts";
 
-const [scenario] = Deno.args;
+const [scenario] = process.argv.slice(2);
 const terminate = (): void => void process.kill(process.pid, "SIGTERM");
 const network = memoryNetwork(systemClock, systemRandom);
 const optionsAt = (address: string) =>
   ({ address, closeOnSignal: true, storage: memoryStorage(), transport: network.transport(address) }) as const;
+const startAlone = (address: string, job: () => unknown = () => {}) =>
+  runOnLeader({ ...optionsAt(address), id: 1, cluster: [address] }, job);
+const startWaiting = (address: string) =>
+  runOnLeader({ ...optionsAt(address), cluster: [address, "absent:1"] }, () => {});
 
 /** Ends the process unless another listener handles the signal, as `signal-exit` does. */
 function exitHook(): void {
@@ -16,8 +20,6 @@ function exitHook(): void {
   process.off("SIGTERM", exitHook);
   console.log("hook");
   terminate();
-  // Deno ends the process from another thread.
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10_000);
 }
 
 if (scenario === "running") {
@@ -34,7 +36,7 @@ if (scenario === "running") {
   await member.stopped;
 } else if (scenario === "repeats in listener" || scenario === "repeats when stopped") {
   if (scenario === "repeats in listener") process.once("SIGTERM", terminate);
-  const member = await runOnLeader({ ...optionsAt("a:0"), id: 1, cluster: ["a:0"] }, () => {});
+  const member = await startAlone("a:0");
   terminate();
   await member.stopped;
   console.log("closed");
@@ -42,7 +44,7 @@ if (scenario === "running") {
   await wait(10_000, systemClock);
 } else if (scenario === "repeat in flight") {
   process.once("SIGTERM", () => {});
-  const member = await runOnLeader({ ...optionsAt("a:0"), id: 1, cluster: ["a:0"] }, () => {});
+  const member = await startAlone("a:0");
   terminate();
   await member.node.stopped;
   // The runtime has caught the repeat, and passes it to the listeners only after the close.
@@ -51,11 +53,51 @@ if (scenario === "running") {
   console.log("closed");
   await wait(10_000, systemClock);
 } else if (scenario === "earlier hook" || scenario === "later hook") {
+  const { kill } = process;
   if (scenario === "earlier hook") process.on("SIGTERM", exitHook);
-  const member = await runOnLeader({ ...optionsAt("a:0"), id: 1, cluster: ["a:0"] }, () => {});
+  const member = await startAlone("a:0");
   if (scenario === "later hook") process.on("SIGTERM", exitHook);
   terminate();
   await member.stopped;
+  console.log(process.kill === kill ? "closed" : "process.kill was not restored");
+  if (scenario === "later hook") await wait(30_000, systemClock);
+} else if (scenario === "beside a running member") {
+  const member = await startAlone("a:0");
+  void startWaiting("b:1");
+  terminate();
+  await member.stopped;
+  await wait(2_500, systemClock);
+  console.log("cleaned up");
+  await wait(30_000, systemClock);
+} else if (scenario === "removed listener") {
+  const listener = (): void => {};
+  process.on("SIGTERM", listener);
+  void startWaiting("a:1");
+  process.off("SIGTERM", listener);
+  terminate();
+} else if (scenario === "waiting") {
+  void startWaiting("a:1");
+  setInterval(() => console.log("waiting"), 1_000);
+} else if (scenario === "framework exits" || scenario === "framework repeats") {
+  const end = scenario === "framework exits" ? () => process.exit(3) : terminate;
+  process.once("SIGTERM", () => setTimeout(end, 700));
+  await Promise.all(
+    ["a:0", "b:0"].map((address) =>
+      new Promise<void>((running) => startAlone(address, () => (running(), wait(30_000, systemClock))))
+    ),
+  );
+  terminate();
+} else if (scenario === "exit in an earlier listener") {
+  process.on("SIGTERM", () => process.exit(3));
+  await runOnLeader({ ...optionsAt("a:1"), cluster: ["a:1"], ephemeralMember: true }, () => {});
+  terminate();
+} else if (scenario === "close not awaited" || scenario === "close awaited") {
+  const closing = (await startAlone("a:0")).close();
+  if (scenario === "close awaited") await closing;
+  process.exit(3);
+} else if (scenario === "job" || scenario === "job with closeOnSignal") {
+  await startJob({ local: scenario.replaceAll(" ", "-"), closeOnSignal: scenario !== "job" || undefined }, terminate)
+    .stopped;
   console.log("closed");
 } else if (scenario === "hung disk") {
   const open = async (): Promise<never> => {
@@ -77,7 +119,7 @@ if (scenario === "running") {
   if (scenario === "node listener") process.once("SIGTERM", () => {});
   if (scenario === "deno listener") Deno.addSignalListener("SIGTERM", () => console.log("once"));
   if (scenario === "hook") process.on("SIGTERM", exitHook);
-  const starts = ["a:1", "b:1"].map((own) => runOnLeader({ ...optionsAt(own), cluster: [own, "absent:1"] }, () => {}));
+  const starts = ["a:1", "b:1"].map(startWaiting);
   terminate();
   console.log(`${await Promise.all(starts.map((start) => start.catch(({ name }) => name)))}`);
 }

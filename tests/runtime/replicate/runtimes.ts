@@ -1,0 +1,43 @@
+// Runs a program of this directory in Deno, Node and Bun.
+import { fileURLToPath } from "node:url";
+import { bundleFor } from "../../examples/bundle.ts";
+import { find } from "../../examples/programs.ts";
+import { sharedDirectory } from "../../support/directory.ts";
+import { longTest, runsLongTests } from "../../support/long.ts";
+
+export const RUNTIMES = {
+  deno: (): string[] => [Deno.execPath(), "run", "-A", "-q", "--no-config"],
+  node: (): string[] => ["node"],
+  bun: (): string[] => ["bun"],
+} as const;
+
+export type Runtime = keyof typeof RUNTIMES;
+
+export const RUNTIME_NAMES: readonly Runtime[] = ["deno", "node", "bun"];
+
+const INSTALLED = runsLongTests ? ["deno", await find(["node"]), await find(["bun"])] : [];
+
+/** Registers a long test for each runtime. It is ignored if the runtime is missing. */
+export function testInRuntimes(
+  name: string,
+  test: (runtime: Runtime) => Promise<void>,
+  runtimes: readonly Runtime[] = RUNTIME_NAMES,
+): void {
+  for (const runtime of runtimes) {
+    (INSTALLED.includes(runtime) ? longTest : Deno.test.ignore)(`${name} (${runtime})`, () => test(runtime));
+  }
+}
+
+const BUNDLES = new Map<string, Promise<string>>();
+
+/** Bundles `NAME.ts` once, and returns the bundle's path. */
+export function bundled(name: string): Promise<string> {
+  const bundle = BUNDLES.get(name) ?? (async () => {
+    const directory = sharedDirectory();
+    await bundleFor("deno", directory, fileURLToPath(new URL(`${name}.ts`, import.meta.url)));
+    await Deno.rename(`${directory}/${name}.js`, `${directory}/${name}.mjs`);
+    return `${directory}/${name}.mjs`;
+  })();
+  BUNDLES.set(name, bundle);
+  return bundle;
+}
