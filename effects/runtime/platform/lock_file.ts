@@ -78,9 +78,29 @@ function tryOpen(path: string, flags: number, mode: number): Lock {
 function lockWithFlock(path: string, mode: number): Lock | null {
   const file = fs.openSync(path, CREATE, mode);
   const { status } = childProcess.spawnSync("flock", ["-n", "0"], { stdio: [file, "ignore", "ignore"] });
-  if (status === 0) return O.some(closer(file));
+  if (status === 0) return O.some(ownedByThread(file));
   fs.closeSync(file);
   return status === 1 ? O.none : null;
+}
+
+/**
+ * Bun leaves the descriptors of an ended worker thread open, so its locks would stay. It does close the duplicate that a
+ * writer makes. That duplicate is undocumented, so it replaces the original only if `/proc` shows it.
+ */
+function ownedByThread(file: number): () => void {
+  const bun = Reflect.get(globalThis, "Bun");
+  const path = bun?.isMainThread === false ? linkTarget(`/proc/self/fd/${file}`) : null;
+  if (path === null) return closer(file);
+  const writer = bun.file(file).writer();
+  const holdsLock = (link: string): boolean =>
+    O.toNullable(O.tryCatch(() => fs.readFileSync(link.replace("/fd/", "/fdinfo/"), "utf8").includes("FLOCK"))) ??
+      false;
+  const isDuplicated = descriptorsOf(process.pid, path).filter(holdsLock).length > 1;
+  if (isDuplicated) fs.closeSync(file);
+  return () => {
+    writer.end();
+    if (!isDuplicated) fs.closeSync(file);
+  };
 }
 
 function closer(file: number): () => void {

@@ -3,6 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { resolve } from "node:path";
 import { checkSettings, completeSettings, type LeaseOptions } from "../node/contract/settings.ts";
+import { invalidOption } from "../node/forming/discovery.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import { NO_ADDRESS, noPeers } from "../transport/no_peers.ts";
 import { listenAddress, tcpTransport } from "../transport/tcp/tcp_transport.ts";
@@ -112,4 +113,6 @@ function checkMember(settings: JobSettings): void {
     ...settings.transport === undefined ? [listenAddress(tcp, O.none)] : [],
   ];
   for (const result of results) if (E.isLeft(result)) throw invalidSetting(result.left);
+  const mistake = settings.id === undefined && invalidOption({ ...settings, ...parts, peers: [...cluster.values()] });
+  if (mistake) throw invalidSetting(`Cannot start discovery: ${mistake}`);
 }

@@ -154,8 +154,11 @@ export class Leadership {
 
   /** Call at the end of each turn. */
   observe(): void {
-    const { engine, moves } = this.#parts;
+    const { connections, engine, moves, settings } = this.#parts;
     moves.record();
+    // If this turn has finished replaying the log, the election must not wait for a slow tick.
+    const isUnreported = !engine.node.election.status.connected && connections.isListening;
+    if (isUnreported && isLongTimeout(settings.electionMs)) this.report();
     if (engine.node.role !== "leader") return;
     if (engine.node.term !== this.#appliedTerm && hasAppliedEarlierTerms(engine.node)) {
       this.#appliedTerm = engine.node.term;

@@ -1,0 +1,59 @@
+// `startJob` in real processes and threads.
+import { assert, assertEquals, assertGreater } from "@std/assert";
+import { freeAddresses } from "../../support/ports.ts";
+import { JobWorkers } from "./job_workers.ts";
+import { testInRuntimes } from "./runtimes.ts";
+
+function assertRisingFences(workers: JobWorkers, count: number): void {
+  const fences = workers.events("run").map(({ value }) => value);
+  assertEquals(fences.length, count);
+  assert(fences.every((fence, i) => i === 0 || fence > fences[i - 1]), `${fences}`);
+}
+
+testInRuntimes("startJob: processes take over quietly after a kill and a close", async (runtime) => {
+  await using workers = new JobWorkers(runtime);
+  await Promise.all([1, 2, 3, 4].map(() => workers.start({ local: "reports" })));
+  const first = await workers.event("run", 0);
+  assertEquals(await [...workers.running].find((worker) => worker !== first.worker)?.close(), 0);
+  const killedAt = Date.now();
+  await first.worker.kill();
+  const second = await workers.event("run", 1);
+  assertEquals(await second.worker.close(), 0);
+  const third = await workers.event("run", 2);
+  assert(second.at >= killedAt && third.at >= workers.events("abort")[0].at, "two runs overlap");
+  assertRisingFences(workers, 3);
+  assertEquals(workers.stderr, "");
+});
+
+testInRuntimes("startJob: a thread takes over from a terminated one", async (runtime) => {
+  await using workers = new JobWorkers(runtime);
+  const process = await workers.start({ local: "reports", threads: 3 });
+  await workers.event("ready", 3);
+  for (const index of [0, 1]) {
+    const { thread } = await workers.event("run", index);
+    const terminatedAt = Date.now();
+    await process.send(`terminate ${thread}`);
+    assert((await workers.event("run", index + 1)).at >= terminatedAt, "two runs overlap");
+  }
+  assertRisingFences(workers, 3);
+  assertEquals(workers.stderr, "");
+});
+
+for (const ephemeralMember of [false, true]) {
+  const members = ephemeralMember ? "ephemeral members" : "members";
+  testInRuntimes(`startJob: standbys replace all ${members} of a cluster`, async (runtime) => {
+    await using workers = new JobWorkers(runtime);
+    const cluster = freeAddresses(3);
+    const startAll = () => Promise.all(cluster.map((address) => workers.start({ address, cluster, ephemeralMember })));
+    const holders = await startAll();
+    const first = await workers.event("run", 0);
+    const standbys = await startAll();
+    await first.worker.kill();
+    await workers.event("run", 1);
+    for (const holder of holders) if (holder !== first.worker) assertEquals(await holder.close(), 0);
+    let index = 1;
+    while (!standbys.includes((await workers.event("run", index)).worker)) index++;
+    assertGreater(workers.events("run")[index].value, first.value);
+    assertEquals(workers.stderr, "");
+  }, [ephemeralMember ? "node" : "deno"]);
+}
