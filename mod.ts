@@ -17,6 +17,8 @@
  * await job.stopped;
  * ```
  *
+ * Inside a framework, or with several workers on one machine, use {@linkcode startJob} instead.
+ *
  * ## Replicate your own reducer
  *
  * {@linkcode replicate} keeps a JSON state equal in every process, and stores it on disk.
