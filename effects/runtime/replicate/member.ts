@@ -83,8 +83,8 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
   /**
    * Declares that this process may never return with its data, as in a rolling deploy without volumes. It leaves the
    * cluster when it closes, which takes up to 15 seconds after its job has ended. It is removed after ten silent seconds
-   * while there are more than `expect` voters. The state survives only while a majority of the current voters keeps its
-   * data, so one or two voters tolerate no crash. Default: false.
+   * if a new process replaces it, or there are more than `expect` voters. The state survives only while a majority of
+   * the current voters keeps its data, so one or two voters tolerate no crash. Default: false.
    */
   readonly ephemeralMember?: boolean;
 }
@@ -385,6 +385,8 @@ export class Member {
   readonly #isEphemeral: boolean;
   /** Without one, every founder has answered before the cluster was created. */
   readonly #hasOwnId: boolean;
+  /** Whether the options are those of a single process, whatever members its data has. */
+  readonly #isListedAlone: boolean;
   readonly #finishWork: () => Promise<void>;
   readonly #stopped: Promise<void>;
   #closing: Promise<void> | undefined;
@@ -398,6 +400,8 @@ export class Member {
     this.#logger = logger;
     this.#isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
     this.#hasOwnId = "id" in options && options.id !== undefined;
+    const listed = [...membersById(options.cluster).values()];
+    this.#isListedAlone = listed.length === 1 && ((this.#hasOwnId && !options.join) || listed[0] === options.address);
     this.#finishWork = finishWork;
     const stopping = new AbortController();
     this.#stopped = node.stopped.then((reason) => {
@@ -470,7 +474,10 @@ export class Member {
         return this.fail(`${EXCLUSIONS[exclusion]} ${exclusion === "Outdated" ? own?.message : REJOIN_REMEDY}`);
       }
       const { cause, remedy } = OWN_OUTAGES[this.#node.forming.whyLeaderless] ??
-        explainOutage(this.#node.status(), refusals, this.#isEphemeral);
+        explainOutage(this.#node.status(), refusals, {
+          isEphemeral: this.#isEphemeral,
+          isListedAlone: this.#isListedAlone,
+        });
       // The cause also changes while the cluster recovers, so a second one must last before it is reported.
       changedMs = remedy === reportedRemedy ? 0 : changedMs + CHECK_INTERVAL_MS;
       if (reportedRemedy !== null && changedMs < limitMs) continue;
@@ -484,7 +491,9 @@ export class Member {
     const absent = members.filter(({ part, version }) => part === "voter" && version === undefined).map(({ id }) => id);
     if (absent.length === 0) return;
     const fields = { id, absent: absent.join(","), remedy: ABSENT_FOUNDER_REMEDY };
-    this.#logger.log("error", "A new cluster was created without some of the listed processes.", fields);
+    // A list grows at its end, so its first process would know of an earlier cluster. The others are usually just late.
+    const level = absent.includes(Math.min(...members.map(({ id }) => id))) ? "error" : "warn";
+    this.#logger.log(level, "A new cluster was created without some of the listed processes.", fields);
   }
 
   /** Why handshakes with the members currently fail. */
@@ -497,6 +506,10 @@ export class Member {
 
 const ABSENT_FOUNDER_REMEDY = "Start them before your program writes. If they have data from before `cluster` was " +
   "edited, this process then joins them. After a write, both clusters keep running.";
+
+const ALONE_REMEDY =
+  "A shorter `cluster` removes no member. To run alone in development, use another data directory. " +
+  "To keep the data after the others are gone for good, run `raftfold recover`.";
 
 const PER_NODE_REMEDY =
   "With per-node certificates, start it with an unused `id` and `join`, and call `node.changeMembers` in a member.";
@@ -527,7 +540,7 @@ const OWN_OUTAGES: Readonly<Partial<Record<MemberNode["forming"]["whyLeaderless"
 function explainOutage(
   { forming, id, members, removed = [] }: Status,
   refusals: readonly string[],
-  isEphemeral: boolean,
+  { isEphemeral, isListedAlone }: { readonly isEphemeral: boolean; readonly isListedAlone: boolean },
 ): Outage {
   // The addresses of ephemeral members pass to other processes, so refusals are normal among them.
   if (isEphemeral) {
@@ -553,7 +566,8 @@ function explainOutage(
     const names = absent.map(({ address, id }) => `node ${id} at ${O.toUndefined(address)}`);
     return {
       cause: `It cannot connect to ${names.join(" or ")}.`,
-      remedy: "Start a majority of the processes, and check the addresses in `cluster` and the firewall.",
+      remedy: "Start a majority of the processes, and check the addresses in `cluster` and the firewall." +
+        (isListedAlone ? ` ${ALONE_REMEDY}` : ""),
     };
   }
   if (!members.some((member) => member.id === id)) {

@@ -158,6 +158,33 @@ describe("a member without a leader", () => {
   });
 });
 
+describe("the README's three processes", () => {
+  it("log no error if the last one starts late", async () => {
+    const { clock, errors, options, run } = simulatedWorld(3);
+    await run(Promise.all([1, 2].map((id) => replicate(options(id), add, 0))));
+    await clock.advance(20_000);
+    assertEquals(await run((await run(replicate(options(3), add, 0))).dispatch(1)), 1);
+    assertEquals(errors, []);
+  });
+
+  it("name a remedy for going back to one", async () => {
+    const { run, start, stores } = await started(true);
+    for (const store of stores) await run(store.close());
+    await run(assertRejects(() => start(1, { cluster: ["10.0.0.1:1"] }), StartFailure, "use another data directory"));
+  });
+
+  it("also if they began as one", async () => {
+    const { clock, first, run, start } = await startedAlone();
+    const added = await run(Promise.all([start(2, 3), start(3, 3)]));
+    await clock.advance(3_000);
+    for (const store of [first, ...added]) await run(store.close());
+    const remedies: unknown[] = [];
+    await run(start(1, 1, { logger: { log: (_level, _message, fields) => remedies.push(fields?.remedy) } }));
+    await clock.advance(12_000);
+    assertStringIncludes(remedies.join(), "use another data directory");
+  });
+});
+
 /** One process with the state 7, and a function that starts process `id` with a list of the given length. */
 async function startedAlone() {
   const world = simulatedWorld(3);

@@ -311,6 +311,7 @@ function checkStored({ id, members }: Claim, stored: Identity): Either<string, I
   const list = [...stored.members].map(([id, address]) => `${id}=${address}`).join(",");
   return E.left(
     `Cannot start node ${id}: the data directory belongs to the cluster that began with ${list}. ` +
-      "Pass these initial members as the cluster. Later membership and address changes are stored in the log.",
+      "Pass these initial members as the cluster. Later membership and address changes are stored in the log. " +
+      "To start a new cluster without this data, as in development, use another data directory or delete this one.",
   );
 }
