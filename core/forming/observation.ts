@@ -93,6 +93,8 @@ export type JoinRequest = ProbeRequest & { readonly address: Address };
 /** The running node, as far as forming depends on it. */
 export interface View extends Place {
   readonly incarnation: Incarnation;
+  /** Random, and new at each start. */
+  readonly startToken: string;
   /** An unused incarnation, in case this node needs a new directory. */
   readonly successor: Incarnation;
   /** The cluster name, which is a hash of the founders. */

@@ -64,6 +64,8 @@ export interface ProbeAnswer {
   readonly roster?: Roster;
   /** The incarnation under which a removed ephemeral member asks to join again. */
   readonly successor?: Incarnation;
+  /** Distinguishes running nodes whose directories are copies of each other. */
+  readonly startToken?: string;
   /** An empty ephemeral process gives its own declaration. A founder passes on the founders' to the other founders. */
   readonly declarations?: readonly Declaration[];
 }

@@ -67,6 +67,7 @@ export type WhyStartFails =
 export type WhyStopped =
   | { readonly type: "LostData" }
   | { readonly type: "OldCopy" }
+  | { readonly type: "Copied"; readonly address: Address }
   | { readonly type: "Outdated"; readonly gap: VersionGap }
   | { readonly type: "GivesWay"; readonly to: Address; readonly acknowledged: number }
   | { readonly type: "Readmitted"; readonly newId: NodeId };

@@ -10,7 +10,7 @@ import { outrankCluster, requiredTerm, requireTerm } from "./fences.ts";
 import { hasFound, requestedJoin, verifiedJoin } from "./joins.ts";
 import { beginLeaving, heardRequest } from "./leaving.ts";
 import type { NodeEvent, View } from "./observation.ts";
-import { type Answered, answered, type ProbeAnswer, type ProbeRequest, type Visit } from "./probe.ts";
+import { type Answered, answered, isListedCluster, type ProbeAnswer, type ProbeRequest, type Visit } from "./probe.ts";
 import type { WhyStopped } from "./reasons.ts";
 import { metNode, metStranger, PROBED_MS, standingOf, tickRivals } from "./rivals.ts";
 import { firstStage, mayStartOver } from "./start.ts";
@@ -72,6 +72,7 @@ export function stepRunning(state: Running, event: NodeEvent, view: View): Formi
 
 function learnFrom(state: Running, view: View, peer: Answered): FormingStep {
   return inOrder(state, [
+    (state) => stopIfCopied(state, view, peer),
     (state) => metNode(state, view, peer),
     (state) => outrankCluster(state, view, peer),
     (state) => isAhead(view, peer) ? stopIfAlone(state, view) : [state, []],
@@ -121,6 +122,20 @@ function isAhead(view: View, peer: Answered): boolean {
 
 export function isOwnCluster({ clusterId }: View, { answer: { standing } }: Answered): boolean {
   return O.exists((own) => own === standing?.clusterId)(clusterId);
+}
+
+/**
+ * Copies of a sole voter's directory are one member to each other, so no handshake can refuse them. A node surveys as
+ * soon as it starts, so the later copy usually stops. Nothing is stored, because either one may be the original.
+ */
+function stopIfCopied(state: Running, view: View, peer: Answered): FormingStep {
+  const { address, answer: { incarnation, leader, startToken = view.startToken } } = peer;
+  const isCopy = incarnation === view.incarnation && startToken !== view.startToken && isOwnCluster(view, peer);
+  if (!isCopy || !isSoleVoter(view) || !isListedCluster([peer], state.config.seeds)) return [state, []];
+  // A copy without a leader does no harm yet, and must not stop a node that serves.
+  return leader !== null
+    ? stop(state, { type: "Copied", address }, false)
+    : [withFollowUp(state, address, PROBED_MS), []];
 }
 
 /** A rollout has ended while this node was removed. It is never admitted, and its requests would delay the next one. */
@@ -179,5 +194,6 @@ function answerOf(
       ? view.declarations
       : undefined,
     successor: state.stage.type === "Rejoining" ? view.successor : undefined,
+    startToken: view.startToken,
   };
 }

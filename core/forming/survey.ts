@@ -112,13 +112,15 @@ function probesOf(state: Running, view: View): readonly Probe[] {
     return [...names].map((name) => ({ name, payload: request.value }));
   }
   const shared = sharedName(state, view);
+  const from = ownAddress(state, view);
   // A node's own name is probed too: it may have taken the name from a stale answer, and founded a second cluster.
+  // So is its former address, where the original of a copied directory may still run.
+  const isOwn = (seed: Address): boolean => isStatic(seed) && seed === O.toUndefined(from);
   const others = seeds.filter((seed) =>
-    seed === shared || !members.some(({ address, id }) => address === seed && (id !== view.id || isStatic(seed)))
+    seed === shared || !members.some(({ address, id }) => address === seed && (id !== view.id || isOwn(seed)))
   );
   const missing = seeds.length > 0 || !state.isComplete ? members.filter(({ isConnected }) => !isConnected) : [];
   const listed = [...others, ...missing.map(({ address }) => address)];
-  const from = ownAddress(state, view);
   // The shared name may be that of a sole founder, which has returned empty at an IP address that nobody dials.
   const isInDoubt = missing.length > 0 || state.rivals.size > 0 || watchesList(state);
   const vacantList = watchesList(state) ? seeds : undefined;

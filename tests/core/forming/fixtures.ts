@@ -98,6 +98,7 @@ export function view(more: Partial<View> = {}): View {
     declarations: [],
     awaitsPromotion: false,
     uptimeMs: 0,
+    startToken: "latest",
     canReadState: true,
     isEstablished: false,
     supports: { joins: true, ephemeralMembers: true, presence: true },

@@ -13,6 +13,7 @@ import {
   E,
   empty,
   inNode,
+  type Input,
   listOf,
   members,
   node,
@@ -537,4 +538,23 @@ table("a crowd under a shared name", [
   ["but not one that it has found", inNode(inquiry("a"), {}, CROWD), "Answer"],
   ["which cancels no survey", inNode(inquiry("a"), {}, { ...CROWD, wasProbed: true }), "Answer"],
   ["a follower does not hurry", inNode(inquiry("e"), { leader: O.some(2) }, CROWD), "Answer"],
+]);
+
+function meetsCopy(answer: Partial<ProbeAnswer> = {}, seen: Partial<View> = {}): Input {
+  const copy = { incarnation: `at ${A}`, startToken: "other", founders: listOf(A), names: [SHARED], ...answer };
+  return inNode(surveyed(node(B, copy, SHARED)), { ...SOLE, ...seen }, {
+    config: { seeds: [SHARED], address: O.some(A) },
+  });
+}
+
+table("copies of a directory", [
+  ["a sole voter stops beside its copy, and stores nothing", meetsCopy(), "Stop -> Idle", B],
+  ["it may answer at several addresses itself", meetsCopy({ startToken: "latest" }), ""],
+  ["an older release proves nothing", meetsCopy({ startToken: undefined }), ""],
+  ["another directory is no copy", meetsCopy({ incarnation: "learner" }), ""],
+  ["a recovered copy is another cluster", meetsCopy({ standing: standing({ clusterId: "other" }) }), "", "rivals"],
+  ["stale DNS may lead to a copy in another deployment", meetsCopy({ names: ["staging:70"] }), ""],
+  ["among several voters, the peers refuse a copy", meetsCopy({}, members({}, {}, {})), ""],
+  ["a copy without a leader is watched", meetsCopy({ leader: null }), "", "followUps"],
+  ["a node stops before it leads, if it can", meetsCopy({}, { leader: O.none }), "Stop -> Idle"],
 ]);

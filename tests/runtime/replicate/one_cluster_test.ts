@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertLess, assertNotEquals, assertRejects } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as raft from "../../../mod.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { UNASSIGNED_ID } from "../../../effects/runtime/transport/tcp/handshake.ts";
 import { right } from "../../support/either.ts";
 import { longTest } from "../../support/long.ts";
@@ -143,6 +144,51 @@ longTest("after the remedy for two written clusters, the job has the highest fen
   await p.clock.advance(5_000);
   assertEquals(p.fences.length, runCount, "a later join causes no election");
 });
+
+/** Copies of the storage of a process that has run alone at `address`, with the state 7. */
+async function copiesOfSoleVoter(p: Processes, address: string, count: number): Promise<raft.Storage[]> {
+  const disk = memoryDisk();
+  const open = (disk: MemoryDisk): raft.Storage => raft.fileStorage("/data", { disk });
+  const [store] = await p.deploy([address], { cluster: [address], storage: open(disk) });
+  await p.run(store.dispatch(7));
+  await p.run(store.close());
+  return Array.from({ length: count }, () => open(disk.crash(p.random)));
+}
+
+const THREE = [1, 2, 3].map(ipOf);
+const COPIED: readonly (readonly [name: string, origin: string, Options])[] = [
+  ["a list", ipOf(9), { cluster: THREE }],
+  ["a list with their former address", ipOf(1), { cluster: THREE }],
+  ["a shared name", ipOf(9), { cluster: [SHARED], address: undefined, ephemeralMember: true }],
+];
+
+for (const [name, origin, options] of COPIED) {
+  Deno.test(`copies of one directory under ${name} do not keep running the job`, async () => {
+    for (const gapMs of [0, 3_000]) {
+      await using p = new Processes();
+      const stopped: number[] = [];
+      for (const [i, storage] of (await copiesOfSoleVoter(p, origin, 3)).entries()) {
+        const store = await p.run(p.start(THREE[i], { ...options, storage }, () => THREE));
+        store.stopped.catch(() => stopped.push(i));
+        await p.clock.advance(gapMs);
+      }
+      await p.clock.advance(4_000);
+      assert(gapMs > 0 ? `${stopped}` === "1,2" : stopped.length >= 2, `With ${gapMs} ms, [${stopped}] stopped.`);
+      assertEquals(p.errors.filter((error) => error.includes("copies of one data directory")).length, stopped.length);
+    }
+  });
+
+  Deno.test(`a directory that has moved to ${name} starts, and empty processes join it`, async () => {
+    await using p = new Processes();
+    const [storage] = await copiesOfSoleVoter(p, origin, 1);
+    await p.deploy([THREE[0]], { ...options, storage }, () => THREE);
+    await p.clock.advance(11_000);
+    for (const store of await p.deploy(THREE.slice(1), options, () => THREE)) {
+      assertEquals(await p.run(store.read()), 7);
+    }
+    assertEquals(p.errors, []);
+  });
+}
 
 /** Four ephemeral members, of which the last has seen the states 1 to 3, is partitioned, and has been removed. */
 async function withRemovedMember(p: Processes, othersAppVersion: number) {

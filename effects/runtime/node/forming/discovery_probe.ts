@@ -51,6 +51,7 @@ const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.intersection([
     objection: t.string,
     roster: ROSTER,
     successor: INCARNATION,
+    startToken: t.string,
     declarations: t.readonlyArray(t.intersection([
       t.type({ incarnation: INCARNATION }),
       t.partial({ appVersion: NATURAL, ephemeralExpect: NATURAL, version: NATURAL }),

@@ -75,6 +75,10 @@ export class NodeView implements View {
     });
   }
 
+  get startToken(): string {
+    return this.#parts.cluster.local.metadata.startTokens[0];
+  }
+
   get successor(): Incarnation {
     return this.#successor ??= randomName(this.#parts.settings.random);
   }

@@ -146,6 +146,10 @@ export function describeOwnStop(
         (restarts ? "it now joins that cluster under a new id." : REPLACE_NODE_ADVICE);
     case "OldCopy":
       return `Node ${id} runs on an old copy of its data, from the time when it was the only voter: ${REPLACE_NODE_ADVICE}`;
+    case "Copied":
+      return `Node ${id} also runs at ${why.address}: the two processes have copies of one data directory, and each ` +
+        "would serve on its own. If it is development data, exclude it from your image or repository, stop all " +
+        "processes and delete every copy. To keep the data, leave it in one process, and start the others empty.";
     case "Outdated":
       return `Node ${id} was removed and cannot rejoin: the cluster ${requiresAppVersion(why.gap)}`;
     case "GivesWay":

@@ -307,6 +307,7 @@ export function viewOf(world: World, i: number): View {
     isJoint: log?.joint !== undefined,
     awaitsPromotion: memberIn(disk, disk)?.isVoter === false,
     uptimeMs: 0,
+    startToken: "latest",
     canReadState: true,
     declarations: [],
     isEstablished: disk.stored.isEstablished ?? false,

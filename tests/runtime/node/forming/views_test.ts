@@ -63,7 +63,14 @@ function nodeWith(changes: Partial<typeof FACTS>) {
   const { addresses, applied, pendingConfIndex, votersOutgoing } = facts;
   const configuration = { voters: [1, 2], votersOutgoing, members: [...addresses.keys()] };
   const peers = new Map([[2, knownPeer("two", 0)]]);
-  const metadata = { ...BLANK, lineage: LINEAGE, version: FEATURE_VERSIONS.presence, peers, ...facts.metadata };
+  const metadata = {
+    ...BLANK,
+    startTokens: ["latest", "earlier"],
+    lineage: LINEAGE,
+    version: FEATURE_VERSIONS.presence,
+    peers,
+    ...facts.metadata,
+  };
   const links = new Map([[2, { connected: true }], [3, { connected: false }]]);
   const syncs: (() => void)[] = [];
   const parts = {
@@ -152,6 +159,7 @@ const ORDINARY: Partial<NodeView> = {
   isJoint: false,
   awaitsPromotion: false,
   uptimeMs: 0,
+  startToken: "latest",
   canReadState: true,
   isEstablished: false,
   content: "Unchanged",
