@@ -4,7 +4,6 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
-import { holdSpareFiles } from "../../runtime/platform/spare_files.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 
@@ -16,9 +15,6 @@ const COUNT_CACHE_MS = 5;
 
 /** The polling interval, which shrinks with the number of free descriptors. */
 const POLL_MS = { min: 10, max: 250, perFile: 1 / 8 };
-
-/** Descriptors held open as a reserve for storage. */
-const SPARE_FILES = 8;
 
 /** Dependencies of {@linkcode ClientLimit}. */
 export interface ClientLimitParts {
@@ -54,15 +50,13 @@ export class ClientLimit {
 
   close(): void {
     this.#cancel();
-    holdSpareFiles(0);
   }
 
   #poll(): void {
     const { clock, closeIdle } = this.#parts;
     const left = this.#files.max - this.#counted();
     // Redis clients are refused before this threshold, so they alone never cause HTTP connections to close.
-    if (left > (this.#files.max - this.max) >> 1) holdSpareFiles(SPARE_FILES);
-    else {
+    if (left <= (this.#files.max - this.max) >> 1) {
       this.#warn("Closing idle HTTP connections");
       closeIdle();
     }
@@ -104,9 +98,10 @@ export interface OpenFiles {
 export function openFiles(): Option<OpenFiles> {
   try {
     const folder = Deno.build.os === "linux" ? "/proc/self/fd" : "/dev/fd";
-    const count = (): number => countIn(folder);
     const max = Deno.build.os === "linux" ? limitFromProc() : limitFromShell();
-    return count() > 0 && max > 0 ? O.some({ max, count }) : O.none;
+    // Listing the descriptors takes one, so it fails when all are in use.
+    const count = (): number => O.toNullable(O.tryCatch(() => countIn(folder))) ?? max;
+    return countIn(folder) > 0 && max > 0 ? O.some({ max, count }) : O.none;
   } catch { // unsupported platform or missing permission
     return O.none;
   }

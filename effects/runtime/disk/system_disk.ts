@@ -1,4 +1,6 @@
 // A `Disk` on the real file system, for Deno, Node and Bun.
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
@@ -8,7 +10,7 @@ import { type Disk, DiskError, type DiskFile, NO_INODES } from "./disk.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
 import { lacksInodes, volumeSpace } from "./volume.ts";
-import { withSpareFiles } from "../platform/spare_files.ts";
+import { holdSpareFiles, withSpareFiles } from "../platform/spare_files.ts";
 
 // The files hold client data, so only their owner may read them.
 const OWNER_FOLDER = 0o700;
@@ -26,12 +28,12 @@ export function systemDisk(root: string): Disk {
     list: (folder) => attempt(at(folder), names),
     open(path, options) {
       const flags = fs.constants.O_RDWR | (options?.create ? fs.constants.O_CREAT : 0);
-      return new SystemFile(attempt(at(path), (path) => fs.openSync(path, flags, OWNER_FILE)), at(path));
+      return attempt(at(path), (path) => new SystemFile(path, flags));
     },
     rename: (from, to) => attempt(at(from), (from) => renameFile(from, at(to))),
     remove: (path) => attempt(at(path), fs.unlinkSync),
     syncFolder: (folder) => attempt(at(folder), fsyncDirectory),
-    lock: (path) => attempt(at(path), (path) => lockFile(path, OWNER_FILE)),
+    lock: (path) => attempt(at(path), lock),
     space: (folder) => volumeSpace(at(folder)),
   };
 }
@@ -43,16 +45,38 @@ export function systemDisk(root: string): Disk {
  */
 export const denoDisk: (root: string) => Disk = systemDisk;
 
+/** A storage holds its lock for as long as it may open files, so the reserve of descriptors lasts as long. */
+function lock(path: string): Option<() => void> {
+  const unlock = lockFile(path, OWNER_FILE);
+  if (O.isNone(unlock)) return unlock;
+  const release = holdSpareFiles(dirname(path));
+  return O.some(() => {
+    release();
+    unlock.value();
+  });
+}
+
 /** An invalid file descriptor, on which every operation fails. */
 const CLOSED = -1;
 
 class SystemFile implements DiskFile {
   #file: number;
+  /**
+   * The descriptor for fsync. Deno duplicates it for each call. If that fails, Deno rejects every other use of it until
+   * the call returns, so there it is a second descriptor. It is opened before any write, to see all write errors.
+   */
+  #syncFile: number;
   readonly #path: string;
 
-  constructor(file: number, path: string) {
-    this.#file = file;
+  constructor(path: string, flags: number) {
     this.#path = path;
+    this.#file = fs.openSync(path, flags, OWNER_FILE);
+    try {
+      this.#syncFile = "Deno" in globalThis ? fs.openSync(path, fs.constants.O_RDWR) : this.#file;
+    } catch (error) {
+      fs.closeSync(this.#file);
+      throw error;
+    }
   }
 
   size(): number {
@@ -84,7 +108,7 @@ class SystemFile implements DiskFile {
 
   sync(): Promise<void> {
     return new Promise((resolve, reject) => {
-      fs.fdatasync(this.#file, (error) => error ? reject(diskError(this.#path, error)) : resolve());
+      fs.fdatasync(this.#syncFile, (error) => error ? reject(diskError(this.#path, error)) : resolve());
     });
   }
 
@@ -92,11 +116,15 @@ class SystemFile implements DiskFile {
     attempt(this.#path, () => fs.ftruncateSync(this.#file, size));
   }
 
-  // Forget the descriptor, because the operating system reuses it for the next file.
+  // Forget the descriptors, because the operating system reuses them for the next files.
   close(): void {
-    const file = this.#file;
-    this.#file = CLOSED;
-    attempt(this.#path, () => fs.closeSync(file));
+    const [file, syncFile] = [this.#file, this.#syncFile];
+    this.#file = this.#syncFile = CLOSED;
+    try {
+      attempt(this.#path, () => fs.closeSync(file));
+    } finally {
+      if (syncFile !== file) attempt(this.#path, () => fs.closeSync(syncFile));
+    }
   }
 }
 

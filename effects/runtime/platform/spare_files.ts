@@ -1,32 +1,64 @@
 // Reserves file descriptors for storage. A client that cannot connect can retry, but a node that cannot open its next
 // log segment has to stop.
 import { closeSync, openSync } from "node:fs";
-import { devNull } from "node:os";
+import process from "node:process";
 import { isMainThread } from "node:worker_threads";
 import { isInstance } from "../realm.ts";
 
-const SPARE_DESCRIPTORS: number[] = [];
+/** Enough for new log segments, a snapshot that is written and one that is read, at two descriptors for each file. */
+const SPARE_COUNT = 16;
 
-/** A worker has no reserve, but it can wait while the main thread closes idle connections. */
+/** An open storage. The spare descriptors refer to its directory, which needs no further permission in Deno. */
+interface Holder {
+  readonly directory: string;
+  readonly spares: number[];
+}
+
+/** All storages of a thread share one reserve, which the oldest holds. */
+const HOLDERS: Holder[] = [];
+
+/** A worker without a reserve can wait while the main thread closes idle connections. */
 const RETRY_MS = 10;
 
 /** SQLite does not say why it cannot open a file, so its error is retried only briefly. */
 const MAX_RETRIES = { outOfFiles: 6_000, sqlite: 200 };
 
-/** Sets the number of reserved descriptors. 0 releases all of them. */
-export function holdSpareFiles(count: number): void {
-  SPARE_DESCRIPTORS.splice(count).forEach((file) => closeSync(file));
-  while (SPARE_DESCRIPTORS.length < count) SPARE_DESCRIPTORS.push(openSync(devNull, "r"));
+/** Keeps descriptors in reserve until the returned function is called. */
+export function holdSpareFiles(directory: string): () => void {
+  // Windows has no practical limit, and an open directory would block the renaming of its parents.
+  if (process.platform === "win32") return () => {};
+  const holder: Holder = { directory, spares: [] };
+  HOLDERS.push(holder);
+  refill();
+  return () => {
+    if (HOLDERS.includes(holder)) HOLDERS.splice(HOLDERS.indexOf(holder), 1);
+    for (const spare of holder.spares.splice(0)) closeSync(spare);
+    refill();
+  };
 }
 
-/** Calls `open`, and retries if the process has run out of descriptors. */
-export function withSpareFiles<A>(open: () => A): A {
+function refill(): void {
+  const holder = HOLDERS.at(0);
+  try {
+    while (holder && holder.spares.length < SPARE_COUNT) holder.spares.push(openSync(holder.directory, "r"));
+  } catch {
+    // No descriptor is free. The next file operation tries again.
+  }
+}
+
+/**
+ * Calls `operation`, and retries if the process has run out of descriptors. Any that it frees return to the reserve
+ * before a client can take them.
+ */
+export function withSpareFiles<A>(operation: () => A): A {
   for (let retries = 0;; retries++) {
     try {
-      return open();
+      const result = operation();
+      refill();
+      return result;
     } catch (error) {
       if (retries >= maxRetriesOf(error)) throw error;
-      const spare = SPARE_DESCRIPTORS.pop();
+      const spare = HOLDERS.at(0)?.spares.pop();
       if (spare !== undefined) closeSync(spare);
       else if (isMainThread) throw error;
       else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MS);

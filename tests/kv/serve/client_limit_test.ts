@@ -79,15 +79,20 @@ Deno.test(
 );
 
 test("storage uses the spare descriptors and fails when none are left", () => {
+  if (Deno.build.os === "windows") return; // it needs no reserve
   const full = Object.assign(new Error("Too many open files"), { code: "EMFILE" });
   let failures = 2;
   const open = (): string => {
     if (failures-- > 0) throw full;
     return "open";
   };
-  holdSpareFiles(3);
-  assertEquals(withSpareFiles(open), "open");
-  failures = 2;
-  assertThrows(() => withSpareFiles(open), Error, "Too many open files");
-  holdSpareFiles(0);
+  const release = holdSpareFiles(fileURLToPath(new URL(".", import.meta.url)));
+  try {
+    // The reserve fills up again after each use.
+    for (let i = 0; i < 20; i++, failures = 2) assertEquals(withSpareFiles(open), "open");
+    failures = 17;
+    assertThrows(() => withSpareFiles(open), Error, "Too many open files");
+  } finally {
+    release();
+  }
 });
