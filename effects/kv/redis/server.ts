@@ -15,6 +15,7 @@ import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import { errorLogger } from "../../runtime/logging/writers.ts";
 import { containerMemory } from "../../runtime/node/contract/memory_budget.ts";
+import { keepAccepting } from "../../runtime/platform/keep_accepting.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
@@ -106,6 +107,7 @@ export class NodeListener implements Listener {
     this.listening = once(this.#server, "listening");
     if (isSynchronous) listenNow(this.#server, at);
     else this.#server.listen(at.port, at.hostname);
+    this.#closing.signal.addEventListener("abort", keepAccepting(this.#server));
   }
 
   get addr(): HostAndPort {
@@ -148,9 +150,14 @@ export class NodeListener implements Listener {
     const isRelayed = "Deno" in globalThis;
     const secure = new TLSSocket(isRelayed ? relayOf(tcp) : tcp, { ...OPTIONS, isServer: true, secureContext });
     const socket = new NodeSocket(tcp, secure, isRelayed ? tcp : secure);
-    tcp.once("close", endHandshake);
+    const abandon = (): void => {
+      endHandshake();
+      secure.destroy(); // Deno would keep it forever, because the relay hides that the connection has closed.
+    };
+    tcp.once("close", abandon);
     for (const event of ["error", "end"]) secure.once(event, () => this.#handshakes.has(tcp) && drop(tcp));
     secure.once("secure", () => {
+      tcp.off("close", abandon);
       endHandshake();
       this.#server.emit("accepted", socket);
     });

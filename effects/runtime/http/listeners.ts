@@ -5,6 +5,7 @@ import { createServer as createSecureServer } from "node:https";
 import type { Socket } from "node:net";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { keepAccepting } from "../platform/keep_accepting.ts";
 import type { HostAndPort } from "../transport/address.ts";
 import { CLIENT_GONE, type ConnectionOptions, DenoConnection, findServeConnection } from "./deno_connection.ts";
 
@@ -86,6 +87,8 @@ export function serveInNode(
   listening.catch(() => {}); // `finished` rejects with the same error
   const finished = once(server, "close").then(() => {});
   server.listen(port, hostname);
+  const stopAccepting = keepAccepting(server);
+  finished.then(stopAccepting, stopAccepting);
   return {
     get addr() {
       const bound = server.address();

@@ -14,10 +14,14 @@ import type { Listener, Network, Socket } from "./socket.ts";
 export const nodeTcp: Network = { dial, listen, close: () => {} };
 
 async function dial(address: Address, _id: NodeId, signal: AbortSignal): Promise<Socket> {
+  return new StreamSocket(await connectTcp(address, signal));
+}
+
+export async function connectTcp(address: Address, signal: AbortSignal): Promise<NetSocket> {
   const parsed = parseAddress(address);
   if (E.isLeft(parsed)) throw new Error(parsed.left);
   const { hostname: host, port } = parsed.right;
-  return new StreamSocket(await connected(connect({ host, port }), "connect", signal));
+  return await connected(connect({ host, port }), "connect", signal);
 }
 
 async function listen(at: HostAndPort): Promise<Either<string, Listener>> {

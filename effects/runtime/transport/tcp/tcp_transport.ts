@@ -219,7 +219,18 @@ function denoTcp(clock: Clock): Network {
 async function dial(address: Address, _id: NodeId, signal: AbortSignal): Promise<Socket> {
   const parsed = parseAddress(address);
   if (E.isLeft(parsed)) throw new Error(parsed.left);
-  return new TcpSocket(await Deno.connect({ ...parsed.right, signal }));
+  signal.throwIfAborted();
+  // If the abort comes just as the connection opens, `Deno.connect` throws and never closes it. With a signal that does
+  // not throw, it returns the connection instead.
+  const cancelling = Object.assign(AbortSignal.any([signal]), { throwIfAborted(): void {} });
+  const conn = await Deno.connect({ ...parsed.right, signal: cancelling });
+  try {
+    signal.throwIfAborted();
+    return new TcpSocket(conn);
+  } catch (error) {
+    conn.close();
+    throw error;
+  }
 }
 
 function listen(at: HostAndPort, clock: Clock): Either<string, Listener> {

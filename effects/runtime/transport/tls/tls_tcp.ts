@@ -20,11 +20,12 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
 import { nameOf, readPem } from "../../input/text_file.ts";
 import { type Logger, silentLogger } from "../../logging/logger.ts";
+import { keepAccepting } from "../../platform/keep_accepting.ts";
 import { reasonOf } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
-import { type HostAndPort, isWildcard, parseAddress } from "../address.ts";
+import { type HostAndPort, isWildcard } from "../address.ts";
 import { TLS_FAILURE } from "../refusal.ts";
-import { connected, listening, StreamSocket } from "../tcp/node_tcp.ts";
+import { connected, connectTcp, listening, StreamSocket } from "../tcp/node_tcp.ts";
 import { HandshakeFailure, type Listener, type Network, type Socket } from "../tcp/socket.ts";
 import type { CertificateValidity } from "../transport.ts";
 import { certificateName, certifies, chainsTo, checkPeer, missingUsages } from "./certificate.ts";
@@ -32,7 +33,7 @@ import { certificateName, certifies, chainsTo, checkPeer, missingUsages } from "
 export interface TlsOptions extends TlsListenerOptions, CredentialLogs {
   /** This node's id, which its certificate must name. */
   readonly id: NodeId;
-  /** How often the files are reloaded. They are also reloaded before each dial. */
+  /** How often the files are reloaded. They are also reloaded before each outgoing handshake. */
   readonly refreshMs: number;
 }
 
@@ -73,25 +74,31 @@ class TlsNetwork implements Network {
   }
 
   async dial(address: Address, id: NodeId, signal: AbortSignal): Promise<Socket> {
+    // TLS starts only once TCP has connected, so a dead peer costs no work on certificates. Deno 2.9 also never frees a
+    // TLS socket that has opened its own connection and failed.
+    const tcp = await connectTcp(address, signal);
+    try {
+      return await this.#secure(tcp.on("error", () => {}), id, signal); // the TLS socket reports the errors
+    } catch (error) {
+      tcp.destroy();
+      throw error;
+    }
+  }
+
+  async #secure(tcp: RawSocket, id: NodeId, signal: AbortSignal): Promise<Socket> {
     this.#refresh();
-    const parsed = parseAddress(address);
-    if (E.isLeft(parsed)) throw new Error(parsed.left);
-    const { hostname: host, port } = parsed.right;
     const socket = connect({
       ...this.#secureContext,
-      host,
-      port,
+      socket: tcp,
       servername: certificateName(id),
       checkServerIdentity: (name, { raw }) =>
         certifies(raw, id) ? undefined : new Error(`the peer's certificate must have the name DNS:${name}`),
     });
-    let isConnected = false;
-    socket.once("connect", () => isConnected = true);
     await connected(
       socket,
       "secureConnect",
       signal,
-      (error) => isConnected && !isDisconnect(error) ? new HandshakeFailure(TLS_FAILURE + withAdvice(error)) : error,
+      (error) => isDisconnect(error) ? error : new HandshakeFailure(TLS_FAILURE + withAdvice(error)),
     );
     const checked = checkPeer(socket, this.#source.current.authorities);
     if (E.isRight(checked)) return new TlsSocket(socket);
@@ -119,6 +126,8 @@ class TlsNetwork implements Network {
       requestCert: true,
       // `TlsListener` rejects unauthorized peers itself, so that it can log the reason.
       rejectUnauthorized: false,
+      // `TlsListener` has its own timeout. Deno's would keep each failed socket in memory for two minutes.
+      ..."Deno" in globalThis && { handshakeTimeout: -1 },
       // Node's server ignores `allowPartialTrustChain` unless it is given a ready-made context.
       SNICallback: IS_NODE ? (_name, use) => use(null, createSecureContext(this.#secureContext)) : undefined,
     });
@@ -200,6 +209,7 @@ class TlsListener implements Listener {
   readonly #options: TlsListenerOptions & Trust;
   // Connections that are still in the handshake, by remote address, oldest first.
   readonly #pending = new Map<string, PendingHandshake>();
+  #stopAccepting: Cancel = () => {};
 
   /** Empty until `bind` has succeeded. */
   address: Address = "";
@@ -223,6 +233,7 @@ class TlsListener implements Listener {
     if (E.isLeft(address)) return address;
     this.address = address.right;
     this.server.on("error", (error) => this.#failed(error));
+    this.#stopAccepting = keepAccepting(this.server);
     return E.right(this);
   }
 
@@ -240,6 +251,7 @@ class TlsListener implements Listener {
 
   /** Stops listening. Resolves when all connections are closed, including accepted ones. */
   close(): Promise<void> {
+    this.#stopAccepting();
     for (const { socket } of this.#pending.values()) socket.destroy();
     return new Promise((resolve) => this.server.close(() => resolve()));
   }
@@ -444,7 +456,7 @@ export class CredentialSource {
     return true;
   }
 
-  /** Compares only text, because every dial asks, and parsing a key takes milliseconds. */
+  /** Compares only text, because every handshake asks, and parsing a key takes milliseconds. */
   #isCurrent(): boolean {
     return (["ca", "cert", "key"] as const).every((name) =>
       E.exists((pem: string) => neededBlocks(name, pem) === this.current[name])(readPem(this.#files[name], name))
