@@ -1,4 +1,44 @@
-// Abortable async iteration, for the watches of nodes and of clients. It imports nothing, so it loads in browsers.
+// Work that ends when any of several signals aborts. This module imports nothing, so it loads in browsers.
+//
+// `AbortSignal.any` is unsuitable for a signal that lives long: in Node and Bun, each call adds to it for good.
+
+type Signals = readonly (AbortSignal | undefined)[];
+
+/** The controllers that follow each signal. They share one listener, because Node warns of more than ten. */
+const FOLLOWERS: WeakMap<AbortSignal, Set<AbortController>> = new WeakMap();
+
+function abortFollowers(this: AbortSignal): void {
+  for (const follower of FOLLOWERS.get(this) ?? []) follower.abort(this.reason);
+}
+
+/** Aborts `follower` with the first of `signals`, until it has aborted or the returned function is called. */
+export function follow(follower: AbortController, signals: Signals): () => void {
+  const sources = signals.flatMap((signal) => signal ?? []);
+  const release = (): void => {
+    for (const source of sources) {
+      const followers = FOLLOWERS.get(source);
+      if (followers?.delete(follower) && followers.size === 0) source.removeEventListener("abort", abortFollowers);
+    }
+  };
+  for (const source of sources) {
+    source.addEventListener("abort", abortFollowers);
+    FOLLOWERS.set(source, (FOLLOWERS.get(source) ?? new Set<AbortController>()).add(follower));
+  }
+  follower.signal.addEventListener("abort", release);
+  for (const source of sources) if (source.aborted) follower.abort(source.reason);
+  return release;
+}
+
+/** Runs `work` with a signal that aborts with the first of `signals`. */
+export async function withAnySignal<A>(signals: Signals, work: (signal: AbortSignal) => Promise<A>): Promise<A> {
+  const any = new AbortController();
+  const release = follow(any, signals);
+  try {
+    return await work(any.signal);
+  } finally {
+    release();
+  }
+}
 
 /**
  * Wraps a generator so that it ends when one of `signals` aborts or the consumer calls `return`. A plain generator
@@ -6,16 +46,22 @@
  */
 export function abortable<A>(
   generate: (signal: AbortSignal) => AsyncGenerator<A, void, void>,
-  signals: readonly (AbortSignal | undefined)[],
+  signals: Signals,
 ): AsyncIterable<A> {
   return {
     [Symbol.asyncIterator]() {
-      const returned = new AbortController();
-      const events = generate(AbortSignal.any([returned.signal, ...signals.filter((signal) => signal !== undefined)]));
+      const ended = new AbortController();
+      const release = follow(ended, signals);
+      const events = generate(ended.signal);
+      const releaseIfDone = ({ done }: IteratorResult<A>): void => done ? release() : undefined;
       return {
-        next: () => events.next(),
+        next() {
+          const next = events.next();
+          next.then(releaseIfDone, release);
+          return next;
+        },
         return() {
-          returned.abort();
+          ended.abort();
           return events.return();
         },
       };

@@ -8,6 +8,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { withAnySignal } from "../abortable.ts";
 import { type Cancel, type Clock, wait } from "../clock/clock.ts";
 import { groupBy } from "../group_by.ts";
 import { type Random, randomName } from "../random/random.ts";
@@ -129,7 +130,7 @@ export class Batcher {
     if (!hasOwnKey && (this.#inFlight >= MAX_REQUESTS || this.#turns.size > 0)) {
       const turn = new AbortController();
       this.#turns.add(turn);
-      await wait(timeoutMs, clock, AbortSignal.any([turn.signal, signal ?? turn.signal]));
+      await withAnySignal([turn.signal, signal], (stop) => wait(timeoutMs, clock, stop));
       this.#turns.delete(turn);
     }
     return await new Promise((settle) => {

@@ -5,7 +5,7 @@ import { formatEventId } from "../http/event_id.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { Logger } from "../logging/logger.ts";
 import type { WatchEvent, WatchOptions } from "../node/contract/raft_node.ts";
-import { abortable } from "../abortable.ts";
+import { abortable, follow } from "../abortable.ts";
 import { type ClientRejected, openEventStream } from "./attempt.ts";
 import { type ClientCodec, positionOf, WatchDecoder } from "./client_codec.ts";
 import { backOff, NodeSelector, type NodeUrls, type SenderParts } from "./retrying_sender.ts";
@@ -154,7 +154,8 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
     if (lastId !== undefined) headers.right.set("last-event-id", lastId);
     const path = `watch?snapshot=${snapshot}${after === undefined ? "" : `&after=${after}`}`;
     const timeout = new AbortController();
-    const signal = AbortSignal.any([stop, timeout.signal]);
+    const { signal } = timeout;
+    const release = follow(timeout, [stop]);
     let cancel = clock.after(Math.min(CONNECT_TIMEOUT_MS * (round + 1), IDLE_TIMEOUT_MS), () => timeout.abort());
     try {
       const opened = await openEventStream(url, { fetch, headers: headers.right, path, signal });
@@ -174,6 +175,7 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
       }
     } finally {
       cancel();
+      release();
     }
   }
 }

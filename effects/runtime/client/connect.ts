@@ -5,6 +5,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
+import { withAnySignal } from "../abortable.ts";
 import { after, type Clock, now, wait } from "../clock/clock.ts";
 import { bearer } from "../http/bearer.ts";
 import { errorLogger } from "../logging/writers.ts";
@@ -193,7 +194,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     const watches = [...this.#startingWatches];
     const done = new AbortController();
     void Promise.all(watches.map(({ started }) => started)).then(() => done.abort());
-    await wait(Math.min(maxMs, MAX_WATCH_WAIT_MS), clock, AbortSignal.any([done.signal, signal ?? done.signal]));
+    await withAnySignal([done.signal, signal], (stop) => wait(Math.min(maxMs, MAX_WATCH_WAIT_MS), clock, stop));
     for (const watch of watches) if (!signal?.aborted && this.#startingWatches.delete(watch)) watch.markLate();
     return Math.min(maxMs, clock.now() - startedAt);
   }

@@ -2,6 +2,7 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { withAnySignal } from "../abortable.ts";
 import { type Clock, wait } from "../clock/clock.ts";
 import { BadInput } from "../input/bad_input.ts";
 import type { Random } from "../random/random.ts";
@@ -67,9 +68,13 @@ export class RetryingSender {
   }
 
   /** Resolves with a response or an error by `deadline`. `history` holds earlier attempts of the same commands. */
-  async send(request: NodeRequest, deadline: number, signal?: AbortSignal, history = NO_ATTEMPTS): Promise<Sent> {
+  send(request: NodeRequest, deadline: number, signal?: AbortSignal, history = NO_ATTEMPTS): Promise<Sent> {
+    const send = (stop: AbortSignal): Promise<Sent> => this.#send(request, deadline, stop, history);
+    return signal === undefined ? send(this.closed) : withAnySignal([signal, this.closed], send);
+  }
+
+  async #send(request: NodeRequest, deadline: number, stop: AbortSignal, history: Sent["history"]): Promise<Sent> {
     const { clock } = this.#parts;
-    const stop = signal === undefined ? this.#closing.signal : AbortSignal.any([signal, this.#closing.signal]);
     for (let tries = 0; !stop.aborted; tries++) {
       const now = clock.now();
       const left = Math.min(deadline, history.uncertainSince + RETRY_WINDOW_MS) - now;

@@ -1,5 +1,6 @@
 // Keeps a program's handle valid when its process starts over: it has left a premature cluster, lost its data, or was
 // removed as an ephemeral member. The member is closed, which ends its job, and a new one is started, which joins.
+import { withAnySignal } from "../abortable.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { NodeHandle } from "../node/api.ts";
@@ -128,7 +129,7 @@ export class Rejoining<Handle extends ClusterMember> {
       const { signal, timeoutMs = timeoutsOf(this.#options).timeoutMs } = options;
       if (!this.#isLeaving(member) || !(error instanceof StoreError) || error.reason !== "Aborted") throw error;
       const remainingMs = (): number => startedAt + timeoutMs - this.#clock.now();
-      await wait(remainingMs(), this.#clock, AbortSignal.any([ended, signal ?? ended]));
+      await withAnySignal([ended, signal], (stop) => wait(remainingMs(), this.#clock, stop));
       if (this.#current !== member && remainingMs() > 0) {
         return await this.request({ ...plainOptions(options, REQUEST_OPTIONS), timeoutMs: remainingMs() }, send);
       }

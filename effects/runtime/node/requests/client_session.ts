@@ -2,6 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../../core/entry.ts";
+import { withAnySignal } from "../../abortable.ts";
 import { type Clock, wait } from "../../clock/clock.ts";
 import { encodeEnvelope } from "../../session/envelope.ts";
 import { deadlineOf } from "../state/engine.ts";
@@ -80,8 +81,7 @@ export class ClientSession<Command, Reply> implements Session<Command, Reply> {
     const { clock } = this.#parts;
     const previousDone = new AbortController();
     void before.then(() => previousDone.abort());
-    const signals = signal === undefined ? [previousDone.signal] : [previousDone.signal, signal];
-    await wait(deadline - clock.now(), clock, AbortSignal.any(signals));
+    await withAnySignal([previousDone.signal, signal], (stop) => wait(deadline - clock.now(), clock, stop));
     return previousDone.signal.aborted;
   }
 

@@ -6,6 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { isIP } from "node:net";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../../core/message.ts";
+import { withAnySignal } from "../../abortable.ts";
 import type { Cancel } from "../../clock/clock.ts";
 import { reasonOf } from "../../problem.ts";
 import type { Address, SnapshotFile } from "../../storage/storage.ts";
@@ -89,8 +90,10 @@ export class OpenTcpTransport implements OpenTransport {
 
   /** Each snapshot gets its own connection, and a peer receives one snapshot at a time. */
   sendSnapshot(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean> {
-    const both = AbortSignal.any([signal, this.#closing.signal]);
-    return this.#snapshotQueue.run(message.to, () => this.#sendSnapshotNow(message, file, both));
+    return withAnySignal(
+      [signal, this.#closing.signal],
+      (both) => this.#snapshotQueue.run(message.to, () => this.#sendSnapshotNow(message, file, both)),
+    );
   }
 
   probe(address: Address, payload: string): Promise<Either<string, string>> {
