@@ -18,8 +18,6 @@ const DESCRIPTIONS_BY_CODE: ReadonlyMap<unknown, string> = new Map([
 
 /** Describes a file system error by its code, falling back to its message. */
 export function describeFileError(error: unknown): string {
-  // Deno duplicates a descriptor for each fsync. If it cannot, the file is "busy" until that fsync has ended.
-  if (reasonOf(error) === "file busy") return `file busy, probably because ${DESCRIPTIONS_BY_CODE.get("EMFILE")}`;
   const code = isInstance(error, Error) && "code" in error ? error.code : undefined;
   return DESCRIPTIONS_BY_CODE.get(code) ?? reasonOf(error);
 }

@@ -1,8 +1,7 @@
 // The contract that the real and the in-memory disk share.
 import fs from "node:fs";
-import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertThrows } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { describeFileError } from "../../../effects/runtime/input/file_error.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { type Disk, DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
@@ -10,7 +9,7 @@ import { some } from "../../support/either.ts";
 import { longTest } from "../../support/long.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { runDeno } from "../../support/process.ts";
+import { runDeno, runProcess } from "../../support/process.ts";
 
 const onDisk = testsThatNeed("read", "write");
 
@@ -179,9 +178,27 @@ onDisk("systemDisk() creates its root directory", () => {
   assertEquals(disk.list(""), ["file"]);
 });
 
-Deno.test("Deno's error for a write during an fsync without a free descriptor points to the limit", () => {
-  assertMatch(describeFileError(new Deno.errors.Busy("file busy")), /^file busy.*ulimit -n/);
-  assertEquals(describeFileError(new Error("resource busy or locked")), "resource busy or locked");
+longTest("systemDisk() uses a file during its fsync, and creates others, while no descriptor is free", async () => {
+  if (Deno.build.os === "windows") return;
+  const program = `
+    import { openSync } from "node:fs";
+    import { systemDisk } from "${import.meta.resolve("../../../effects/runtime/disk/system_disk.ts")}";
+    const disk = systemDisk(Deno.args[0]);
+    disk.lock("lock");
+    Deno.addSignalListener("SIGHUP", () => {}); // Deno panics if it sets up its signals later, without a descriptor.
+    for (let i = 0; i < 20; i++) {
+      try { for (;;) openSync("/dev/null", "r"); } catch {}
+      const file = disk.open("file", { create: true });
+      const syncs = [file.sync(), file.sync()];
+      file.write(new Uint8Array(1), file.size());
+      await Promise.all(syncs);
+      disk.syncFolder("");
+      file.close();
+    }
+    console.log(disk.open("file").size());`;
+  const command = [Deno.execPath(), "eval", program, tempDirectory()];
+  const { stderr, stdout } = await runProcess("sh", ["-c", 'ulimit -n 200 && exec "$@"', "sh", ...command]);
+  assertEquals(stdout, "20\n", stderr);
 });
 
 function bytes(...values: readonly number[]): Uint8Array {
