@@ -1,0 +1,30 @@
+// Decides whether a process's resource use is flat. A leak grows in every round, whereas caches, bounded histories and
+// compiled code stop growing, so the soak runs rounds until the latest ones are flat or it reaches their limit.
+
+export const RESOURCES = ["heap", "resident", "disk", "descriptors", "timers", "listeners"] as const;
+
+export type Resource = typeof RESOURCES[number];
+
+/** The first three resources are in bytes, and the others are counts. */
+export type Usage = Readonly<Record<Resource, number>>;
+
+/** The number of rounds that are compared. All earlier ones are the warm-up. */
+export const MEASURED_ROUNDS = 3;
+
+export const MAX_ROUNDS = 20;
+
+/** The noise of one round. It does not depend on the round's length, so longer rounds find smaller leaks. */
+const TOLERANCE: Usage = { heap: 24_000, resident: 2_000_000, disk: 4_096, descriptors: 0, timers: 0, listeners: 0 };
+
+/** The median growth of the latest rounds, so that a single jump or drop does not decide. */
+export function growthPerRound(samples: readonly Usage[], resource: Resource): number {
+  const values = samples.slice(-MEASURED_ROUNDS - 1).map((sample) => sample[resource]);
+  const steps = values.slice(1).map((value, i) => value - values[i]);
+  return steps.sort((a, b) => a - b)[steps.length >> 1];
+}
+
+/** The resources that are not yet known to be flat. `samples` has the usage after each round. */
+export function growing(samples: readonly Usage[]): readonly Resource[] {
+  if (samples.length <= MEASURED_ROUNDS) return RESOURCES;
+  return RESOURCES.filter((resource) => growthPerRound(samples, resource) > TOLERANCE[resource]);
+}

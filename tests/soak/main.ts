@@ -1,0 +1,88 @@
+// `deno task soak`: checks that real processes keep nothing from a fault that repeats.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { growing, growthPerRound, RESOURCES, type Usage } from "./growth.ts";
+import { launcher, type Run, RUNTIMES } from "./launch.ts";
+import { SCENARIOS } from "./scenarios/mod.ts";
+
+/** How much longer a round of the long form is. */
+const LONG_FACTOR = 20;
+
+const FLAGS = ["--long", "--json"];
+const CHOICES = [Object.keys(SCENARIOS), Object.keys(RUNTIMES), ["plain", "tls"]];
+
+const HELP = `Usage: deno task soak [--long | --scale=N] [--json] [SCENARIO...] [deno|node|bun...] [plain|tls]
+
+Repeats each fault in a real process, and checks that memory, disk use, descriptors, timers and listeners stay flat.
+Runs every scenario and runtime unless you name some. Needs Linux, and node and bun in the PATH.
+
+  --scale=N  N times as many repetitions, which finds leaks that are N times smaller
+  --long     the same as --scale=${LONG_FACTOR}
+  --json     one line for each run, with its resource use after each round
+
+Exit code: 0 if all runs pass, 1 if one fails, 2 for wrong arguments.
+
+Scenarios:
+  ${Object.keys(SCENARIOS).join("\n  ")}
+
+Examples:
+  deno task soak
+  deno task soak --long refused-dial deno tls`;
+
+const scaleFlag = Deno.args.find((arg) => /^--scale=[1-9]\d{0,3}$/.test(arg));
+const unknown = Deno.args.find((arg) => ![...FLAGS, scaleFlag, ...CHOICES.flat()].includes(arg));
+if (Deno.args.includes("--help")) {
+  console.log(HELP);
+  Deno.exit(0);
+} else if (unknown !== undefined) {
+  console.error(`Unknown argument ${unknown}.\n\n${HELP}`);
+  Deno.exit(2);
+}
+
+const [isLong, isJson] = FLAGS.map((flag) => Deno.args.includes(flag));
+const [scenarios, runtimes, transports] = CHOICES.map((all) => {
+  const named = all.filter((name) => Deno.args.includes(name));
+  return named.length > 0 ? named : all;
+});
+const scale = Number(scaleFlag?.split("=")[1] ?? (isLong ? LONG_FACTOR : 1));
+const runs = scenarios.flatMap((scenario): readonly Run[] => {
+  const { isAboveTransport, repetitions } = SCENARIOS[scenario];
+  const names = isAboveTransport && scale === 1 ? transports.slice(-1) : transports;
+  return runtimes.flatMap((runtime) =>
+    names.map((name) => ({ scenario, runtime, tls: name === "tls", repetitions: scale * repetitions }))
+  );
+});
+
+/** Prints the result of a run, and returns whether it has passed. */
+function report(run: Run, result: Either<string, readonly Usage[]>): boolean {
+  const name = `${run.scenario.padEnd(18)} ${run.runtime.padEnd(4)} ${run.tls ? "tls  " : "plain"}`;
+  if (E.isLeft(result)) {
+    console.log(isJson ? JSON.stringify({ ...run, error: result.left }) : `FAIL ${name} ${result.left}`);
+    return false;
+  }
+  const samples = result.right;
+  const leaks = growing(samples);
+  const kept = Object.fromEntries(
+    RESOURCES.map((resource) => [resource, growthPerRound(samples, resource) / run.repetitions]),
+  );
+  const line = `${leaks.length === 0 ? "ok  " : "FAIL"} ${name} ${samples.length} × ${run.repetitions} repetitions, ` +
+    `${Math.round(kept.heap)} heap bytes kept by each` +
+    leaks.map((resource) => `; leaks ${resource}: ${kept[resource].toFixed(2)} each`).join("");
+  console.log(isJson ? JSON.stringify({ ...run, leaks, kept, samples }) : line);
+  return leaks.length === 0;
+}
+
+const root = await Deno.makeTempDir({ prefix: "raftfold-soak-" });
+let failed = 0;
+try {
+  const launch = await launcher(root);
+  const queue = runs.values();
+  // A process waits for timers about half of the time.
+  await Promise.all(Array.from({ length: 2 * navigator.hardwareConcurrency }, async () => {
+    for (const run of queue) if (!report(run, await launch(run))) failed++;
+  }));
+} finally {
+  await Deno.remove(root, { recursive: true });
+}
+console.error(`${failed} of ${runs.length} runs failed`);
+Deno.exitCode = failed === 0 ? 0 : 1;

@@ -1,0 +1,82 @@
+// Leaders, members and jobs that come and go.
+import assert from "node:assert/strict";
+import * as E from "fp-ts/lib/Either.js";
+import { rmSync } from "node:fs";
+import { waitFor } from "../../support/wait.ts";
+import type { Scenario } from "../world.ts";
+
+export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
+  "throwing-job": {
+    isAboveTransport: true,
+    repetitions: 50,
+    async start(world) {
+      let runs = 0;
+      await world.member(1, world.setup.addresses.slice(0, 1), {}, async (_signal, _fence, store) => {
+        store.subscribe(() => {});
+        await store.read({ signal: world.signal });
+        throw new Error(`run ${++runs} has failed`);
+      });
+      return () => {
+        const before = runs;
+        return world.fastForward("the next run", () => runs > before);
+      };
+    },
+  },
+
+  "election": {
+    isAboveTransport: true,
+    repetitions: 8,
+    async start(world) {
+      const cluster = world.setup.addresses.slice(0, 3);
+      const members = await Promise.all([1, 2, 3].map((id) => world.member(id, cluster, {}, () => {})));
+      return async () => {
+        const { node } = await waitFor("a leader", () => members.find(({ isLeader }) => isLeader));
+        const { term } = node.status();
+        const next = members[node.id % 3];
+        await waitFor("the next term", async () => {
+          await node.transferLeadership(next.node.id, { signal: world.signal });
+          return node.status().term > term;
+        });
+        await next.dispatch(1, { signal: world.signal });
+      };
+    },
+  },
+
+  "replaced-member": {
+    isAboveTransport: true,
+    repetitions: 2,
+    async start(world) {
+      const { addresses, directory } = world.setup;
+      const cluster = addresses.slice(0, 3);
+      const [first, , third] = await world.members(3, cluster);
+      const address = cluster[2];
+      let last = third;
+      return async () => {
+        const { id } = last.node;
+        await last.close();
+        rmSync(`${directory}/${id}`, { recursive: true });
+        await waitFor("the removal", async () => E.isRight(await first.node.changeMembers({ remove: [id] })));
+        last = await world.member(3, cluster, { ...world.options(id + 1, address), address, join: true });
+        const added = await first.node.changeMembers({ add: new Map([[id + 1, address]]) }, { timeoutMs: 60_000 });
+        assert(E.isRight(added), JSON.stringify(added));
+        assert.equal(await first.dispatch(1), await last.read());
+      };
+    },
+  },
+
+  "start-and-close": {
+    repetitions: 3,
+    async start(world) {
+      const { addresses, tls } = world.setup;
+      const cluster = addresses.slice(0, 3);
+      await world.members(2, cluster);
+      const options = { closeOnSignal: true, monitor: { listen: addresses[3], tls: tls?.own } };
+      return async () => {
+        const member = await world.member(3, cluster, options, () => {});
+        await member.dispatch(1, { signal: world.signal });
+        await member.close();
+        assert.equal((await member.node.barrier())._tag, "Left");
+      };
+    },
+  },
+};

@@ -1,0 +1,12 @@
+import type { Scenario } from "../world.ts";
+import { CLIENT_SCENARIOS } from "./clients.ts";
+import { NO_DESCRIPTORS } from "./descriptors.ts";
+import { MEMBER_SCENARIOS } from "./members.ts";
+import { PEER_SCENARIOS } from "./peers.ts";
+
+export const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  "no-descriptors": NO_DESCRIPTORS,
+  ...PEER_SCENARIOS,
+  ...CLIENT_SCENARIOS,
+  ...MEMBER_SCENARIOS,
+};
