@@ -1,8 +1,9 @@
 // What a long election timeout means. Programs choose one so that they may block their event loops, and it should cost
 // them only the time to notice silence. Every wait that has another cause stays as short as with the default timeout.
+import type { Node } from "./node.ts";
 
 /** The default election timeout of a running node. */
-export const DEFAULT_ELECTION_MS = 1_000;
+const DEFAULT_ELECTION_MS = 1_000;
 
 /** A shorter timeout is taken to allow for slow links or disks, which all waits must allow for too. */
 const MIN_LONG_TIMEOUT_MS = 10_000;
@@ -22,4 +23,10 @@ export function toleratedDelayMs(electionMs: number): number {
 /** The timeout of a wait that need not allow for a blocked process. */
 export function shortTimeoutMs(electionMs: number): number {
   return isLongTimeout(electionMs) ? DEFAULT_ELECTION_MS : electionMs;
+}
+
+/** Scales ticks of a long timeout down to the default one. The promise shows how long a timeout is in milliseconds. */
+export function shortTicks({ election: { status }, options: { promiseMs = 0 } }: Node, ticks: number): number {
+  const isLong = status.hasLongTimeout === true && promiseMs > DEFAULT_ELECTION_MS;
+  return isLong ? Math.round(ticks * DEFAULT_ELECTION_MS / promiseMs) : ticks;
 }

@@ -3,7 +3,7 @@
 // The timeout protects a leader that is silent because it blocks. A node that knows no leader has none to protect, so it
 // asks for pre-votes as often as with the default timeout. Voters that hear a leader or owe a promise ignore that.
 import * as O from "fp-ts/lib/Option.js";
-import { DEFAULT_ELECTION_MS } from "./blocking.ts";
+import { shortTicks } from "./blocking.ts";
 import { stepCampaign } from "./campaign.ts";
 import { isVoter } from "./configuration.ts";
 import { isWatching } from "./early_election.ts";
@@ -30,13 +30,10 @@ function mayCampaign(node: Node): boolean {
   return isEnabled && O.isNone(lead) && log.lastIndex > 0 && !status.stalled;
 }
 
-/**
- * Scales the randomized `timeout` down to the default, by the promise, which lasts about one election timeout. Each failed
- * election doubles the result, because votes may need longer on slow disks or from blocked voters.
- */
-function intervalTicks({ log, options: { promiseMs = 0 }, term }: Node, timeout: number): number {
-  const failedElections = Math.max(0, term - log.last.term - 1);
-  return Math.max(MIN_INTERVAL_TICKS, Math.round(2 ** failedElections * timeout * DEFAULT_ELECTION_MS / promiseMs));
+/** Each failed election doubles the interval, because votes may need longer on slow disks or from blocked voters. */
+function intervalTicks(node: Node, timeout: number): number {
+  const failedElections = Math.max(0, node.term - node.log.last.term - 1);
+  return Math.max(MIN_INTERVAL_TICKS, shortTicks(node, 2 ** failedElections * timeout));
 }
 
 /** Keeps the pre-votes granted so far, because voters that block in turn may never answer within the same interval. */

@@ -2,6 +2,7 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { shortTicks } from "./blocking.ts";
 import { isFit } from "./campaign.ts";
 import { isVoter, positionOf } from "./configuration.ts";
 import type { NodeId } from "./entry.ts";
@@ -91,7 +92,8 @@ function isOutranked(leader: Leader): boolean {
 /** The voter to transfer to. Without a healthy one, even an impaired leader is better than none. */
 function target(leader: Leader, reason: WhyTransfer): Option<Ranked> {
   const isPreferred = ({ healthyTicks, priority }: Ranked): boolean =>
-    priority > claimedPriority(leader) && healthyTicks > STABLE_TIMEOUTS * leader.options.electionTick;
+    priority > claimedPriority(leader) &&
+    healthyTicks > shortTicks(leader, STABLE_TIMEOUTS * leader.options.electionTick);
   return O.fromNullable(
     ranking(otherVoters(leader)).find((voter) =>
       voter.isHealthy && (reason !== "HigherPriority" || isPreferred(voter))

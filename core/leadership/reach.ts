@@ -1,4 +1,5 @@
 // How well the members reach each other, from this node's probes and the members' reports.
+import { shortTimeoutMs } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";
 import { voteResult } from "../quorum.ts";
 import { STABLE_TIMEOUTS } from "../succession.ts";
@@ -10,7 +11,7 @@ const REPORT_TTL_MS = 2 * PROBE_INTERVAL_MS;
 
 /** Whether a member may have just restarted, and so forgotten its interruptions. The reducer misses a quick restart. */
 export function isSettling({ reconnectedAt }: Peer, now: number, { electionMs }: Timing): boolean {
-  return now - reconnectedAt < STABLE_TIMEOUTS * electionMs;
+  return now - reconnectedAt < STABLE_TIMEOUTS * shortTimeoutMs(electionMs);
 }
 
 /** A member's latest report, however old it is. */

@@ -103,7 +103,7 @@ export class PauseDetector {
     const now = clock.now();
     const ms = now - this.#lastSampleAt;
     this.#lastSampleAt = now;
-    if (ms >= tickMs + THRESHOLDS.lateTickMs && ms <= toleratedDelayMs(electionMs)) {
+    if (ms >= tickMs + THRESHOLDS.lateTickMs && ms <= tickMs + toleratedDelayMs(electionMs)) {
       this.#pausedMs += ms - AWAKE_PER_BLOCK_MS;
       this.endedAt = now;
     } else if (ms > Math.max(electionMs / 2, 2 * tickMs)) {

@@ -95,6 +95,24 @@ const EPISODES = {
     await fleet.works("An eviction keeps the cluster", isSilent ? 4 * electionMs : recoveryMs(fleet));
   },
 
+  /** A bad release, whose processes crash or hang, and then a good one. */
+  async deployBesideBadRelease(fleet: BusyFleet) {
+    const { deployment, pods: old, world } = fleet;
+    const bad = Array.from({ length: 1 + world.below(3) }, () => deployment.add());
+    fleet.start(bad);
+    await world.sleep(world.below(5_000));
+    if (world.pick([true, false])) { for (const pod of bad) world.spawn(fleet.block(pod, 60_000)); }
+    await fleet.works("A bad release does not stop the job", QUICK_MS);
+    fleet.kill(bad);
+    for (const pod of world.shuffled(old)) {
+      const added = deployment.add();
+      fleet.start([added]);
+      await fleet.until("A deploy finishes", 45_000, () => added.node !== null && !added.node.status().forming);
+      await fleet.close(pod, LEAVING_MS);
+      await fleet.works("A close moves the job", QUICK_MS);
+    }
+  },
+
   async scaleDownBesideBlocked(fleet: BusyFleet) {
     const { options: { electionMs }, world } = fleet;
     const [survivor, ...others] = world.shuffled(fleet.pods);
@@ -131,12 +149,12 @@ function drawPlan(seed: number): BusyPlan {
   const pick = <A>(...options: readonly A[]): A => options[Math.floor(random.next() * options.length)];
   const ephemeralMember = pick(true, false);
   const endings: readonly Episode[] = ephemeralMember
-    ? ["closeOne", "evictBesideDead", "scaleDownBesideBlocked"]
+    ? ["closeOne", "deployBesideBadRelease", "evictBesideDead", "scaleDownBesideBlocked"]
     : ["closeOne", "closeLast", "loseMachine"];
   return {
     size: pick(ephemeralMember ? 3 : 1, 3, 3, 3, 5),
     electionMs: pick(10_000, 15_000, 30_000, 30_000, 60_000),
-    heartbeatMs: pick(100, 250, 500, 500),
+    heartbeatMs: pick(100, 500, 1_000, 1_000),
     leaseEndsOnDisconnect: pick(true, true, true, false),
     ephemeralMember,
     readsLast: pick(true, false),

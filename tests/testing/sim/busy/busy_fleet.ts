@@ -39,14 +39,14 @@ export class BusyFleet {
   runner!: Pod;
   /** What later runs do. */
   job: BusyJob = (...run) => this.#doSteps(...run);
-  readonly #sockets: Sockets;
+  readonly sockets: Sockets;
   readonly #runs: JobRuns<PodProcess>;
 
   /** `optionsOf` has the settings in which a process differs from the others. */
   constructor(seed: number, readonly options: BusyOptions, readonly optionsOf: (pod: Pod) => object = () => ({})) {
     const world = this.world = new World(seed, { links: {}, hasReports: false });
-    this.#sockets = new Sockets(world, options.readsLast);
-    world.network.transport = ({ address }) => this.#sockets.transport(address);
+    this.sockets = new Sockets(world, options.readsLast);
+    world.network.transport = ({ address }) => this.sockets.transport(address);
     this.#runs = new JobRuns(({ pod }, sentence) => this.fail("One job runs", `${pod.name}: ${sentence}`));
     this.deployment = new Deployment({
       namespace: "app",
@@ -85,7 +85,7 @@ export class BusyFleet {
 
   kill(pods: readonly Pod[], { isSilent = false } = {}): void {
     for (const pod of pods) {
-      this.#sockets.drop(pod.name, isSilent);
+      this.sockets.drop(pod.name, isSilent);
       this.deployment.crash(pod);
     }
   }

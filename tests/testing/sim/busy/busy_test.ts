@@ -1,5 +1,5 @@
 // Busy programs with a long election timeout, on the real TCP transport with simulated sockets and time.
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { readinessCheck } from "../../../../effects/runtime/http/readiness.ts";
 import { longTest } from "../../../support/long.ts";
 import { times } from "../../../support/times.ts";
@@ -73,4 +73,23 @@ Deno.test("a node stays ready beside a blocked leader, but not beside a hung one
       assertEquals(await isReady(), false, fault);
     });
   }
+});
+
+Deno.test("a preferred process takes over as soon as with the default timeout", async () => {
+  await assertPasses(new BusyFleet(1, OPTIONS), async (fleet) => {
+    const [preferred] = fleet.followers;
+    fleet.kill([preferred]);
+    fleet.start([preferred]);
+    await fleet.world.sleep(1_000);
+    preferred.node?.setLeaderPriority(1);
+    await fleet.until("The job moves", 8_000, () => fleet.runner === preferred);
+  });
+});
+
+Deno.test("a long timeout does not hide a slow network", async () => {
+  await assertPasses(new BusyFleet(1, { ...OPTIONS, electionMs: 10_000 }), async (fleet) => {
+    fleet.sockets.delayMs = 300;
+    await fleet.world.sleep(20_000);
+    assertStringIncludes(fleet.problems().join(" "), "have been slow");
+  });
 });

@@ -20,6 +20,8 @@ interface Port {
 }
 
 export class Sockets {
+  /** Added to the latency of every connection. */
+  delayMs = 0;
   readonly #ports = new Map<Address, Port>();
 
   /** With `readsLast`, a process runs its overdue timers before it reads, as an event loop usually does. */
@@ -60,7 +62,10 @@ export class Sockets {
     const [near, far] = Pipe.pair();
     const latencyMs = 0.2 + 2 * this.world.random.next();
     const transitTo = ({ clock }: Port) => (arrive: () => void): void =>
-      void this.world.clock.after(latencyMs, () => clock.soon(this.readsLast ? () => clock.soon(arrive) : arrive));
+      void this.world.clock.after(
+        latencyMs + this.delayMs,
+        () => clock.soon(this.readsLast ? () => clock.soon(arrive) : arrive),
+      );
     [near.transit, far.transit] = [transitTo(to), transitTo(from)];
     from.ends.push(near);
     to.ends.push(far);
