@@ -71,6 +71,7 @@ export interface Disconnects {
   /**
    * Hosts report `leaseEndsOnDisconnect` until they restart. Each of the `unreachable` reports either switches it on a
    * leader, or resets the connections between a leader and a follower. The value says whether the leader sees a reset.
+   * With a `promiseMs` of 10,000 or more, hosts also report `hasLongTimeout`. A restart is then a reset that is unseen.
    */
   readonly disconnects?: "seen" | "unseen";
 }

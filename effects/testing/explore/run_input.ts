@@ -1,9 +1,10 @@
 // Applies one input to a host from `runtime/host/`, checking invariants after each reducer step.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { isLongTimeout } from "../../../core/blocking.ts";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
-import { isPromised, makesPromises } from "../../../core/lease.ts";
+import { isPromised, isPromisedBeyondRestart, makesPromises } from "../../../core/lease.ts";
 import { Log } from "../../../core/log.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { ElectionState, Node } from "../../../core/node.ts";
@@ -33,6 +34,12 @@ import {
 import { initialConfiguration, normalizeCounters } from "./host_key.ts";
 import type { Committed, HostOutcome, HostRules, MachineOperation, ReadAnswer, StepListener } from "./host_outcome.ts";
 import type { Input } from "./input.ts";
+import {
+  assertCampaignIsDue,
+  assertFullPromiseIsKept,
+  assertFullPromiseSurvives,
+  assertLeaseStaysRevoked,
+} from "./promise_checks.ts";
 
 /**
  * Applies `input` to `host`. With `interrupted`, the host crashes right after the step: immediate messages are sent,
@@ -62,12 +69,9 @@ function lostIn({ lost }: ElectionState): readonly EntryId[] {
   return O.isSome(lost) ? [lost.value] : [];
 }
 
-/** An earlier leader may rely on a full promise, whatever the current one asks for. */
-function assertFullPromiseIsKept({ election: before, id }: Node, { type }: Message, { election: after }: Node): void {
-  const isShortened = after.promisedMs < before.promisedMs || (before.isPromiseRenewed && !after.isPromiseRenewed);
-  if (isShortened && type !== "TimeElapsed") {
-    violated("Only time ends a full promise", `node ${id} shortened its promise on a ${type}`);
-  }
+/** Hosts with short promises report a long timeout if their options have one. */
+function hasLongTimeout({ options: { promiseMs = 0 } }: Node, { hasShortPromises = false }: HostRules): boolean {
+  return hasShortPromises && isLongTimeout(promiseMs);
 }
 
 /** Per-step checks do not inspect other nodes. */
@@ -180,6 +184,10 @@ class InputRun {
     for (const check of STEP_CHECKS) check.stepped?.(stepped, EMPTY_CLUSTER);
     assertDurableLog(before, after, disk);
     if (this.rules.hasShortPromises) assertFullPromiseIsKept(before, message, after);
+    if (hasLongTimeout(after, this.rules)) {
+      assertCampaignIsDue(before, message, after);
+      assertLeaseStaysRevoked(before, message, after);
+    }
     if (after.commit > before.commit) this.#noteCommits(before, after);
     if (after.role === "leader" && (before.role !== "leader" || before.term !== after.term)) this.#elected = after.term;
     this.#route(runEffects(this.#host, outbox));
@@ -214,8 +222,9 @@ class InputRun {
     // The worst case for a lease is that ticks outrun time. An ignored request equals one that is never delivered.
     const isVoteRequest = message.type === "RequestVote" || message.type === "RequestPreVote";
     const { election: { early }, lead, options } = this.#host.node;
-    // A node in an early election has forgotten its leader already, and ticks would end the election.
-    if (isVoteRequest && makesPromises(options) && (early === undefined || O.isSome(lead))) this.#idle();
+    // Such a node has forgotten its leader already, and ticks would end its early election or start a campaign.
+    const mayCampaign = O.isNone(lead) && (early !== undefined || hasLongTimeout(this.#host.node, this.rules));
+    if (isVoteRequest && makesPromises(options) && !mayCampaign) this.#idle();
     this.#step(message);
   }
 
@@ -239,6 +248,18 @@ class InputRun {
     const { configuration: { members }, election: { status }, id } = this.#host.node;
     for (const peer of members) if (peer !== id) this.#reportPromiseOf(peer);
     this.#step({ type: "OwnStatus", ...status, leaseEndsOnDisconnect: !status.leaseEndsOnDisconnect });
+    if (hasLongTimeout(this.#host.node, this.rules)) this.#reportLongTimeout();
+  }
+
+  #reportLongTimeout(): void {
+    this.#step({ type: "OwnStatus", ...this.#host.node.election.status, connected: true, hasLongTimeout: true });
+  }
+
+  /** Acts as a host with a durable record of its promises. */
+  #inheritPromise(crashed: Node): void {
+    if (!isPromisedBeyondRestart(crashed)) this.#step({ type: "PromiseInherited", ms: 0, exact: true });
+    assertFullPromiseSurvives(crashed, this.#host.node);
+    this.#reportLongTimeout();
   }
 
   /** Reads under the lease if there is one. Otherwise the read's round may start one. */
@@ -305,7 +326,7 @@ class InputRun {
 
   /** `lost` lists the former ends of the log, which the storage remembers across restarts. */
   #restart(lost: readonly EntryId[] = lostIn(this.#host.node.election)): void {
-    const { id, disk } = this.#host;
+    const { id, disk, node: crashed } = this.#host;
     const { snapshot } = disk;
     const machine: Machine = snapshot === null
       ? { index: 0, term: 0, configuration: initialConfiguration(this.rules.nodes) }
@@ -315,6 +336,7 @@ class InputRun {
     this.restarted?.(host.node, outbox);
     this.#route(runEffects(host, outbox));
     for (const last of lost) this.#step({ type: "EntriesLost", last });
+    if (hasLongTimeout(crashed, this.rules)) this.#inheritPromise(crashed);
     this.settle();
   }
 

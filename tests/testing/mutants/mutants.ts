@@ -1,4 +1,5 @@
 // All mutants.
+import { BLOCKING } from "./list/blocking.ts";
 import { CLIENTS } from "./list/clients.ts";
 import { DISCOVERY } from "./list/discovery.ts";
 import { PROCESSES } from "./list/processes.ts";
@@ -18,6 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REPLICATION,
   ...LEADERSHIP,
   ...FAILOVER,
+  ...BLOCKING,
   ...DURABILITY,
   ...CLIENTS,
   ...RUNTIME,

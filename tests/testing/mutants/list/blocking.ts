@@ -1,0 +1,80 @@
+// Mutants of the rules for long election timeouts, and for steps that outlast their lease.
+import { LONG_TIMEOUT } from "../../explore/long_timeout.ts";
+import type { Detector } from "../detector.ts";
+import type { Mutant } from "../mutant.ts";
+
+const RESTARTS: Detector = { by: "model checker", bounds: LONG_TIMEOUT.restarts, limit: 200_000 };
+const TRANSFERS: Detector = { by: "model checker", bounds: LONG_TIMEOUT.transfers, limit: 200_000 };
+
+export const BLOCKING: readonly Mutant[] = [
+  {
+    name: "restart-ends-a-full-promise",
+    area: "protocol",
+    file: "core/lease.ts",
+    find: "hasFullPromise(election) || (election.shortPromise",
+    replace: "(hasFullPromise(election) && !election.status.leaseEndsOnDisconnect) || (election.shortPromise",
+    description: "A node's own option decides whether its promise survives a restart.",
+    detector: RESTARTS,
+    expected: ["Only time ends a full promise"],
+  },
+  {
+    name: "empty-node-skips-a-long-timeout",
+    area: "protocol",
+    file: "core/leaderless.ts",
+    find: " && log.lastIndex > 0",
+    replace: " && log.lastIndex >= 0",
+    description: "An empty node campaigns before a missing member has had its time to appear.",
+    detector: RESTARTS,
+    expected: ["A long timeout is awaited"],
+  },
+  {
+    name: "follower-skips-a-long-timeout",
+    area: "protocol",
+    file: "core/leaderless.ts",
+    find: "O.isNone(lead)",
+    replace: "lead !== undefined",
+    description: "A follower campaigns against a leader that may only be blocked.",
+    detector: RESTARTS,
+    expected: ["A long timeout is awaited"],
+  },
+  {
+    name: "long-timeout-skipped-without-short-promises",
+    area: "protocol",
+    file: "core/leaderless.ts",
+    find: " && asksForShortPromises(node)",
+    replace: "",
+    description: "A node campaigns early without leaseEndsOnDisconnect.",
+    detector: RESTARTS,
+    expected: ["A long timeout is awaited"],
+  },
+  {
+    name: "lost-transfer-restores-the-lease",
+    area: "protocol",
+    file: "core/transfer.ts",
+    find: "...own, transfer: O.none, succession",
+    replace: "...own, lease: { ...own.lease, isRevoked: false }, transfer: O.none, succession",
+    description: "A leader takes a closed connection for proof that the target of its transfer cannot be elected.",
+    detector: TRANSFERS,
+    expected: ["A transfer ends the leases of its term"],
+  },
+  {
+    name: "reopening-forgets-the-others",
+    area: "protocol",
+    file: "core/lease.ts",
+    find: "[...kept, ...added]",
+    replace: "[...added.length > 0 ? added : kept]",
+    description: "A second reconnection makes a leader forget the first.",
+    detector: { by: "tests", file: "tests/core/lease_test.ts", filter: "A short promise" },
+    expected: ["remembers a reopening"],
+  },
+  {
+    name: "step-is-saved-through-the-next-leader",
+    area: "shell",
+    file: "effects/runtime/replicate/save_window.ts",
+    find: 'tenure.addEventListener("abort", close);',
+    replace: "",
+    description: "A run can still dispatch after its node has lost the leadership.",
+    detector: { by: "tests", file: "tests/testing/sim/busy/save_window_test.ts", filter: "outlasts its lease" },
+    expected: ["is not saved once another node leads"],
+  },
+];
