@@ -87,7 +87,7 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   readonly meters?: Meters;
   /**
    * The minimum election timeout in milliseconds. It is rounded up to a multiple of `heartbeatMs`, and each timeout is
-   * drawn from one to two times that. Default: 1,000.
+   * drawn from one to two times that. From 10,000 on, a process may block for half of it. Default: 1,000.
    */
   readonly electionMs?: number;
   /**
