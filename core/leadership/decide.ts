@@ -4,7 +4,7 @@
 // whether a node is able to do what is asked of a leader. No answer of it can affect safety.
 //
 // While the leader lives, leadership moves in three ways:
-// - The leader resigns, because it is asked to, is leaving, or cannot write or run its job (`resignation.ts`).
+// - The leader resigns, because it is asked to, is leaving, or cannot read, write or run its job (`resignation.ts`).
 // - The reducer transfers from a leader that is stalled or outranked, by the condition and priority that this function
 //   returns (`../succession.ts`). It also picks the successor after a resignation.
 // - A follower finds that it would serve far better (`comparison.ts`), and takes over (`challenge.ts`).
@@ -69,7 +69,7 @@ export function decideLeadership(
 
 /** Whether this node should be offered leadership. */
 export function isEligible({ isFit, resignation }: LeadershipState): boolean {
-  return isFit && resignation.departure.phase === "Staying";
+  return isFit && resignation.canReadState && resignation.departure.phase === "Staying";
 }
 
 /** Why the gate must drop a message, if its sender is a leader that this node has stopped listening to. */

@@ -24,4 +24,5 @@ export type MoveReason =
   | "LeaseRevoked"
   | "JobFailed"
   | "JobStuck"
+  | "UnreadableState"
   | "SnapshotOutrun";

@@ -33,6 +33,8 @@ export interface Resignation {
   readonly departure: Departure;
   /** Whether this is an ephemeral process of a store, which cannot write while a member runs a lower `appVersion`. */
   readonly yieldsToWriters: boolean;
+  /** False while this release fails to migrate the state. The node is not eligible then. */
+  readonly canReadState: boolean;
   readonly wasOutrun: boolean;
   /** Whether this leaver has resigned although no voter was healthy. */
   readonly hasUsedLastResort: boolean;
@@ -43,6 +45,7 @@ export interface Resignation {
 export const NO_RESIGNATION: Resignation = {
   departure: { phase: "Staying" },
   yieldsToWriters: false,
+  canReadState: true,
   wasOutrun: false,
   hasUsedLastResort: false,
   lastTransfer: { at: -Infinity, term: 0 },
@@ -70,6 +73,7 @@ export function reviewResignation(
     whyUnfit(state, claim, event, view),
     O.filter(() => hasSuccessor(claim, view, leading)),
     O.map((reason: MoveReason) => resign(reason, view, leading)),
+    O.alt(() => yieldToReader(state, view, leading)),
     O.alt(() => yieldToWriter(state, view, leading)),
     O.match((): Decided<Resignation> => [state, []], (action) => [state, [action]]),
   );
@@ -78,7 +82,8 @@ export function reviewResignation(
 /** Whether this leader would resign if it had a successor, so that every tick must look for one. */
 export function seeksSuccessor(state: Resignation, { isJobStuck }: PriorityClaim, view: LeadershipView): boolean {
   return O.exists((leading: Leading) =>
-    view.isTieBreaker || isJobStuck || isLeaving(state) || writers(state, view, leading).length > 0
+    view.isTieBreaker || isJobStuck || !state.canReadState || isLeaving(state) ||
+    writers(state, view, leading).length > 0
   )(view.leading);
 }
 
@@ -105,7 +110,9 @@ export function successorForOlderLeader(
   return O.fromNullable(remaining.find(isAvailable));
 }
 
-function learn(state: Resignation, { type }: LeadershipEvent): Resignation {
+function learn(state: Resignation, event: LeadershipEvent): Resignation {
+  const { type } = event;
+  if (type === "StateChecked") return { ...state, canReadState: event.isReadable };
   if (type === "EphemeralStoreAdded") return { ...state, yieldsToWriters: true };
   const isDeparture = type === "Closing" || type === "Leaving";
   return isDeparture && !isLeaving(state) ? { ...state, departure: { phase: type } } : state;
@@ -133,15 +140,33 @@ function hasSuccessor({ jobBonus }: PriorityClaim, view: LeadershipView, leading
   );
 }
 
+/**
+ * Only a leader that can read the state completes a rollout. Voters that cannot read it either are unhealthy, so leadership
+ * does not circle among them. A newer release could not write yet, and would bar the previous one from returning.
+ */
+function yieldToReader(state: Resignation, view: LeadershipView, leading: Leading): Option<ResignAction> {
+  if (state.canReadState || !mayYield(state, view, leading)) return O.none;
+  const readers = stayingVoters(view, leading)
+    .filter(({ appVersion, id, isHealthy }) =>
+      isHealthy && reportOf(view, id) !== undefined && appVersion <= leading.appVersion
+    )
+    .map(({ id }) => id);
+  const reason: MoveReason = "UnreadableState";
+  return readers.length > 0 ? O.some({ type: "Resign", reason, among: O.some(readers) }) : O.none;
+}
+
+function mayYield({ lastTransfer: { at, term } }: Resignation, view: LeadershipView, leading: Leading): boolean {
+  const hasPaused = term !== view.term || view.now - at >= ROLLOUT_PAUSE_TIMEOUTS * view.timing.electionMs;
+  return hasPaused && !leading.isChangingMembers;
+}
+
 /** During a store's rollout, only the older processes can write. */
 function yieldToWriter(state: Resignation, view: LeadershipView, leading: Leading): Option<ResignAction> {
-  const { at, term } = state.lastTransfer;
-  const hasPaused = term !== view.term || view.now - at >= ROLLOUT_PAUSE_TIMEOUTS * view.timing.electionMs;
   // A lower priority or a failing job would send leadership straight back.
   const able = writers(state, view, leading).filter(({ isHealthy, priority, sinceJobFailedMs }) =>
     isHealthy && priority >= leading.priority && sinceJobFailedMs >= MEMORY_MS
   );
-  return able.length > 0 && hasPaused && !leading.isChangingMembers ? O.some(resignForDeploy(state, able)) : O.none;
+  return able.length > 0 && mayYield(state, view, leading) ? O.some(resignForDeploy(state, able)) : O.none;
 }
 
 function writers({ yieldsToWriters }: Resignation, view: LeadershipView, leading: Leading): readonly ConnectedMember[] {

@@ -133,6 +133,8 @@ export type LeadershipEvent =
   | { readonly type: "RunStuck"; readonly isStuck: boolean }
   /** The log was compacted past a member's snapshot while this node made it. */
   | { readonly type: "SnapshotOutrun" }
+  /** This release has become unable to read the state, or able again. */
+  | { readonly type: "StateChecked"; readonly isReadable: boolean }
   /** This process is an ephemeral member of a store. */
   | { readonly type: "EphemeralStoreAdded" }
   /** This process has begun to shut down. */

@@ -29,6 +29,7 @@ export const WHY_MOVED: Readonly<Record<MoveReason, string>> = {
   LeaseRevoked: "its work needs a new term after a failed transfer",
   JobFailed: "its job has failed",
   JobStuck: "its job has not returned after an abort",
+  UnreadableState: "its release cannot read the state",
   SnapshotOutrun: "it makes snapshots too slowly for a member to catch up",
 };
 
@@ -52,6 +53,7 @@ export const INDEPENDENT_REASONS: readonly MoveReason[] = [
   "JobAbsent",
   "DiskFull",
   "Damaged",
+  "UnreadableState",
 ];
 
 /** Whether a finding is only a note: a planned move that no client has suffered from. */

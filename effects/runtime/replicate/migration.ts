@@ -52,18 +52,22 @@ export class Migration {
     return E.tryCatch(() => this.convert(this.#machine.state, this.#machine.version), summarizeError);
   }
 
-  /** Raises an alarm while the state cannot be converted. `/ready` then fails, which stops a rollout. */
+  /** Raises an alarm while the state cannot be converted. A leader then resigns, and `/ready` stops the rollout. */
   async watch(node: StoreNode, clock: Clock, stopped: AbortSignal): Promise<void> {
     if (!this.#isPending) return;
     let result: Either<string, unknown> = E.right(undefined);
     let dueAt = Infinity;
     node.journal.poll(() => {
-      if (!this.#isPending) return null;
+      const wasReadable = E.isRight(result);
+      if (!this.#isPending && wasReadable) return null;
       const beganAt = clock.now();
-      if (beganAt >= dueAt) {
+      if (beganAt >= dueAt || !this.#isPending) {
         result = E.asUnit(this.check());
         dueAt = beganAt + Math.max(CHECK_INTERVAL_MS, (clock.now() - beganAt) / MAX_CHECK_SHARE);
       }
+      const isReadable = E.isRight(result);
+      // Any caller may poll the alarms, and must not start a transfer in the middle of its own work.
+      if (isReadable !== wasReadable) queueMicrotask(() => node.notifyLeadership({ type: "StateChecked", isReadable }));
       if (E.isRight(result)) return null;
       return {
         type: "Alert",

@@ -16,6 +16,7 @@ import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { Batch, Codec, StateMachine } from "../node/contract/state_machine.ts";
 import { FrozenJson, type Patch, serialize } from "./frozen_json.ts";
 import { reducerError, type StoreError } from "./store_request.ts";
+import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 
 /** An entry can hold a whole batch of changes, so replaying one is slow compared with most state machines. */
 export const ENTRIES_PER_SNAPSHOT = 2_000;
@@ -83,7 +84,10 @@ export type StoreCommand = Part | LegacyAction;
 /** Why a legacy action was rejected, or null. */
 export type StoreReply = { readonly reason: StoreError["reason"]; readonly message: string } | null;
 
-export type StoreNode = RaftNode<StoreCommand, StoreReply, null, void> & { writeEnded(beganAt: number): void };
+export type StoreNode = RaftNode<StoreCommand, StoreReply, null, void> & {
+  notifyLeadership(event: LeadershipEvent): Promise<unknown>;
+  writeEnded(beganAt: number): void;
+};
 
 /** The reply to a legacy action that came too late. It had no effect. */
 const SEALED: StoreReply = { reason: "Replaced", message: "The cluster was upgraded." };

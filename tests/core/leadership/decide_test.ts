@@ -73,6 +73,20 @@ table("a suspension ends", (ms: number) => after([FAILED]).at(ms).state.priority
 const resignations = ([scene, ...events]: [Scene, ...LeadershipEvent[]]): unknown =>
   after(events, { leads: {}, ...scene }).actions.map(([, action]) => action.type === "Resign" && action.reason);
 
+const UNREADABLE: LeadershipEvent = { type: "StateChecked", isReadable: false };
+const beside = (changes: Parameters<typeof successor>[1]): Scene => ({ leads: { connected: [successor(2, changes)] } });
+
+table("a leader that cannot read the state resigns", resignations, [
+  ["for a voter of its version", [beside({}), UNREADABLE], ["UnreadableState"]],
+  ["for an older one", [beside({ appVersion: 0 }), UNREADABLE], ["UnreadableState"]],
+  ["not for a newer one", [beside({ appVersion: 2 }), UNREADABLE], []],
+  ["not for an unhealthy one", [beside({ isHealthy: false }), UNREADABLE], []],
+  ["not for one that leaves", [beside({ isLeaving: true }), UNREADABLE], []],
+  ["not for one that has not reported", [{ ...beside({}), 2: null }, UNREADABLE], []],
+  ["not while members change", [{ leads: { isChangingMembers: true } }, UNREADABLE], []],
+  ["only until it can", [{}, UNREADABLE, { type: "StateChecked", isReadable: true }, TICK], ["UnreadableState"]],
+]);
+
 table("a leader resigns", resignations, [
   ["not while all is well", [{}, TICK, { type: "OwnTermApplied" }], []],
   ["once if it is outrun", [{}, OUTRUN, OUTRUN], ["SnapshotOutrun"]],
