@@ -7,6 +7,7 @@ const LAYERS = ["core/", "effects/runtime/", "effects/kv/", "effects/replay/", "
 /** The same rule inside `effects/runtime/`. A file belongs to the longest entry that its path starts with. */
 const RUNTIME_LAYERS = [
   "abortable.ts",
+  "async_context.ts",
   "bytes.ts",
   "group_by.ts",
   "own_fields.ts",

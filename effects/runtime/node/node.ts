@@ -68,6 +68,7 @@ import { PauseDetector, Ticker } from "./state/ticker.ts";
 import { ClusterClock, ExpiryBarrier, Stamping } from "./requests/time.ts";
 import { WriteQueue } from "./requests/write_queue.ts";
 import { Writes } from "./requests/writes.ts";
+import { bindContext } from "../async_context.ts";
 
 /** A node whose storage is open and whose state machine is recovered. */
 export interface RecoveredNode<Command, Reply, Query, Answer> {
@@ -308,8 +309,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.settings.clock.soon(this.#runIfScheduled);
   }
 
-  /** A synchronous turn may have run since `wake`. */
-  readonly #runIfScheduled = (): void => void (this.#isScheduled && this.runNow());
+  /** A synchronous turn may have run since `wake`. A turn serves all callers, so it takes the async context of none. */
+  readonly #runIfScheduled = bindContext((): void => void (this.#isScheduled && this.runNow()));
 
   // ---- 2. Step ----
 

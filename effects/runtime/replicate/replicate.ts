@@ -13,6 +13,7 @@ import { type DispatchOptions, type ReplicateOptions, Store } from "./store.ts";
 import type { Shown } from "./store_view.ts";
 import { ENTRIES_PER_SNAPSHOT } from "./store_machine.ts";
 import type { StoreRequestOptions } from "./store_request.ts";
+import { bindContext } from "../async_context.ts";
 
 /**
  * State that several processes share. Every process can dispatch and read. States are deeply frozen.
@@ -111,6 +112,7 @@ export async function replicate<State, Action>(
       members.request(options, (store, options) => store.dispatch(action, options)),
     read: (options = {}) => members.request(options, (store, options) => store.read(options)),
     subscribe(listener) {
+      listener = bindContext(listener); // here, because a later member subscribes from another context
       const subscription = { listener, unsubscribe: members.current.subscribe(listener) };
       subscriptions.add(subscription);
       return () => {
@@ -175,7 +177,8 @@ async function startStore<State, Action>(
           store.dispatch(action, options)) as Promise<State>,
       read: ({ signal, timeoutMs } = {}) =>
         store.read({ signal: signal ?? leading, timeoutMs }, leading) as Promise<State>,
-      subscribe: (listener: (state: State) => unknown) => store.view.subscribe(listener, leading),
+      subscribe: (listener: (state: State) => unknown) =>
+        store.view.subscribe(leading ? bindContext(listener) : listener, leading),
     });
   }
 }

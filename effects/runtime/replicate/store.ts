@@ -43,6 +43,7 @@ import {
 } from "./store_request.ts";
 import { type Shown, StoreView } from "./store_view.ts";
 import { Turns } from "./turns.ts";
+import { bindContext, CallerContext, inCallerContexts } from "../async_context.ts";
 
 /**
  * Options of `replicate`.
@@ -87,6 +88,19 @@ interface Draft {
   readonly diskFull: ProposeError | null;
   readonly clusterVersion: number;
 }
+
+/** What a commit is based on. */
+interface BatchStart {
+  readonly began: number;
+  readonly from: unknown;
+  readonly header: Pick<Part, "writer" | "token" | "base" | "turnMs">;
+  /** The JSON field with the initial state, which only the first commit has. */
+  readonly initial: string;
+  readonly leading: AbortSignal | undefined;
+}
+
+/** Each candidate for a batch costs a microtask, even if the batch ends before it. */
+const MAX_BATCH_ACTIONS = 2_048;
 
 /** A batch ends after this much reducer time. Applying it costs a replica less, so neither misses heartbeats. */
 const MAX_BATCH_MS = 20;
@@ -140,6 +154,8 @@ export class Store {
   #lastRetry = { term: -1, at: 0 };
   /** The write loop, while it runs. */
   #writing: Promise<void> | null = null;
+  /** The loop serves all callers, so it takes the async context of none. */
+  readonly #startWriting = bindContext(() => this.#write());
   /** Ends the write loop's wait for its turn, or its back-off. */
   #wake: Cancel = () => {};
   /** Whether this replica has been up to date since the start, and since the last failed proposal. */
@@ -249,7 +265,7 @@ export class Store {
       while (E.isRight(result) && this.machine.state === undefined && this.#needsUpgrade()) {
         if (this.#stopped.signal.aborted || attempt.signal?.aborted) return E.left(rejection("Aborted"));
         if (this.#clock.now() >= deadline) return E.left({ type: "Timeout" });
-        this.#writing ??= this.#write();
+        this.#writing ??= this.#startWriting();
         await wait(INITIAL_POLL_MS, this.#clock, attempt.signal);
       }
       return result;
@@ -289,6 +305,7 @@ export class Store {
         json,
         key,
         result,
+        context: new CallerContext(),
         deadline: beganAt + timeoutMs,
         signal,
         leading,
@@ -297,7 +314,7 @@ export class Store {
       };
       signal?.addEventListener("abort", abort);
       this.#requests.add(request);
-      this.#writing ??= this.#write();
+      this.#writing ??= this.#startWriting();
     });
   }
 
@@ -314,7 +331,7 @@ export class Store {
     const { revision: base, version } = this.machine;
     if (base === 0) {
       // The first commit must hold the state.
-      if (this.#needsUpgrade()) this.#writing ??= this.#write();
+      if (this.#needsUpgrade()) this.#writing ??= this.#startWriting();
       return;
     }
     const text = JSON.stringify({ version, expiredKeys: 0, keys: [], patches: [] });
@@ -412,7 +429,7 @@ export class Store {
       const versions = `The state has appVersion ${machine.version}, but this process runs ${this.#appVersion}`;
       throw new StoreError("InvalidRequest", `${versions}. Upgrade it.`);
     }
-    // Nothing is awaited between the checks above and the batch, which relies on them.
+    // Nothing is awaited between the checks above and the header of the batch, which relies on them.
     const delayMs = this.#requests.size === 0 ? 0 : this.#turns.delayMs(this.#node.id, this.#clock.now());
     if (delayMs !== null) return delayMs === 0 ? this.#commitBatch() : this.#waitForTurn(delayMs);
     this.#isBusy ||= this.#turns.lastWriter === this.#node.id;
@@ -477,17 +494,17 @@ export class Store {
     if (E.isLeft(result)) await this.#backOff(result.left);
   }
 
-  #newHeader(): Pick<Part, "writer" | "token" | "base" | "turnMs"> {
+  #newHeader(): BatchStart["header"] {
     const token = this.#tokenPrefix + (++this.#tokenCount).toString(36);
     // Without an action this process needs no turn, because any other commit does its work too.
     const turnMs = this.#requests.size === 0 ? 0 : this.#turnMs;
     return { writer: this.#node.id, token, base: this.machine.revision, turnMs };
   }
 
-  async #commitBatch(): Promise<void> {
+  #commitBatch(): Promise<void> {
     const { machine } = this;
     const began = this.#clock.now();
-    const [header, from, version] = [this.#newHeader(), machine.state, this.#appVersion];
+    const [header, from] = [this.#newHeader(), machine.state];
     const { clusterVersion = FEATURE_VERSIONS.storeChanges } = this.#node.status();
     const diskFull = this.#diskFull;
     this.#diskFull = null;
@@ -511,12 +528,22 @@ export class Store {
     }
     const [oldest] = this.#requests;
     const leading = oldest?.leading;
+    const queued: Request[] = [];
     for (const request of this.#requests) {
-      if (request.leading !== leading) break;
-      if (request.key !== undefined && draft.keys.has(request.key)) break; // the next batch finds the key stored
-      this.#run(request, draft);
-      if (draft.length >= MAX_PART_LENGTH || this.#clock.now() - began >= MAX_BATCH_MS) break;
+      if (request.leading !== leading || queued.length === MAX_BATCH_ACTIONS) break;
+      queued.push(request);
     }
+    // If another commit is applied before the actions run, the header's base keeps this one from applying.
+    return inCallerContexts(queued, (request) => {
+      if (!this.#requests.has(request)) return true; // it has just been aborted
+      if (request.key !== undefined && draft.keys.has(request.key)) return false; // the next batch finds the key stored
+      this.#run(request, draft);
+      return draft.length < MAX_PART_LENGTH && this.#clock.now() - began < MAX_BATCH_MS;
+    }, () => this.#commit(draft, { began, from, header, initial, leading }));
+  }
+
+  async #commit(draft: Draft, { began, from, header, initial, leading }: BatchStart): Promise<void> {
+    const [{ machine }, { clusterVersion }, version] = [this, draft, this.#appVersion];
     if (draft.outcomes.size === 0 && !this.#needsUpgrade()) return;
     const keys = `"expiredKeys":${this.#countExpiredKeys()},"keys":${JSON.stringify([...draft.keys.values()])}`;
     const text = `{${initial}${this.#formerWritersField()}"version":${version},${keys},"patches":[${
@@ -660,7 +687,7 @@ export class Store {
     while (!signal.aborted && (this.machine.revision === 0 || this.machine.version < this.#appVersion)) {
       // The write loop also checks the replay of legacy actions.
       const isDue = this.#needsUpgrade() || this.machine.distrust !== null;
-      if (isDue && !this.#isClosing) this.#writing ??= this.#write();
+      if (isDue && !this.#isClosing) this.#writing ??= this.#startWriting();
       await wait(UPGRADE_POLL_MS, this.#clock, signal);
     }
     this.migration.finish();

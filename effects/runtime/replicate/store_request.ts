@@ -11,6 +11,7 @@ import { Problem, reasonOf, recognizeAcrossCopies } from "../problem.ts";
 import { isInstance } from "../realm.ts";
 import { nodesInWords } from "../words.ts";
 import { NotJson } from "./frozen_json.ts";
+import type { CallerContext } from "../async_context.ts";
 
 /**
  * A failed `dispatch` or `read`. If the reducer threw, `cause` is its exception.
@@ -65,6 +66,8 @@ export interface Request {
   readonly json: string | null;
   readonly key: string | undefined;
   readonly result: ((state: never, previous: never) => unknown) | undefined;
+  /** The caller's context, for the reducer and `result`. */
+  readonly context: CallerContext;
   readonly deadline: number;
   readonly signal: AbortSignal | undefined;
   /** If a run of the job dispatched the action, aborts when that run stops leading. */
