@@ -23,6 +23,7 @@ import type { JobRecord } from "./leadership/job_record.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 import type { PlannedReason } from "../../../core/leadership/reasons.ts";
 import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";
+import { closeGracefully, type PendingWork } from "./graceful_close.ts";
 import type { RunningNode } from "./node.ts";
 import type { PeerRequest, PeerResponses } from "./peers/peer_rpc.ts";
 import type {
@@ -43,9 +44,6 @@ import type {
 import type { NodeForming } from "./forming/node_forming.ts";
 import { statusOf } from "./status.ts";
 import { watch } from "./requests/watch.ts";
-
-/** How long a closing leader keeps serving after it has transferred leadership. */
-const MAX_DRAIN_MS = 100;
 
 export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Command, Reply, Query, Answer> {
   readonly id: NodeId;
@@ -255,22 +253,14 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
       readonly transferLeadership?: boolean;
     } = {},
   ): Promise<void> {
-    const { context: { engine, signal }, leadership, settings } = this.#node;
-    const leaving = transferLeadership ? this.#node.forming.closing() : undefined;
-    if (leaving !== undefined) {
-      void leadership.notify({ type: "Leaving" });
-      await leaving;
-    }
-    if (transferLeadership && !signal.aborted && engine.node.role === "leader") {
-      const transferred = leadership.transferForShutdown();
-      if (O.isSome(engine.node.own.transfer)) {
-        await transferred;
-        // Requests forwarded during the transfer need an answer, or their outcome would be unknown.
-        await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, signal);
-      }
-    }
+    if (transferLeadership) return await closeGracefully(this.#node, {});
     this.#node.stop({ type: "Closed" });
     await this.stopped;
+  }
+
+  /** `close` for a program's member. It is not part of `RaftNode`. */
+  closeAfter(work: PendingWork): Promise<void> {
+    return closeGracefully(this.#node, work);
   }
 
   /** Extends a request's timeout by the time for which this founder still listens. */

@@ -15,6 +15,7 @@ import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import type { NodeHandle } from "../node/api.ts";
+import type { PendingWork } from "../node/graceful_close.ts";
 import { discover, type DiscoveredSettings, type DiscoveryOptions, findPlace } from "../node/forming/discovery.ts";
 import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import { describeStop, StartFailure } from "../node/contract/failures.ts";
@@ -133,7 +134,7 @@ export async function startMember<Command, Reply, Query, Answer>(
   const ownStorage = options.storage ?? fileStorage(logDirectory(directory), { recordBytes: 0 });
   const { storage, transport } = waitingForPredecessor(
     ownStorage,
-    options.transport ?? tcpTransport({ listen: bound ?? "", advertise: address, tls, insecure }),
+    options.transport ?? tcpTransport({ listen: bound ?? "", advertise: address, tls, insecure, signal }),
     options,
     signal,
   );
@@ -375,7 +376,7 @@ const OUTAGE_TIMEOUTS = 10;
 
 type MemberNode =
   & ClusterMember["node"]
-  & Pick<NodeHandle<never, unknown, never, unknown>, "close" | "forming" | "hasLeader" | "notifyLeadership">;
+  & Pick<NodeHandle<never, unknown, never, unknown>, "closeAfter" | "forming" | "hasLeader" | "notifyLeadership">;
 
 /** Watches over a running node. */
 export class Member {
@@ -387,13 +388,12 @@ export class Member {
   readonly #hasOwnId: boolean;
   /** Whether the options are those of a single process, whatever members its data has. */
   readonly #isListedAlone: boolean;
-  readonly #finishWork: () => Promise<void>;
+  readonly #work: PendingWork;
   readonly #stopped: Promise<void>;
   #closing: Promise<void> | undefined;
   #failure: string | undefined;
 
-  /** `finishWork` is awaited before the node closes. */
-  constructor(node: MemberNode, options: Omit<MemberOptions, "id">, finishWork: () => Promise<void>) {
+  constructor(node: MemberNode, options: Omit<MemberOptions, "id">, work: PendingWork) {
     const { clock = systemClock, electionMs = 1_000, logger = errorLogger } = options;
     this.#node = node;
     this.#clock = clock;
@@ -402,7 +402,7 @@ export class Member {
     this.#hasOwnId = "id" in options && options.id !== undefined;
     const listed = [...membersById(options.cluster).values()];
     this.#isListedAlone = listed.length === 1 && ((this.#hasOwnId && !options.join) || listed[0] === options.address);
-    this.#finishWork = finishWork;
+    this.#work = work;
     const stopping = new AbortController();
     this.#stopped = node.stopped.then((reason) => {
       stopping.abort();
@@ -439,7 +439,7 @@ export class Member {
 
   #close(): Promise<void> {
     void this.#node.notifyLeadership({ type: "Closing" });
-    return this.#closing ??= this.#finishWork().then(() => this.#node.close());
+    return this.#closing ??= this.#node.closeAfter(this.#work);
   }
 
   /** Logs each outage once, with its cause, and then its end. Stops a process that its cluster has excluded. */

@@ -148,10 +148,7 @@ async function startStore<State, Action>(
     ...start,
     canReadState: () => E.isRight(store.migration.check()),
   });
-  const member = new Member(node, options, async () => {
-    if (runner !== undefined) await runner.close();
-    await store.drain();
-  });
+  const member = new Member(node, options, { endJob: () => runner?.close(), drain: () => store.drain() });
   store.attach(node, member);
   const isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
   if (isEphemeral) void node.notifyLeadership({ type: "EphemeralStoreAdded" });

@@ -71,5 +71,5 @@ export async function startJobMember(
     latestRun,
     priorityBonus: 0, // every process has the job, except a tie-breaker, which never stays leader
   }, options);
-  return new Member(node, options, () => runner.close()).handle({});
+  return new Member(node, options, { endJob: () => runner.close() }).handle({});
 }

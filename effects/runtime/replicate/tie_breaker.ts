@@ -44,7 +44,7 @@ async function startVoter(
     ...start,
     canReadState: () => false, // it leaves the end of a rollout to its successor, which runs the release
   });
-  return new Member(node, options, () => Promise.resolve()).handle({});
+  return new Member(node, options, {}).handle({});
 }
 
 type Command = number | StoreCommand;
