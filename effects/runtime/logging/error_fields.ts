@@ -5,6 +5,9 @@ import type { LogFields } from "./logger.ts";
 
 const MAX_CAUSES = 8;
 const MAX_TRACE_LENGTH = 4_000;
+const MAX_FIELD_LENGTH = 8_000;
+/** Enough for the traces of an error and all its causes. */
+const MAX_STACK_LENGTH = 40_000;
 const MAX_SUMMARY_LENGTH = 300;
 
 /** Database drivers and `fetch` quote the URL that they failed on. */
@@ -14,6 +17,17 @@ const URL_CREDENTIALS = /(?<=:\/\/)[^\s/]{1,500}@/g;
 export function errorFields(error: unknown): LogFields {
   const traces = causeChain(error).map((one) => printed(() => traceOf(one)).slice(0, MAX_TRACE_LENGTH));
   return { error: printed(() => reasonOf(error)), stack: traces.join("\nCaused by: ") };
+}
+
+/** Truncates long values, such as an error that quotes a whole response. */
+export function boundedFields(fields: LogFields): LogFields {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => {
+      const max = name === "stack" ? MAX_STACK_LENGTH : MAX_FIELD_LENGTH;
+      const isLong = typeof value === "string" && value.length > max;
+      return [name, isLong ? `${value.slice(0, max)}… (${value.length - max} more characters)` : value];
+    }),
+  );
 }
 
 /** The messages of an error and its causes, as one short line. */

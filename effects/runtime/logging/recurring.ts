@@ -1,6 +1,6 @@
 // Counts the warnings and errors that pass through a logger, so that the screens can show whatever keeps going wrong.
 import type { Clock } from "../clock/clock.ts";
-import { summarizeError } from "./error_fields.ts";
+import { boundedFields, summarizeError } from "./error_fields.ts";
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 
 /**
@@ -81,10 +81,11 @@ export class EventCounter {
     this.#clock = clock;
   }
 
-  /** Returns a logger that counts each event and passes it on unchanged. */
+  /** Returns a logger that counts each event and passes it on, with long fields truncated. */
   watch(logger: Logger): Logger {
     const counting: Logger = {
       log: (...event) => {
+        event[2] &&= boundedFields(event[2]);
         this.count(...event);
         logger.log(...event);
       },
