@@ -4,7 +4,9 @@
 // dates when they are read.
 import type { NodeId } from "../../../core/entry.ts";
 import { type Clock, dateOf } from "../clock/clock.ts";
+import { DateJumps } from "../clock/date_jumps.ts";
 import { durationInWords } from "../findings/describe_finding.ts";
+import { THRESHOLDS } from "../findings/thresholds.ts";
 import type { Logger } from "../logging/logger.ts";
 import { counterOf, EventCounter } from "../logging/recurring.ts";
 import { type Alarm, mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
@@ -70,6 +72,9 @@ export class Journal {
   /** Includes the counters of components that are older than the node. */
   readonly #counters: Set<EventCounter>;
   readonly #notes: (() => readonly string[])[] = [];
+  readonly #dates = new DateJumps();
+  #jumps: ReturnType<Journal["dateJumps"]> = [];
+  #tickAt = 0;
   #offset: number;
   #closed: Observation[] = [];
   #since: number;
@@ -194,12 +199,13 @@ export class Journal {
 
   /** Ends the entries that no longer repeat. Call on every tick. */
   tick(): void {
+    const now = this.#time();
+    this.#recordDateJump(now);
     for (const check of this.#checks) {
       const alarm = check();
       if (alarm !== null) this.raise(alarm);
     }
     if (this.#open.size === 0) return;
-    const now = this.#time();
     for (const [subject, open] of this.#open) {
       const { from, isLogged, last, noticed } = open;
       if (now - last > END_AFTER_MS) this.#end(subject, open);
@@ -226,6 +232,21 @@ export class Journal {
     }));
     const offset = this.#dateOffset();
     return [...this.#closed, ...open].map((one) => shifted(one, offset)).sort((a, b) => a.from - b.from);
+  }
+
+  /** The times at which the date jumped ahead by `ms`, the oldest first. Each may have been a suspend. */
+  dateJumps(): readonly { readonly at: number; readonly ms: number }[] {
+    const offset = this.#dateOffset();
+    return this.#jumps.filter(({ at }) => at >= this.#since).map(({ at, ms }) => ({ at: at + offset, ms }));
+  }
+
+  #recordDateJump(now: number): void {
+    const ms = this.#dates.measure(this.now, now);
+    // It gets the time of the previous tick, because a resumed node may handle messages before its next one.
+    if (ms >= THRESHOLDS.clockOffsetMs) {
+      this.#jumps = [...this.#jumps, { at: this.#tickAt, ms }].slice(-MAX_ENTRIES_PER_TYPE);
+    }
+    this.#tickAt = now;
   }
 
   #time(): number {

@@ -47,6 +47,8 @@ export interface NodeReport {
   readonly observations: readonly Observation[];
   /** Absent if there are none, and before 0.7.0. */
   readonly remarks?: ReturnType<Journal["remarks"]>;
+  /** Absent if there are none, and before 0.8.0. */
+  readonly dateJumps?: ReturnType<Journal["dateJumps"]>;
 }
 
 /** The part of a running node that a report is built from. */
@@ -64,6 +66,7 @@ export function reportOf(node: ReportSource): NodeReport {
   // Until a new ephemeral member has applied its own admission, it lists the founders, which are usually long gone.
   const knowsMembers = forming?.state !== "Settling" || O.isSome(lead) || members.some((member) => member.id === id);
   const remarks = node.journal.remarks(id);
+  const dateJumps = node.journal.dateJumps();
   return {
     cluster,
     clusterId,
@@ -90,6 +93,7 @@ export function reportOf(node: ReportSource): NodeReport {
     })),
     observations: node.journal.observations(),
     ...remarks.length > 0 && { remarks },
+    ...dateJumps.length > 0 && { dateJumps },
   };
 }
 
@@ -149,6 +153,7 @@ const Report = t.type({
   protocols: t.union([t.array(t.string), t.undefined]),
   members: t.array(Member),
   observations: t.array(t.unknown),
+  dateJumps: t.union([t.array(t.type({ at: t.number, ms: t.number })), t.undefined]),
   remarks: t.union([t.array(t.type({ text: t.string, isRisk: t.boolean })), t.undefined]),
 });
 

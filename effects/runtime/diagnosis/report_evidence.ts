@@ -8,6 +8,7 @@ import { type Evidence, fact, type TimedCause } from "./evidence.ts";
 import { type NodeReport, removedIn, tieBreakersIn } from "./node_report.ts";
 import { localCause, type Noticed, type Observation } from "./observation.ts";
 import { enclosingSpan, intersect, lengthOf, maxOf, overlaps, spanFrom } from "./span.ts";
+import { withSuspends } from "./suspends.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
 
 /** Why a member sent no report: its port refused the connection, it accepted but did not reply, connecting timed out, or
@@ -70,11 +71,13 @@ export function votersIn(reports: readonly NodeReport[]): readonly NodeId[] {
 }
 
 function diagnoseMembers(
-  reports: readonly NodeReport[],
+  received: readonly NodeReport[],
   silent: ReadonlyMap<NodeId, NoReportReason>,
   removed: readonly NodeId[],
 ): readonly Finding[] {
-  const offsetOf = clockOffsets(reports[0]);
+  const offsetOf = clockOffsets(received[0]);
+  const timeoutMs = maxOf(received, ({ timing }) => timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
+  const reports = withSuspends(received, offsetOf, timeoutMs);
   const entries = reports.flatMap((report) => {
     const { at, id, observations } = report;
     return [...observations, ...missingSinceStart(report, reports)].map((one): NodeObservation => ({
@@ -102,7 +105,6 @@ function diagnoseMembers(
     ...wrongClockFacts(select(entries, "ClockDiffers")),
     ...leaderlessFacts(voters, silent, context),
   ];
-  const timeoutMs = maxOf(reports, ({ timing }) => timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
   return diagnose({ facts, elections, leaderAt, voters, timeoutMs, end });
 }
 

@@ -29,6 +29,8 @@ export class FaultyCluster {
   /** The node whose connections are closed. */
   #disconnected: number | undefined;
   readonly #handlers = new Map<number, { unreachable(peer: number): void }>();
+  /** By node, the time that its monotonic clock has missed. */
+  readonly #suspendedMs = new Map<number, number>();
   #isOver = false;
 
   constructor(size: number, seed = 1, wishes: Wishes = {}) {
@@ -67,6 +69,8 @@ export class FaultyCluster {
         return E.right(transport);
       },
     });
+    const now = settings.clock.now.bind(settings.clock);
+    settings.clock.now = () => now() - (this.#suspendedMs.get(id) ?? 0);
     await this.cluster.start(id, { ...settings, ...this.#wishes });
   }
 
@@ -91,6 +95,18 @@ export class FaultyCluster {
   async pause(id: number, ms: number): Promise<void> {
     this.machine(id).gate.freeze();
     await this.pass(ms);
+    this.machine(id).gate.thaw();
+  }
+
+  /** Like `pause`, but the node's monotonic clock stops too. */
+  async suspend(id: number, ms: number): Promise<void> {
+    this.machine(id).gate.freeze();
+    // The client runs on the same machine.
+    const node = this.cluster.node(id);
+    this.cluster.nodes.delete(id);
+    await this.pass(ms);
+    this.#suspendedMs.set(id, ms + (this.#suspendedMs.get(id) ?? 0));
+    this.cluster.nodes.set(id, node);
     this.machine(id).gate.thaw();
   }
 
