@@ -1,5 +1,6 @@
 // Advises the operator on the problems that are still ongoing.
 import type { NodeId } from "../../../core/entry.ts";
+import { newestExpect } from "../../../core/forming/wanted_voters.ts";
 import { nodesInWords } from "../words.ts";
 import { nodesOf } from "./affected_nodes.ts";
 import type { AlertCode, Cause, Finding } from "./finding.ts";
@@ -93,8 +94,20 @@ function restoreDeadVoters({ ephemeral, findings, protocols, replaceable }: Trou
     (ephemeral ? "" : " An ephemeral member needs no removal, only a process in its place."));
 }
 
-function replaceEphemeralMembers({ ephemeral = new Map(), replaceable, voters }: Trouble): Steps {
-  return step(replaceable, (nodes) => adviseOnEphemeral(nodes, replaceable, voters, ephemeral));
+/** Dead ephemeral voters are removed down to `expect`, as in `core/forming/wanted_voters.ts`. */
+function replaceEphemeralMembers({ ephemeral, replaceable, voters }: Trouble): Steps {
+  const expectOf = (ids: Nodes): number =>
+    newestExpect(ids.map((id) => ({ id, ephemeralExpect: ephemeral?.get(id) ?? 0 })));
+  const remaining = without(voters, replaceable);
+  const isSurplus = remaining.length >= Math.min(voters.length, expectOf(voters), expectOf(remaining));
+  return step(
+    replaceable,
+    (nodes) =>
+      isSurplus
+        ? `Before you stop another node, wait until the cluster has removed the ephemeral ${nodes} by itself.`
+        : `Before you stop another node, bring the ephemeral ${nodes} back or start a new process. The cluster ` +
+          "removes a silent ephemeral voter by itself once a new process replaces it.",
+  );
 }
 
 function replaceLostData(trouble: Trouble): Steps {
@@ -210,21 +223,6 @@ function without(ids: Nodes, ...excluded: readonly Nodes[]): Nodes {
 
 function ascending(ids: Nodes): Nodes {
   return [...new Set(ids)].sort((a, b) => a - b);
-}
-
-/** Silent ephemeral voters are removed down to the `expect` of the newest one, as in `core/forming/ephemeral.ts`. */
-function adviseOnEphemeral(
-  nodes: string,
-  missing: readonly NodeId[],
-  voters: readonly NodeId[],
-  ephemeral: ReadonlyMap<NodeId, number>,
-): string {
-  const expect = ephemeral.get(Math.max(...voters.filter((id) => ephemeral.has(id)))) ?? 0;
-  const remaining = voters.filter((id) => !missing.includes(id)).length;
-  return remaining >= expect || remaining === voters.length
-    ? `Before you stop another node, wait until the cluster has removed the ephemeral ${nodes} by itself.`
-    : `Before you stop another node, bring the ephemeral ${nodes} back or start a new process. The cluster removes a ` +
-      `silent ephemeral voter by itself, but only while there are more than ${expect} voters.`;
 }
 
 function removals(ids: readonly (NodeId | "ID")[], protocols: readonly string[]): string {

@@ -1,5 +1,5 @@
 // A program's error may quote a whole response, which must not become a log line.
-import { assert, assertMatch } from "@std/assert";
+import { assertLess, assertMatch } from "@std/assert";
 import { jsonLogger, runOnLeader } from "../../../effects/mod.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 
@@ -13,7 +13,7 @@ Deno.test("a huge error of a job or a callback is truncated in the log", async (
   const member = await run(runOnLeader({ ...options(1), logger, onLeaderChange: fail }, fail));
   await clock.advance(3_000);
   await run(member.close());
-  assert(lines.every(({ length }) => length < 16_000));
+  assertLess(Math.max(...lines.map(({ length }) => length)), 16_000);
   for (const source of ["job failed", "onLeaderChange"]) {
     assertMatch(lines.find((line) => line.includes(source)) ?? "", /x… \(92000 more characters\)/);
   }

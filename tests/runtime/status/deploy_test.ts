@@ -32,6 +32,19 @@ longTest("a leader that leaves causes neither a note nor a setback", async () =>
   assertMatch(screenOf(others), /^Healthy.*\n {2}The job has been running.*\n\n/);
 });
 
+longTest("a cluster that stays below its expected size gets a note, and is still healthy", async () => {
+  const { clock, members, run } = await started(3);
+  await clock.advance(35_000);
+  await run(members[2].close());
+  await clock.advance(20_000);
+  assertNotMatch(screenOf(members.slice(0, 2)), /Note/);
+  await clock.advance(15_000);
+  assertMatch(screenOf(members.slice(0, 2)), /^Healthy.*Note: The cluster has 2 of the 3 expected members\. Start/s);
+  await run(members[1].close());
+  await clock.advance(3_000);
+  assertMatch(screenOf([members[0]]), /^Healthy.*1 of the 3 expected members\. Node \d holds the only copy/s);
+});
+
 longTest("a voter that gives up leaving is named", async () => {
   const { clock, members, network, run } = await started(4);
   const ids = members.map(({ node }) => node.id);

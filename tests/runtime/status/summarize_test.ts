@@ -1,7 +1,8 @@
 /** What `status` says about a cluster whose members are all up, but whose program cannot do all its work. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { adviseCollected, diagnoseCollected } from "../../../effects/runtime/diagnosis/fetch_reports.ts";
 import type { NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
+import { nextSteps } from "../../../effects/runtime/findings/next_steps.ts";
 import { summarize } from "../../../effects/runtime/status/summarize.ts";
 
 interface Facts {
@@ -64,4 +65,15 @@ Deno.test("ephemeral members that have left or are rejoining need no operator", 
   };
   assertEquals(advice({ observations: [{ type: "Unreachable", peer: 2, connected: false, from: 0, to: null }] }), []);
   assertEquals(advice({ removed: [1], forming: { waitsFor: "a leader" } }), ["Node 1 waits for a leader."]);
+});
+
+Deno.test("the advice on a dead ephemeral voter ignores its own higher expect", () => {
+  const advice = (...expects: readonly number[]): string =>
+    nextSteps([{ cause: { type: "Down", node: 4, leader: false }, from: 0, to: null, effects: [] }], {
+      voters: [1, 2, 3, 4],
+      hasLeader: true,
+      ephemeral: new Map(expects.map((expect, i) => [i + 1, expect])),
+    }).join();
+  assertMatch(advice(3, 3, 3, 5), /wait until the cluster has removed/);
+  assertMatch(advice(5, 5, 5, 5), /once a new process replaces it/);
 });

@@ -17,6 +17,7 @@ import type { WriteQueue } from "../requests/write_queue.ts";
 import type { PauseDetector } from "../state/ticker.ts";
 import type { Delays } from "./delays.ts";
 import type { Moves } from "./moves.ts";
+import { SizeWatch } from "./size_watch.ts";
 
 interface SelfWatchParts extends LinkWatchParts {
   readonly applier: ApplyProgress;
@@ -53,6 +54,7 @@ export class SelfWatch {
   /** The end of the last process pause. */
   #awakeSince: number;
   readonly #links: LinkWatch;
+  readonly #size: SizeWatch;
   #tickAt: number;
   /** When the applied index last advanced, or no proposal was pending. */
   #progress: { readonly applied: number; readonly at: number };
@@ -73,6 +75,7 @@ export class SelfWatch {
     this.#parts = parts;
     parts.network.track(this.#memberSince, this.#sessions, this.#heard, this.#probedAt);
     this.#links = new LinkWatch(parts);
+    this.#size = new SizeWatch(parts);
     this.#began =
       this.#listensSince =
       this.#awakeSince =
@@ -152,6 +155,7 @@ export class SelfWatch {
     this.#secondAt = now;
     this.#checkClocks(instant);
     this.#sampleMatches(now);
+    this.#size.sample(now);
     const lagSeconds = Math.ceil((THRESHOLDS.lagMs + this.#toleratedMs) / 1_000);
     this.#commitPerSecond = node.role === "leader" ? [...this.#commitPerSecond, node.commit].slice(-lagSeconds) : [];
     if (node.role === "leader" && this.#commitPerSecond.length === lagSeconds) this.#checkLaggards(node, now);

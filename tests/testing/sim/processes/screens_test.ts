@@ -50,7 +50,7 @@ longTest(
   "a dead ephemeral voter within expect calls for a new process, which gets it removed",
   () =>
     run(1, 4, async (fleet) => {
-      assertMatch(await adviceOnDeadVoter(fleet), /or start a new process\..* more than 4 voters\.$/);
+      assertMatch(await adviceOnDeadVoter(fleet), /or start a new process\..* once a new process replaces it\.$/);
       await fleet.world.sleep(15_000);
       assertEquals(fleet.voters.length, 4);
       fleet.replicas = 4;
