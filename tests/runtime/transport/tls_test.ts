@@ -1,6 +1,6 @@
 // Peer authentication with mutual TLS.
 import { connect, type ConnectionOptions } from "node:tls";
-import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { certificateName, tcpTransport } from "../../../effects/runtime/transport/mod.ts";
@@ -141,6 +141,8 @@ testWithFolder("a node does not talk to one that answers with the wrong certific
     await world.until(() => talks ? isConnected(a, id) : a.logged.length > 0);
     if (!talks) {
       assertStringIncludes(String(a.logged[0].fields["reason"]), "TLS: ");
+      // The runtime may report an expired certificate like a foreign one.
+      assertMatch(String(a.logged[0].fields["reason"]), /\bvalid|expired/i);
       assertEquals([isConnected(a, id), c.received.length, c.asked.length], [false, 0, 0]);
       assertGreater(a.transport.violations(), 0);
     }

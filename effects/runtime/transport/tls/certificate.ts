@@ -48,7 +48,8 @@ export function checkPeer(socket: TLSSocket, authorities: readonly X509Certifica
     // The TLS library's verdict is required too, because it checks key usage.
     if (socket.authorized && chainsTo(authorities, chain, now)) return E.right(undefined);
     return E.left(
-      "the peer's certificate is not signed by a trusted CA, or lacks the serverAuth and clientAuth usages",
+      "the peer's certificate is not signed by a trusted CA, has an expired issuer, " +
+        "or lacks the serverAuth and clientAuth usages",
     );
   } catch (error) {
     return E.left(`cannot verify the peer's certificate (${reasonOf(error)})`);

@@ -320,7 +320,9 @@ const FOREIGN_CA =
   /unknown.?(ca\b|issuer)|decrypt.?error|bad.?signature|signature.failure|unable.to.(get|verify)|self.signed/i;
 
 function withAdvice({ message }: Error): string {
-  return FOREIGN_CA.test(message) ? `${message}; check that both nodes have certificates from the same CA` : message;
+  if (!FOREIGN_CA.test(message)) return message;
+  // Deno reports a certificate outside its validity period in the same words.
+  return `${message}; check that both nodes have certificates that are valid by their clocks, and from the same CA`;
 }
 
 /** The PEM files for mutual TLS between nodes. Each is a path, or the PEM text itself. */
