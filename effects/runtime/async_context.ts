@@ -12,17 +12,21 @@ export function bindContext<Args extends unknown[], Result>(
   return (...args) => resource.runInAsyncScope(() => callback(...args));
 }
 
-/** The context of one request, held by a pending promise. In Deno, an `AsyncResource` for each takes microseconds. */
+/** In Deno, an `AsyncResource` takes microseconds and a promise is cheap. In Node 20, it is the other way around. */
+const USES_PROMISES = "Deno" in globalThis;
+
+/** The context of one request. */
 export class CallerContext {
-  /** Runs `work` in this context as a microtask. It must have run before the next call. */
-  enqueue!: (work: () => void) => void;
+  /** Runs `work` in this context, at once or as a microtask. It must have run before the next call. */
+  run!: (work: () => void) => void;
 
   constructor() {
-    this.#hold();
+    if (USES_PROMISES) this.#hold();
+    else this.run = bindContext((work) => work());
   }
 
   #hold(): void {
-    void new Promise<() => void>((resolve) => this.enqueue = resolve).then((work) => {
+    void new Promise<() => void>((resolve) => this.run = resolve).then((work) => {
       this.#hold(); // a request may be retried
       work();
     });
@@ -30,8 +34,8 @@ export class CallerContext {
 }
 
 /**
- * Calls `step` for each request in its own context until it returns false, and then `finish`. These are consecutive
- * microtasks, so other code may run before the first, but not between them. Rejects if `step` throws.
+ * Calls `step` for each request in its own context until it returns false, and then `finish`. Other code may run
+ * before the first of these calls, but not between them. Rejects if `step` throws.
  */
 export function inCallerContexts<Request extends { readonly context: CallerContext }>(
   requests: readonly Request[],
@@ -40,7 +44,7 @@ export function inCallerContexts<Request extends { readonly context: CallerConte
 ): Promise<void> {
   let continues = true;
   for (const request of requests) {
-    request.context.enqueue(() => {
+    request.context.run(() => {
       try {
         continues &&= step(request);
       } catch (error) {
@@ -49,5 +53,5 @@ export function inCallerContexts<Request extends { readonly context: CallerConte
       }
     });
   }
-  return Promise.resolve().then(() => finish());
+  return USES_PROMISES ? Promise.resolve().then(() => finish()) : finish();
 }

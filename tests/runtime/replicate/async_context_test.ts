@@ -5,6 +5,8 @@ import * as t from "io-ts";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { bindContext } from "../../../effects/runtime/async_context.ts";
 import { type Clock, jsonCodec, replicate, startNode } from "../../../mod.ts";
+import { runProcess } from "../../support/process.ts";
+import { bundled, RUNTIMES, testInRuntimes } from "./runtimes.ts";
 import { simulatedWorld } from "./world.ts";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
 
@@ -113,3 +115,9 @@ Deno.test("an action that is reported as aborted has no effect, in whichever mic
   assertEquals([reasons.has("Aborted"), reasons.has("OutcomeUnknown")], [true, true]);
   await run(store.close());
 });
+
+testInRuntimes("concurrent dispatches each keep their context", async (runtime) => {
+  const [command, ...args] = [...RUNTIMES[runtime](), await bundled("context_program")];
+  const { stderr, stdout } = await runProcess(command, args);
+  assertEquals(stdout.trim(), "ann,bob,undefined", stderr);
+}, ["node", "bun"]);
