@@ -459,8 +459,7 @@ export class Member {
         reportedRemedy = null;
       }
       if (leaderlessMs === 0 && (founderCheckMs -= CHECK_INTERVAL_MS) <= 0) {
-        this.#reportAbsentFounders(this.#node.status());
-        founderCheckMs = Infinity;
+        founderCheckMs = this.#reportAbsentFounders(this.#node.status()) ? Infinity : limitMs;
       }
       if (leaderlessMs < limitMs) continue;
       const refusals = this.#refusals();
@@ -486,14 +485,20 @@ export class Member {
     }
   }
 
-  /** A majority cannot know whether an absent initial member holds the data of an earlier cluster. */
-  #reportAbsentFounders({ id, members }: Status): void {
+  /**
+   * A majority cannot know whether an absent initial member holds the data of an earlier cluster. Returns false if the
+   * check must be repeated.
+   */
+  #reportAbsentFounders({ id, members }: Status): boolean {
     const absent = members.filter(({ part, version }) => part === "voter" && version === undefined).map(({ id }) => id);
-    if (absent.length === 0) return;
+    if (absent.length === 0) return true;
     const fields = { id, absent: absent.join(","), remedy: ABSENT_FOUNDER_REMEDY };
-    // A list grows at its end, so its first process would know of an earlier cluster. The others are usually just late.
-    const level = absent.includes(Math.min(...members.map(({ id }) => id))) ? "error" : "warn";
-    this.#logger.log(level, "A new cluster was created without some of the listed processes.", fields);
+    // A list grows at its end, so its first process would know of an earlier cluster. The others are usually just late,
+    // and an unchanged cluster can still give way to them.
+    const hasFirst = !absent.includes(Math.min(...members.map(({ id }) => id)));
+    if (hasFirst && this.#node.forming.view.content === "Unchanged") return false;
+    this.#logger.log("error", "A new cluster was created without some of the listed processes.", fields);
+    return true;
   }
 
   /** Why handshakes with the members currently fail. */

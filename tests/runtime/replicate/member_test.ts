@@ -1,6 +1,6 @@
 import { assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
+import { memoryStorage, runOnLeader, StartFailure } from "../../../effects/mod.ts";
 import { type MemberOptions, replicate, type ReplicateOptions } from "../../../effects/runtime/replicate/mod.ts";
 import { simulatedWorld } from "./world.ts";
 
@@ -161,10 +161,21 @@ describe("a member without a leader", () => {
 describe("the README's three processes", () => {
   it("log no error if the last one starts late", async () => {
     const { clock, errors, options, run } = simulatedWorld(3);
-    await run(Promise.all([1, 2].map((id) => replicate(options(id), add, 0))));
-    await clock.advance(20_000);
-    assertEquals(await run((await run(replicate(options(3), add, 0))).dispatch(1)), 1);
+    for (const ids of [[1, 2], [3]]) {
+      await run(Promise.all(ids.map((id) => runOnLeader(options(id), () => {}))));
+      await clock.advance(25_000);
+    }
     assertEquals(errors, []);
+  });
+
+  it("report its absence once they have changed a store", async () => {
+    const { clock, errors, options, run } = simulatedWorld(3);
+    const [store] = await run(Promise.all([1, 2].map((id) => replicate(options(id), add, 0))));
+    await clock.advance(15_000);
+    assertEquals(errors, []);
+    await run(store.dispatch(1));
+    await clock.advance(20_000);
+    assertEquals(errors.filter((error) => error.includes("created without some")).length, 2);
   });
 
   it("name a remedy for going back to one", async () => {
