@@ -28,6 +28,7 @@ import {
   StorageFailure,
 } from "./storage/storage.ts";
 import type { LocalNode } from "./transport/transport.ts";
+import { withInheritedRecord } from "./node/leadership/promise_record.ts";
 import { NodeHandle } from "./node/api.ts";
 import { SUPPORTED_VERSION } from "./node/state/cluster_record.ts";
 import { formingConfig } from "./node/forming/discovery.ts";
@@ -287,7 +288,10 @@ async function writeStart(
   const stored = loadMetadata(storage.found);
   // A log that was rebuilt after corruption no longer shows how it was closed.
   const isRebuiltAfterShutdown = stored.stoppedAt !== null && corruption.length > 0;
-  const started = withStart(stored, randomName(random), wasClosed || isRebuiltAfterShutdown);
+  const started = withInheritedRecord(
+    withStart(stored, randomName(random), wasClosed || isRebuiltAfterShutdown),
+    corruption,
+  );
   const founded = O.isNone(storage.found.identity) && { foundedAt: dateOf(clock) };
   const metadata = { ...started, ...founded, electionMs: Math.max(started.electionMs, electionMs) };
   saveMetadata(storage, { ...metadata, stoppedAt: null });

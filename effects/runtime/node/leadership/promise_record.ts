@@ -4,15 +4,28 @@
 // The record must be gone before a leader counts a promise. A leader counts only heartbeat responses that confirm a read
 // round, so those wait for one fsync when a cluster begins to use leases.
 import * as O from "fp-ts/lib/Option.js";
+import { isLongTimeout } from "../../../../core/blocking.ts";
 import { isPromisedBeyondRestart } from "../../../../core/lease.ts";
 import type { HeartbeatResponse } from "../../../../core/message.ts";
 import type { LocalState } from "../peers/admission.ts";
 import type { Connections } from "./connections.ts";
 import type { NodeContext } from "../state/engine.ts";
+import type { NodeMetadata } from "../state/metadata.ts";
 
 interface PromiseRecordParts extends NodeContext {
   readonly connections: Pick<Connections, "areWatched">;
   readonly local: Pick<LocalState, "metadata" | "save">;
+}
+
+/** A repair may have removed the write that ended the previous run's record. */
+function inheritsRecord({ starts, unpromisedStart }: NodeMetadata, corruption: readonly unknown[]): boolean {
+  return unpromisedStart === starts - 1 && corruption.length === 0;
+}
+
+/** Renews the record in the write that counts a start. Otherwise a start that fails would cost the next one a long timeout. */
+export function withInheritedRecord(started: NodeMetadata, corruption: readonly unknown[]): NodeMetadata {
+  const isRenewed = isLongTimeout(started.electionMs) && inheritsRecord(started, corruption);
+  return isRenewed ? { ...started, unpromisedStart: started.starts } : started;
 }
 
 export class PromiseRecord {
@@ -27,8 +40,7 @@ export class PromiseRecord {
   /** Lifts the inherited promise if the previous run has recorded that it owed none. Call before the first turn. */
   start(): void {
     const { connections, engine, local: { metadata }, storage: { found: { corruption = [] } } } = this.#parts;
-    // A repair may have removed the write that ended the record.
-    const owesNothing = metadata.unpromisedStart === metadata.starts - 1 && corruption.length === 0;
+    const owesNothing = this.#isRecorded || inheritsRecord(metadata, corruption);
     if (owesNothing && connections.areWatched) engine.step({ type: "PromiseInherited", ms: 0, exact: true });
     this.#recordIfFree();
   }

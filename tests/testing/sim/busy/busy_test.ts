@@ -42,6 +42,18 @@ Deno.test("a sole voter with a long timeout starts and restarts at once", async 
   });
 });
 
+Deno.test("a start that is killed does not delay the next one", async () => {
+  await assertPasses(new BusyFleet(1, { ...OPTIONS, size: 1 }), async (fleet) => {
+    const { pods, world } = fleet;
+    for (let ms = 0; ms < 10; ms += 0.5) {
+      fleet.kill(pods);
+      fleet.start(pods);
+      await world.sleep(ms);
+    }
+    await fleet.works("A restart is quick", 1_000);
+  });
+});
+
 Deno.test("a full promise survives the restart of a follower that would itself ask for short ones", async () => {
   let leader = "";
   const fleet = new BusyFleet(
