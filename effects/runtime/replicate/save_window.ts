@@ -3,7 +3,7 @@
 // A step that blocks can outlast the lease although its node still leads. Its work is done by then, and would be repeated
 // if it could not be saved. Saving needs no lease: an entry of this term either precedes those of every later leader, or
 // never commits. The window therefore closes at once with the leadership, before a proposal could be forwarded to a
-// successor, but stays open for one step after a lapse. The next run in this process waits until it has closed.
+// successor, but stays open for one step after such a lapse. The next run in this process waits for that.
 import type { Clock } from "../clock/clock.ts";
 
 /** How long the step may take after the lapse. A run that ends by a rejection must do so before it counts as stuck. */
@@ -21,7 +21,7 @@ export class SaveWindow {
   #hasLapsed = false;
   #admitsUntil = Infinity;
 
-  /** `tenure` aborts when the node stops leading in the run's term. */
+  /** `tenure` aborts when the node stops leading in the run's term, or its lease ends for any reason but a block. */
   constructor(clock: Clock, tenure: AbortSignal) {
     this.#clock = clock;
     const close = (): void => this.close();

@@ -85,7 +85,7 @@ export class LeaderWork {
     return this.#tasks.size > 0;
   }
 
-  /** Aborts just before the running work does, unless only the lease has lapsed and the node leads on in the same term. */
+  /** Aborts just before the running work does, unless a block has let the lease lapse and the node still leads. */
   get tenure(): AbortSignal {
     return this.#tenure?.controller.signal ?? AbortSignal.abort();
   }
@@ -151,6 +151,7 @@ export class LeaderWork {
           // No election may follow, so nothing else would explain this abort.
           this.#explainLapse(node);
           this.#lapsedAt = clock.now();
+          if (!this.wasBlocked) this.#endTenure(); // without a quorum, the work could save nothing
         }
         if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
       } else if (remainingMs > 0 && hasAppliedEarlierTerms(node)) {
