@@ -3,6 +3,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { isLongTimeout } from "../../../core/blocking.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Exclusion } from "../../../core/forming/action.ts";
 import { LOST_MAJORITY } from "../findings/lost_majority.ts";
@@ -83,9 +84,10 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
   readonly expect?: number;
   /**
    * Declares that this process may never return with its data, as in a rolling deploy without volumes. It leaves the
-   * cluster when it closes, which takes up to 15 seconds after its job has ended. It is removed after ten silent seconds
-   * if a new process replaces it, or there are more than `expect` voters. The state survives only while a majority of
-   * the current voters keeps its data, so one or two voters tolerate no crash. Default: false.
+   * cluster when it closes, which takes up to 15 seconds after its job has ended, or longer if a long `electionMs` lets
+   * a voter be silent. It is removed after ten silent seconds if a new process replaces it, or there are more than
+   * `expect` voters. The state survives only while a majority of the current voters keeps its data, so one or two
+   * voters tolerate no crash. Default: false.
    */
   readonly ephemeralMember?: boolean;
 }
@@ -374,6 +376,9 @@ const CHECK_INTERVAL_MS = 1_000;
 /** A process reports an outage after this many election timeouts without a leader, and at least ten seconds. */
 const OUTAGE_TIMEOUTS = 10;
 
+/** With a long timeout, this many suffice, because an election starts within two. */
+const LONG_OUTAGE_TIMEOUTS = 3;
+
 type MemberNode =
   & ClusterMember["node"]
   & Pick<NodeHandle<never, unknown, never, unknown>, "closeAfter" | "forming" | "hasLeader" | "notifyLeadership">;
@@ -410,7 +415,8 @@ export class Member {
       if (failure !== undefined) throw new Problem(`Node ${node.id} stopped: ${failure}`);
     });
     this.#stopped.catch(() => {}); // awaiting it is optional, and the failure is logged
-    void this.#watchForOutages(OUTAGE_TIMEOUTS * Math.max(1_000, electionMs), stopping.signal);
+    const timeouts = isLongTimeout(electionMs) ? LONG_OUTAGE_TIMEOUTS : OUTAGE_TIMEOUTS;
+    void this.#watchForOutages(timeouts * Math.max(1_000, electionMs), stopping.signal);
   }
 
   /** Adds the fields of a `ClusterMember` to `fields`. */

@@ -49,8 +49,8 @@ export interface ReplicatedStore<State, Action> extends ClusterMember {
  * A job that shares a cluster with a store. `signal` and `fence` are those of a {@linkcode LeaderJob}.
  *
  * `store` belongs to this run. It starts with every change of the earlier runs, and its `dispatch` takes effect before
- * the next run starts or not at all. When the run stops leading, its requests reject and its subscriptions end. If only
- * the lease has lapsed, it can still save its current step.
+ * the next run starts or not at all. When the run stops leading, its requests reject and its subscriptions end. If it has
+ * only blocked beyond its lease, it can still save its current step.
  *
  * @category Start here
  */
