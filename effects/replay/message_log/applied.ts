@@ -25,6 +25,8 @@ const CAUSES = {
     "A former leader may have kept an entry of its own that reached no other node. A follower must delete an entry whose term differs from the leader's, and only then raise its commit index, to min(leaderCommit, index of last new entry). If it does, it stores or applies entries at the wrong index, or the printed text depends on the node.",
   overwritten:
     "Two leaders committed different entries. The first committed too early, or the second was elected without a committed entry.",
+  unsaved:
+    "The node applied another command at this index before. If it has restarted since, it did not persist its log after replacing a conflicting entry, or reads it back wrongly. Otherwise it has overwritten a committed entry.",
   sameEntry:
     "The messages gave both nodes the same entry. One stores or applies it at the wrong index, or the printed text depends on the node.",
 } as const;
@@ -75,7 +77,7 @@ export function checkApplied(
     if (first === undefined) firsts.set(index, second);
     if (first === undefined || found.has(index)) continue;
     const outcome = texts.compare(first, second);
-    if (outcome === "different") found.set(index, conflict(events, bare(first), bare(second)));
+    if (outcome === "different") found.set(index, conflict(events, bare(first), bare(second), indexOffset));
     if (outcome === "sameWithoutFields" && notes.length === 0) {
       notes.push(FIELDS_DROPPED);
     }
@@ -83,14 +85,15 @@ export function checkApplied(
   return { violations: [...found.values()], notes };
 }
 
-function conflict(events: Events, first: Application, second: Application): SafetyViolation {
+function conflict(events: Events, first: Application, second: Application, indexOffset: number): SafetyViolation {
   const quote = ({ text }: Application): string =>
     `\`${text.slice(0, MAX_QUOTED_CHARS)}${text.length > MAX_QUOTED_CHARS ? "…" : ""}\``;
   const message = `node ${second.node} applies ${
     quote(second)
   } at index ${second.index}, where node ${first.node} applied ${quote(first)}`;
   const histories = [historyOf(events, first), historyOf(events, second)];
-  const { cause, step } = diagnose(events, histories, second.index);
+  const { cause, step } = selfContradiction(events, second, histories, indexOffset) ??
+    diagnose(events, histories, second.index);
   const proof = [
     { line: first.line, note: `node ${first.node} applies index ${first.index}` },
     ...histories.flatMap(({ copies, node }) =>
@@ -103,6 +106,23 @@ function conflict(events: Events, first: Application, second: Application): Safe
   ];
   const distinct = [...new Map(proof.map((one) => [one.line, one])).values()];
   return { ...violation("invariant", second.line, message, distinct, cause), section: "§5.4.3" };
+}
+
+/** A node that once applied the agreed command had the right entry, so its handler of appends is not at fault. */
+function selfContradiction(
+  events: Events,
+  { at, index, node }: Application,
+  [, { copies }]: readonly History[],
+  indexOffset: number,
+): { readonly cause: string; readonly step: ProofLine } | null {
+  const earlier = events.slice(0, at).findLast(({ happened }) =>
+    "applied" in happened && happened.applied.node === node && happened.applied.index + indexOffset === index
+  );
+  // A leader that has sent it another entry since then is the better explanation.
+  if (earlier === undefined || copies.slice(1).some(({ from, line }) => from !== node && line > earlier.line)) {
+    return null;
+  }
+  return { cause: CAUSES.unsaved, step: { line: earlier.line, note: `node ${node} applies index ${index}` } };
 }
 
 function historyOf(events: Events, { at, index, node }: Pick<Application, "at" | "index" | "node">): History {

@@ -21,6 +21,8 @@ import { Survey } from "../checks/safety/survey.ts";
 import { addressed } from "../common/describe.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import { checkApplied } from "./applied.ts";
+import { checkOrder, withLossExplained } from "./driven/check_driven.ts";
+import type { DrivenRun } from "./driven/driven_run.ts";
 import { Majorities } from "./majorities.ts";
 import { isStatement } from "./statements.ts";
 import { appointmentIn } from "./voters.ts";
@@ -63,6 +65,8 @@ export interface GroupOptions extends ReplayHooks {
   readonly exactTerms: boolean;
   /** Whether the events are the RPCs of a Go test, as in a 6.5840 lab. */
   readonly isLab?: boolean;
+  /** What `fuzz` knows about the run, if it wrote the log. */
+  readonly driven?: DrivenRun | undefined;
   /** Whether a test may call handlers in the name of a leader that does not exist. */
   readonly allowsOutsiders: boolean;
   /** What was added to the log's indexes, so that they count from 1. */
@@ -115,7 +119,8 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   const check = new GroupCheck(events, options);
   events.forEach((event, i) => check.take(event, i));
   const applied = checkApplied(events, options);
-  check.finish(applied.violations);
+  const disorder = options.driven === undefined ? [] : checkOrder(events, options.driven, options.indexOffset);
+  check.finish([...disorder, ...applied.violations]);
   check.notes.push(...applied.notes);
   // The evidence is as large as the log's entries, and nothing needs it any more.
   const { deviations, gap, hints, leaders, nodes, notes, skippedRules, violations, voters } = check;
@@ -182,10 +187,11 @@ class GroupCheck implements GroupResult {
   /** The peer message that is being checked. */
   #current: PeerMessage | null = null;
 
-  constructor(events: Events, options: GroupOptions) {
-    const { describeLine, exactTerms, format, native } = options;
+  constructor(readonly events: Events, options: GroupOptions) {
+    const { describeLine, driven, exactTerms, format, native } = options;
     this.#options = options;
     const survey = this.#survey = new Survey(describeLine);
+    survey.isKnownComplete = driven?.isComplete ?? false;
     // A default log has little but elections, and a survey of each would only confirm that it is partial.
     if (FORMATS[format].isDefaultLog && options.gap !== null) survey.markPartial(options.gap);
     const voters = this.#surveyEvents(events);
@@ -206,7 +212,12 @@ class GroupCheck implements GroupResult {
     } else if (this.gap !== null) this.#skip(COMPLETE_LOG_RULES, `the log is partial (${this.gap})`);
     else if (majorities.gap !== null) this.#skip(MAJORITY_RULES, majorities.gap);
     const evidence = survey.evidence(this.gap === null, exactTerms, majorities.voters);
-    this.#evidence = { ...evidence, votersFor: majorities.votersFor, trustsAppends: !FORMATS[format].hidesLostAppends };
+    this.#evidence = {
+      ...evidence,
+      votersFor: majorities.votersFor,
+      trustsAppends: !FORMATS[format].hidesLostAppends,
+      checksSnapshots: survey.isKnownComplete && driven?.facts.some(({ kind }) => kind === "reportsSnapshots"),
+    };
     if (this.gap === null) this.#allowForGaps();
     this.#fold = new LogFold(native?.disk ?? "instant", options.step);
     this.#reducerCheck = native === null ? null : new ReducerCheck({
@@ -430,9 +441,16 @@ class GroupCheck implements GroupResult {
         !check({ ...before, line, votersFor: this.#majorities.fewestVotersFor })[1].some(({ rule }) =>
           rule === found.rule
         );
-      if (!isDoubted) this.#report(this.#majorities.withAssumption(found));
+      if (!isDoubted) this.#report(this.#majorities.withAssumption(this.#withFacts(found, node)));
       else if (this.#doubted.length < MAX_VIOLATIONS) this.#doubted.push([found, this.violations.length]);
     }
+  }
+
+  #withFacts(found: SafetyViolation, node: NodeId): SafetyViolation {
+    const { driven } = this.#options;
+    return driven && DURABILITY_RULES.includes(found.rule)
+      ? withLossExplained(found, node, this.events, driven)
+      : found;
   }
 
   /** Returns whether a violation rests on a possible duplicate. If so, it lists the rule as skipped. */

@@ -171,7 +171,9 @@ function checkSection(
   const lacksSnapshots = hasCalls && SNAPSHOT_TEST.test(test?.name ?? "") &&
     !log.events.some((event) => messageOf(event)?.type === "InstallSnapshot") && showsUnsentEntry(logged);
   const gap = log.gap ?? (lacksSnapshots ? GAPS.noSnapshots : null);
-  const merged = log.isMerged || format === "raftfold" ? null : mergeConcatenated(logged);
+  const driven = log.isMerged ? undefined : section.driven;
+  const isOneRun = format === "raftfold" || driven !== undefined;
+  const merged = log.isMerged || isOneRun ? null : mergeConcatenated(logged);
   const isRegrouped = merged !== null && merged !== logged;
   const check = (all: Events): readonly CheckedGroup[] => {
     const ids = new Set<NodeId>();
@@ -197,7 +199,9 @@ function checkSection(
       ...hooks,
       gap,
       isLab,
-      allowsOutsiders: hasCalls && test !== null && test.outcome !== "failed",
+      driven,
+      exactTerms: log.exactTerms || (!hasCalls && driven?.hasExactTerms === true),
+      allowsOutsiders: hasCalls && driven === undefined && test !== null && test.outcome !== "failed",
       played,
       isMerged: log.isMerged || isRegrouped,
     });
@@ -216,7 +220,7 @@ function checkSection(
       result,
     }];
   };
-  if (format === "raftfold") return check(logged);
+  if (isOneRun) return check(logged);
   if (isMixed(log, section)) {
     if (log.hasTestOutput) {
       notes.add(

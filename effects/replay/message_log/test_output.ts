@@ -6,6 +6,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import type { TracedState, TracedStep } from "../checks/safety/figure_2.ts";
 import type { StatedBase } from "./foreign/index_base.ts";
+import { type DrivenRun, withLine } from "./driven/driven_run.ts";
 import { LineShapes } from "./line_shapes.ts";
 import {
   detached,
@@ -41,6 +42,8 @@ export interface LoggedTest {
 
 /** The output from `line` up to the next section. `test` is null outside of tests. */
 export interface Section {
+  /** Set if `fuzz` wrote the lines. */
+  driven?: DrivenRun | undefined;
   readonly line: number;
   test: LoggedTest | null;
   /** Whether the lines of several tests are mixed, because the tests ran in parallel or without `-v`. */
@@ -162,6 +165,8 @@ export class TestReader {
       : this.#readTrace(trace[1], Number(trace[2] ?? 0), text, trace.index + trace[0].length);
     if (trace !== null && events.at(0)?.line === this.#line) this.#shapes.learn(text, events[0], this.#reader.format);
     this.statements.addOtherLine(text, this.#line, events.length > 0);
+    const section = this.sections[this.sections.length - 1];
+    section.driven = withLine(section.driven, text, this.#line, events);
     // The line may have belonged to any step that is in progress.
     if (events.some(isUnreadable)) { for (const open of this.#steps.values()) open.message = null; }
     return events;

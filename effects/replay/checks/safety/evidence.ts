@@ -26,6 +26,8 @@ export interface Evidence {
   readonly assumptions: Required<SafetyAssumptions>;
   /** Whether a leader's appends prove that it holds their entries. They do not if it may restart unnoticed. */
   readonly trustsAppends: boolean;
+  /** Whether a snapshot may replace only the entries that it covers or that conflict with it (§7). */
+  readonly checksSnapshots?: boolean;
   /** Replaces `assumptions.voters` where the voters change. A majority of any one of the returned sets is enough. */
   readonly votersFor?: (claim: Claim) => readonly VoterSet[];
   /** The line of the latest message. */

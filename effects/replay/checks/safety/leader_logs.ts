@@ -53,8 +53,8 @@ export function newerEntryHeld(
   const surviving = (shown: Observed<EntryId> | null): Observed<EntryId> | null => {
     if (shown === null || !isNewer(shown, last)) return null;
     const kept = laterTerms.reduceRight<EntryId | null>(
-      (entry, [term, { minPrevIndex }]) =>
-        minPrevIndex > shown.index ? entry : commonPrefix(evidence, entry, { index: Infinity, term }),
+      (entry, [term, { gotSnapshot, minPrevIndex }]) =>
+        minPrevIndex > shown.index && !gotSnapshot ? entry : commonPrefix(evidence, entry, { index: Infinity, term }),
       shown,
     );
     return kept !== null && isNewer(kept, last) ? { ...kept, line: shown.line } : null;
@@ -63,7 +63,7 @@ export function newerEntryHeld(
     // In merged logs, a node's request may precede the line on which it received an append of an earlier term.
     const overwrites = earlier < term ? lowest(facts, facts.overall) : facts;
     // Installing a snapshot may discard the whole log.
-    if (overwrites.gotSnapshot || laterTerms.length === MAX_TERMS_SEARCHED) break;
+    if ((overwrites.gotSnapshot && !evidence.checksSnapshots) || laterTerms.length === MAX_TERMS_SEARCHED) break;
     const held = surviving(facts.held);
     // A campaign precedes the appends of its own term, so these may overwrite what it showed.
     laterTerms.push([earlier, overwrites]);

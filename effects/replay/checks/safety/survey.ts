@@ -1,8 +1,8 @@
 // Decides, in a first pass over a log, what the safety checker may assume about it.
 //
-// No log says whether it is complete. It counts as complete if it starts with an election and every response has a
-// request. Entries older than that election may be on any node, and may be committed. Even then the first lines may be
-// missing, so the nodes are credited with every vote and acknowledgement that such lines could have held.
+// Only a log of `fuzz` says that it is complete. Any other counts as complete if it starts with an election and every
+// response has a request. Entries older than that election may be on any node, and may be committed. Even then the
+// first lines may be missing, so the nodes are credited with every vote and acknowledgement that those could have held.
 import * as O from "fp-ts/lib/Option.js";
 import { type EntryId, isConfChange, type NodeId } from "../../../../core/entry.ts";
 import type {
@@ -60,6 +60,8 @@ export class Survey {
   appointedTerm = 0;
   /** Whether the log is known to have its first lines. */
   hasStart = false;
+  /** Whether the log is known to have every delivery. A message without a cause is then its sender's fault. */
+  isKnownComplete = false;
   /** Whether a response may precede its request, because merging placed it after another that explains it too. */
   hasEarlyResponses = false;
   /** The highest index and term among the entries that are older than the first election. */
@@ -125,7 +127,7 @@ export class Survey {
   whyPartial(author: "person" | "recorder" | "other"): string | null {
     if (this.#gap !== null) return this.#gap;
     for (const [term, { leader, requests }] of this.#terms) {
-      if (leader === null) continue;
+      if (leader === null || this.isKnownComplete) continue;
       if (!(author === "recorder" ? this.receivers : this.#links).has(leader)) {
         return `it has no message to leader ${leader}`;
       }
@@ -219,7 +221,7 @@ export class Survey {
 
   #addVoteRequest({ from, last, term, to }: RequestVote, line: number): void {
     if (last.index > 0 && last.term >= term && !this.#terms.has(last.term) && last.term >= this.#firstTerm) {
-      this.#markPartialAt(line, "gives a last entry of a term that has had no leader yet");
+      this.#suspectMissingLines(line, "gives a last entry of a term that has had no leader yet");
     }
     this.#addPosition(last, line);
     this.#firstTerm = Math.min(term, this.#firstTerm);
@@ -267,7 +269,7 @@ export class Survey {
     if (known !== undefined) known.lastIndex = Math.max(known.lastIndex, index);
     else if (index > 0 && term < this.#firstTerm) this.inherit({ index, term });
     else if (index > this.#inherited.index || (index > 0 && term > this.#inherited.term)) {
-      this.#markPartialAt(line, `refers to an entry of term ${term}, whose election is missing`);
+      this.#suspectMissingLines(line, `refers to an entry of term ${term}, whose election is missing`);
     }
   }
 
@@ -277,7 +279,8 @@ export class Survey {
     const hasRequest = requests !== undefined &&
       (message.type === "AppendResponse"
         ? this.#matchAck(message, requests)
-        : message.type !== "RequestVoteResponse" || !message.granted || requests.maxVoteTerm >= Math.max(1, term));
+        : message.type !== "RequestVoteResponse" || !message.granted || this.isKnownComplete ||
+          requests.maxVoteTerm >= Math.max(1, term));
     // In a log that starts with old entries, a response from an old term belongs to a request before the first line.
     const isOld = term > 0 && term < this.#firstTerm && this.#inherited.index > 0 &&
       !message.type.includes("PreVote") &&
@@ -294,7 +297,11 @@ export class Survey {
     if (!this.#hasAcks && index > link.maxIndexSent) return false;
     this.#hasAcks = true;
     link.lastAck = { index: Math.max(index, link.lastAck.index), term: Math.max(term, link.lastAck.term) };
-    return --link.unanswered >= 0 || this.hasEarlyResponses;
+    return --link.unanswered >= 0 || this.hasEarlyResponses || this.isKnownComplete;
+  }
+
+  #suspectMissingLines(line: number, reason: string): void {
+    if (!this.isKnownComplete) this.#markPartialAt(line, reason);
   }
 
   #markPartialAt(line: number, reason: string): void {

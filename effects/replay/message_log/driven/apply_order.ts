@@ -1,0 +1,142 @@
+// State Machine Safety (§5.4.3) within one node: between two crashes, it applies each command once and in order.
+import type { NodeId } from "../../../../core/entry.ts";
+import { type ProofLine, type SafetyViolation, violation } from "../../checks/safety/rules.ts";
+import { entryOf } from "../../common/entry_of.ts";
+import { type Events, type LogEvent, peerMessageOf } from "../log_event.ts";
+import type { Fact } from "./driven_run.ts";
+
+/** The usual cause of a wrong index, by what last happened to the state machine. */
+const CAUSES = {
+  apply:
+    "The apply loop must deliver every entry from lastApplied + 1 to the commit index, once, in order and from one thread. lastApplied must never fall.",
+  crash:
+    "After a restart, lastApplied must be the index of the state that the node has restored, not its commit index. If it has compacted its log, the snapshot was not saved, or a later save has erased it.",
+  restart: "After a restart, lastApplied and the commit index must start at the index of the saved snapshot.",
+  compaction: "Compaction changes lastApplied, or the offset between log indexes and positions is wrong after it.",
+  restore:
+    "Installing a snapshot must set lastApplied and the commit index to its index. Entries that were already waiting to be applied must not follow it.",
+} as const;
+
+const SNAPSHOT_CAUSES = {
+  stale:
+    "A late or duplicated snapshot is installed. Ignore one whose index is not above the commit index, and deliver snapshots in order with the entries.",
+  wrongData:
+    "The snapshot's data and index are not updated together, or the data is lost: not kept on install, erased by a later save, or not read after a restart.",
+  withheld:
+    "The node installs a snapshot in its log, but does not pass it to the state machine before the entries that follow it.",
+} as const;
+
+/** A node may omit any other entry, such as a leader's empty one. */
+const COMMAND = /cmd\d/;
+
+interface Machine {
+  /** The index that it has reached since its start, or -1. */
+  index: number;
+  /** The index that it may have reached silently, through a snapshot or by keeping its state in a crash. */
+  mayHold: number;
+  /** The highest index of the snapshots that have reached the node, or -1. */
+  offered: number;
+  latest: ProofLine & { readonly kind: keyof typeof CAUSES };
+}
+
+export class ApplyOrder {
+  readonly #machines = new Map<NodeId, Machine>();
+  /** By index, the first application of each command anywhere in the log. */
+  readonly #commands = new Map<number, ProofLine>();
+  #reportsSnapshots = false;
+
+  constructor(events: Events, readonly indexOffset: number) {
+    for (const { happened, line } of events) {
+      if (!("applied" in happened) || !COMMAND.test(happened.applied.text)) continue;
+      const { index, node } = happened.applied;
+      entryOf(this.#commands, index + indexOffset, () => ({ line, note: `node ${node} applies that command` }));
+    }
+  }
+
+  takeFact({ index: written, kind, line, node }: Fact): SafetyViolation | null {
+    const machine = this.#machineOf(node);
+    const index = written + this.indexOffset;
+    switch (kind) {
+      case "reportsSnapshots":
+        this.#reportsSnapshots = true;
+        return null;
+      case "possibleSnapshot":
+        this.#offer(machine, Infinity);
+        return null;
+      case "crash":
+        if (!this.#reportsSnapshots) machine.mayHold = Math.max(machine.mayHold, machine.index);
+        machine.index = -1;
+        machine.latest = { kind, line, note: "it crashes" };
+        return null;
+      case "compaction":
+        machine.latest = { kind, line, note: "it compacts its log" };
+        return null;
+      case "wrongRestore": {
+        const text = `node ${node} restores a snapshot at index ${index} whose data is empty or from another index`;
+        return broken(line, text, [], SNAPSHOT_CAUSES.wrongData);
+      }
+      case "restore": {
+        const { index: before, latest } = machine;
+        machine.index = index;
+        machine.latest = { kind: latest.kind === "crash" ? "restart" : kind, line, note: "it restores a snapshot" };
+        const text = `node ${node} goes back from index ${before} to a snapshot at index ${index}`;
+        return index < before ? broken(line, text, [latest], SNAPSHOT_CAUSES.stale) : null;
+      }
+      default:
+        return null;
+    }
+  }
+
+  takeEvent(event: LogEvent): SafetyViolation | null {
+    const { happened, line } = event;
+    const message = peerMessageOf(event);
+    if (message?.type === "InstallSnapshot") this.#offer(this.#machineOf(message.to), message.snapshot.index);
+    if (!("applied" in happened)) return null;
+    const { node, text } = happened.applied;
+    const index = happened.applied.index + this.indexOffset;
+    const machine = this.#machineOf(node);
+    // Repeating an empty entry changes no state.
+    if (index <= machine.index && !COMMAND.test(text) && machine.latest.kind !== "restore") return null;
+    const found = index > machine.index ? this.#checkGap(node, index, line) : this.#checkRepeat(node, index, line);
+    machine.index = index;
+    machine.latest = { kind: "apply", line, note: `it applies index ${index}` };
+    return found;
+  }
+
+  #checkRepeat(node: NodeId, index: number, line: number): SafetyViolation | null {
+    const { index: before, latest, offered } = this.#machineOf(node);
+    // An adapter that cannot report a snapshot may report the commands in it, or resume after it.
+    if (!this.#reportsSnapshots && offered >= 0) return null;
+    const text = `node ${node} applies index ${index}, although it has already reached index ${before}`;
+    return broken(line, text, [latest], CAUSES[latest.kind]);
+  }
+
+  #checkGap(node: NodeId, index: number, line: number): SafetyViolation | null {
+    const { index: before, latest, mayHold, offered } = this.#machineOf(node);
+    const held = Math.max(before, mayHold);
+    for (const [skipped, proof] of index > held + 1 ? this.#commands : []) {
+      if (skipped <= held || skipped >= index) continue;
+      const text = `node ${node} applies index ${index}, but has not applied the command at index ${skipped}`;
+      const isWithheld = skipped <= offered && offered < Infinity;
+      const afterRestart = latest.kind === "crash" || latest.kind === "restart" ? `${CAUSES.crash} Otherwise: ` : "";
+      const cause = isWithheld ? afterRestart + SNAPSHOT_CAUSES.withheld : CAUSES[latest.kind];
+      return broken(line, text, proof.line < line ? [latest, proof] : [latest], cause);
+    }
+    return null;
+  }
+
+  #offer(machine: Machine, index: number): void {
+    machine.offered = Math.max(machine.offered, index);
+    if (!this.#reportsSnapshots) machine.mayHold = Math.max(machine.mayHold, index);
+  }
+
+  #machineOf(node: NodeId): Machine {
+    const latest = { kind: "apply", line: 0, note: "" } as const;
+    return entryOf(this.#machines, node, (): Machine => ({ index: -1, mayHold: -1, offered: -1, latest }));
+  }
+}
+
+function broken(line: number, message: string, proof: readonly ProofLine[], cause: string): SafetyViolation {
+  const lines = proof.map(({ line, note }) => ({ line, note }));
+  return { ...violation("invariant", line, message, lines, cause), section: "§5.4.3" };
+}

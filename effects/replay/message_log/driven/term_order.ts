@@ -1,0 +1,159 @@
+// Figure 2's rules for terms, where they need the exact order of deliveries and crashes.
+//
+// Only a positive response shows that its sender has stored a term. A request may leave before its write, and a refusal
+// may repeat the term of its request.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Append, AppendResponse, InstallSnapshot, PeerMessage, RequestVote } from "../../../../core/message.ts";
+import type { Observed } from "../../checks/safety/evidence.ts";
+import { requestOfOldTerm } from "../../checks/safety/figure_2.ts";
+import { describePosition } from "../../checks/safety/leader_logs.ts";
+import { type SafetyViolation, violation } from "../../checks/safety/rules.ts";
+import { entryOf } from "../../common/entry_of.ts";
+import { endOf } from "../foreign/pair_responses.ts";
+import { type LogEvent, peerMessageOf } from "../log_event.ts";
+import type { Fact } from "./driven_run.ts";
+
+const CAUSES = {
+  unsaved:
+    "currentTerm is not persisted whenever it changes, as on a message with a higher term, or is not read after a restart.",
+  lowered: "A handler adopts a lower term, or does not reject an append with one.",
+  lastTerm: "lastLogTerm must be the term of the candidate's last entry, not its current term.",
+  snapshotTerm:
+    "A snapshot's term must be that of its last entry, not the current term. Read it before compacting, and save it with the snapshot's index.",
+} as const;
+
+type StoredTerm = Observed<{ readonly term: number }>;
+
+/** The requests that one node has received from another. */
+interface Link {
+  /** The vote request of the highest term. */
+  vote?: Observed<RequestVote>;
+  /** The highest term of any request. */
+  term: number;
+  /** By term, the highest index that the receiver was free to accept. */
+  readonly acceptable: Map<number, number>;
+  /** The appends with new entries that arrived after the receiver had shown a higher term. */
+  readonly stale: Observed<{ readonly append: Append; readonly stored: StoredTerm }>[];
+}
+
+export class TermOrder {
+  readonly #stored = new Map<NodeId, StoredTerm>();
+  /** What each node had stored at its latest crash. */
+  readonly #crashes = new Map<NodeId, Observed<{ readonly stored: StoredTerm }>>();
+  readonly #links = new Map<string, Link>();
+  /** By index, the terms of the entries that were delivered. */
+  readonly #entryTerms = new Map<number, Set<number>>();
+  #lineFromBeforeCrash = 0;
+  #hasCompaction = false;
+
+  /** `hasExactAcks` is false if the index of some acknowledgement had to be guessed. */
+  constructor(readonly hasExactAcks: boolean) {}
+
+  takeFact({ kind, line, node }: Fact): null {
+    const stored = this.#stored.get(node);
+    if (kind === "crash" && stored !== undefined) this.#crashes.set(node, { line, stored });
+    if (kind === "sentBeforeCrash") this.#lineFromBeforeCrash = line + 1;
+    this.#hasCompaction ||= kind === "compaction";
+    return null;
+  }
+
+  takeEvent(event: LogEvent): SafetyViolation | null {
+    const { line } = event;
+    const message = peerMessageOf(event);
+    if (message === null || message.term === 0) return null;
+    const link = this.#link(message.from, message.to);
+    if (!message.type.endsWith("Response")) link.term = Math.max(link.term, message.term);
+    switch (message.type) {
+      case "RequestVote":
+        if (message.term >= (link.vote?.term ?? 0)) link.vote = { ...message, line };
+        return this.#checkRestart(message, line) ?? this.#checkLastTerm(message, line);
+      case "RequestVoteResponse":
+        if (!message.granted) return null;
+        this.#store(message, line);
+        return this.#checkGrant(message, line) ?? this.#checkRestart(message, line);
+      case "AppendResponse":
+        if (O.isSome(message.hint)) return null;
+        this.#store(message, line);
+        return this.hasExactAcks ? this.#checkAck(message, line) : null;
+      case "Append":
+        for (const { index, term } of message.entries) entryOf(this.#entryTerms, index, () => new Set()).add(term);
+        this.#receive(message, link, line);
+        return null;
+      case "InstallSnapshot":
+        this.#receive(message, link, line);
+        return this.#checkSnapshot(message, line);
+      default:
+        return null;
+    }
+  }
+
+  #store({ from, term }: PeerMessage, line: number): void {
+    if (term > (this.#stored.get(from)?.term ?? 0)) this.#stored.set(from, { term, line });
+  }
+
+  #receive(request: Append | InstallSnapshot, { acceptable, stale }: Link, line: number): void {
+    const { term, to } = request;
+    const stored = this.#stored.get(to);
+    // The response to a snapshot has no verdict, so it may look positive in any case.
+    if (stored === undefined || stored.term <= term || request.type === "InstallSnapshot") {
+      acceptable.set(term, Math.max(endOf(request), acceptable.get(term) ?? 0));
+    } else if (request.entries.at(-1)?.term === term) stale.push({ append: request, stored, line });
+  }
+
+  #checkRestart({ from, term, type }: PeerMessage, line: number): SafetyViolation | null {
+    const crash = this.#crashes.get(from);
+    const [verb, termBefore] = type === "RequestVote" ? ["campaigns", term - 1] : ["votes", term];
+    if (crash === undefined || line === this.#lineFromBeforeCrash || termBefore >= crash.stored.term) return null;
+    const text =
+      `node ${from} ${verb} in term ${term} after a restart, but had already reached term ${crash.stored.term}`;
+    const proof = [
+      { line: crash.stored.line, note: `it answers in term ${crash.stored.term}` },
+      { line: crash.line, note: "it crashes" },
+    ];
+    return violation("figure-2", line, text, proof, CAUSES.unsaved);
+  }
+
+  #checkLastTerm({ from, last, term }: RequestVote, line: number): SafetyViolation | null {
+    const known = this.#entryTerms.get(last.index);
+    // All nodes may start with an entry of the first term.
+    if (last.term < term || known === undefined || known.has(last.term) || term === 1) return null;
+    const text = `node ${from} campaigns in term ${term} with a log that already ends at ${describePosition(last)}`;
+    return violation("figure-2", line, text, [], `${CAUSES.lastTerm} If it is, ${CAUSES.unsaved}`);
+  }
+
+  #checkGrant({ from, term, to }: PeerMessage, line: number): SafetyViolation | null {
+    const { term: highest, vote } = this.#link(to, from);
+    if (vote === undefined || highest >= term) return null;
+    return { ...requestOfOldTerm(vote, term, line), evidence: [{ line: vote.line, note: "the request" }] };
+  }
+
+  #checkAck({ from, index, term, to }: AppendResponse, line: number): SafetyViolation | null {
+    const link = this.#link(to, from);
+    const accepted = link.stale.findLast(({ append }) =>
+      (append.term === term || link.term < term) && endOf(append) === index &&
+      index > (link.acceptable.get(append.term) ?? 0)
+    );
+    if (accepted === undefined) return null;
+    const { append, stored } = accepted;
+    const text = `node ${from} accepts an append of term ${append.term}, but had already reached term ${stored.term}`;
+    const proof = [
+      { line: stored.line, note: `it answers in term ${stored.term}` },
+      { line: accepted.line, note: "the append" },
+    ];
+    const hasCrashed = (this.#crashes.get(from)?.line ?? 0) > stored.line && term < stored.term;
+    return violation("figure-2", line, text, proof, hasCrashed ? CAUSES.unsaved : CAUSES.lowered);
+  }
+
+  #checkSnapshot({ from, snapshot }: InstallSnapshot, line: number): SafetyViolation | null {
+    const known = this.#entryTerms.get(snapshot.index);
+    if (!this.#hasCompaction || known === undefined || known.has(snapshot.term) || known.has(0)) return null;
+    const text = `node ${from} sends a snapshot that ends at ${describePosition(snapshot)}, ` +
+      `but that entry has term ${[...known].join(" or ")}`;
+    return violation("log-matching", line, text, [], CAUSES.snapshotTerm);
+  }
+
+  #link(from: NodeId, to: NodeId): Link {
+    return entryOf(this.#links, `${from} ${to}`, (): Link => ({ term: 0, acceptable: new Map(), stale: [] }));
+  }
+}

@@ -1,0 +1,100 @@
+/** A log of `fuzz` is checked with its order, crashes and snapshots. Any other log is not. */
+import { assertEquals, assertMatch } from "@std/assert";
+import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { right } from "../../support/either.ts";
+
+const START = "# 0 ms: fuzz logs every delivery and every crash, in order";
+const REPORTS = "# 0 ms: each node starts empty, and reports every snapshot that it restores";
+const CRASH = "# 9 ms: node 2 crashes";
+const LATE = "# 9 ms: node 2 sent the next message before it crashed";
+
+const restore = (index: number): string => `# 9 ms: node 2 restores a snapshot at index ${index}`;
+const applies = (node: number, ...indexes: number[]): string[] =>
+  indexes.map((index) => `raftfold: applied ${node} ${index} "cmd${index}"`);
+const message = (type: string, from: number, to: number, term: number, fields: object = {}): string =>
+  JSON.stringify({ from, to, body: { msg_type: `Msg${type}`, from, to, term, ...fields } });
+const snapshot = (index: number, term = 2): string =>
+  message("Snapshot", 1, 2, 2, { snapshot: { metadata: { index, term } } });
+const append = (to: number): string =>
+  message("Append", 1, to, 2, { entries: [1, 2, 3].map((index) => ({ index, term: 2 })) });
+
+const ACK = message("AppendResponse", 2, 1, 2, { index: 3 });
+const FOLLOWS = [message("Append", 1, 2, 2), message("AppendResponse", 2, 1, 2)];
+const VOTES_LATER = [
+  message("RequestVote", 3, 2, 3, { index: 3, log_term: 2 }),
+  message("RequestVoteResponse", 2, 3, 3),
+];
+
+/** Node 1 leads term 2, and has applied three commands. */
+function findings(start: string, lines: readonly string[]): string {
+  const election = [message("RequestVote", 1, 3, 2), message("RequestVoteResponse", 3, 1, 2)];
+  const log = [
+    "raftfold: test seed 1",
+    "raftfold: voters 1 2 3",
+    start,
+    ...election,
+    append(3),
+    ...applies(1, 1, 2, 3),
+    ...lines,
+  ];
+  return right(checkLog(log)).violations.map(({ cause, message }) => `${message}. ${cause}`).join("\n");
+}
+
+const LEGAL: Readonly<Record<string, readonly string[]>> = {
+  "applying again after a crash": [...applies(2, 1, 2), CRASH, ...applies(2, 1, 2, 3)],
+  "a state that survives a crash": [...applies(2, 1, 2), CRASH, ...applies(2, 3)],
+  "omitting an empty entry": ["raftfold: applied 1 4 null", ...applies(2, 1, 2, 3, 5)],
+  "a gap after a snapshot": [snapshot(2), ...applies(2, 3)],
+  "a gap after an unknown message": ['{"from":1,"to":2,"body":"AAEC"}', ...applies(2, 3)],
+  "restoring the current state": [REPORTS, restore(2), restore(2), ...applies(2, 3)],
+  "a late request from before a crash": [...FOLLOWS, CRASH, LATE, message("RequestVote", 2, 3, 1)],
+  "a late acknowledgement": [append(2), ...VOTES_LATER, append(2), ACK],
+};
+
+for (const [name, lines] of Object.entries(LEGAL)) {
+  Deno.test(`a log of fuzz allows ${name}`, () => assertEquals(findings(START, lines), ""));
+}
+
+const ILLEGAL: Readonly<Record<string, readonly [readonly string[], RegExp]>> = {
+  "a skipped command": [applies(2, 1, 3), /has not applied the command at index 2.*apply loop/],
+  "a repeated command": [applies(2, 1, 1), /already reached index 1/],
+  "a gap beyond a snapshot": [[snapshot(1), ...applies(2, 3)], /command at index 2/],
+  "a gap after a crash": [[...applies(2, 1), CRASH, ...applies(2, 3)], /After a restart/],
+  "a stale snapshot": [[REPORTS, ...applies(2, 1, 2), restore(1)], /goes back from index 2/],
+  "a snapshot with a wrong term": [["# 9 ms: node 1 compacts its log up to index 2", snapshot(2, 1)], /has term 2/],
+  "a snapshot that erases later entries": [
+    [REPORTS, append(2), ACK, snapshot(1), message("RequestVote", 2, 3, 3, { index: 1, log_term: 2 })],
+    /keep the entries that follow/,
+  ],
+  "a term that falls in a crash": [[...FOLLOWS, CRASH, message("RequestVote", 2, 3, 1)], /not persisted/],
+  "a stale grant": [
+    [message("RequestVote", 3, 2, 1), message("RequestVoteResponse", 2, 3, 2)],
+    /grants a vote request of term 1/,
+  ],
+  "an accepted stale append": [[...VOTES_LATER, append(2), ACK], /accepts an append of term 2/],
+  "a last entry of the new term": [[message("RequestVote", 3, 2, 3, { index: 3, log_term: 3 })], /lastLogTerm/],
+};
+
+for (const [name, [lines, expected]] of Object.entries(ILLEGAL)) {
+  Deno.test(`only a log of fuzz proves ${name}`, () => {
+    assertMatch(findings(START, lines), expected);
+    assertEquals(findings("# another program", lines), "");
+  });
+}
+
+Deno.test("a node that contradicts its own applied command is pointed at its storage", () => {
+  assertMatch(findings("", [append(2), ...applies(2, 1), "raftfold: applied 2 1 old"]), /did not persist its log/);
+});
+
+Deno.test("a vote that names its request does not count in a later term", () => {
+  const rules = (request: number): readonly string[] => {
+    const lines = [
+      message("RequestVote", 1, 2, 1).replace('"body"', '"msgId":"m1","body"'),
+      message("RequestVote", 1, 2, 2).replace('"body"', '"msgId":"m2","body"'),
+      message("RequestVoteResponse", 2, 1, 1).replace('"body"', `"msgId":"m3","inReplyTo":"m${request}","body"`),
+      message("Heartbeat", 1, 2, 2),
+    ];
+    return right(checkLog(["raftfold: voters 1 2 3", START, ...lines])).violations.map(({ rule }) => rule);
+  };
+  assertEquals([rules(1), rules(2)], [["leader-without-majority"], []]);
+});
