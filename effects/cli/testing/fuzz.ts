@@ -2,9 +2,10 @@
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { many } from "../../replay/common/describe.ts";
 import { attempt, type Problem, reasonOf } from "../../runtime/problem.ts";
-import { FuzzFailure, fuzzSubject } from "../../testing/fuzz/fuzz_raft.ts";
+import { FuzzFailure, PROGRAM_OUTPUTS } from "../../testing/fuzz/failure.ts";
+import { fuzzSubject } from "../../testing/fuzz/fuzz_raft.ts";
 import { Program } from "../../testing/fuzz/program.ts";
-import { countSeeds, seedsIn } from "../../testing/sim/plan/seeds.ts";
+import { countSeeds } from "../../testing/sim/plan/seeds.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { ValuesOf } from "../parameter.ts";
 import { type Output, withProgress } from "../terminal/output.ts";
@@ -17,12 +18,13 @@ export function fuzz(options: Options, output: Output): TaskEither<Problem, Exit
   return withProgress(output, countSeeds(options.seeds), (bar) =>
     attempt(async (): Promise<ExitCode> => {
       const program = new Program(options.program, options.timeoutMs);
-      const seeds = options.seeds.length === 1 ? options.seeds[0] : [...seedsIn(options.seeds)];
+      const { seeds, ...others } = options;
       try {
-        const summary = await fuzzSubject(program, { ...options, seeds }, (count) => bar.update(count, count))
+        const summary = await fuzzSubject(program, others, (count) => bar.update(count, count), seeds)
           .finally(() => bar.stop());
         const lines = [
           ...summary.unchecked.map((gap) => `Partial check: ${gap}`),
+          summary.coverage,
           `${many(summary.seeds, "seed")} passed, with ${
             formatCount(summary.messages)
           } messages and elections of about ${summary.electionMs} ms.`,
@@ -40,19 +42,38 @@ export function fuzz(options: Options, output: Output): TaskEither<Problem, Exit
 }
 
 async function reportFailure(
-  { log, message, rule, seed }: FuzzFailure,
+  failure: FuzzFailure,
   { json, out }: Options,
   output: Output,
 ): Promise<void> {
+  const { log, message, rule, seed } = failure;
+  const printed = PROGRAM_OUTPUTS.get(failure) ?? "";
+  let stderr: string | undefined;
   let file: string | null = null;
   try {
     const path = out ?? await Deno.makeTempFile({ prefix: `raftfold-seed-${seed}-`, suffix: ".log" });
     await Deno.writeTextFile(path, log);
     file = path;
+    if (printed !== "" && (await Deno.lstat(path)).isFile) stderr = await saveOutput(path, seed, printed);
   } catch (error) {
-    output.err(`error: cannot save the log (${reasonOf(error)}). Choose another file with --out.`);
+    const what = file === null ? "log" : "program's output";
+    output.err(`error: cannot save the ${what} (${reasonOf(error)}). Choose another file with --out.`);
   }
-  if (json) return output.out(JSON.stringify({ good: false, seed, rule, message, log: file }));
+  if (json) return output.out(JSON.stringify({ good: false, seed, rule, message, log: file, stderr }));
   output.out(message);
+  if (stderr !== undefined) output.out(`The program's own output of this run: ${stderr}`);
   output.out(`To repeat it, use --seeds ${seed}.${file === null ? "" : ` replay and view open its log: ${file}`}`);
+}
+
+const OUTPUT_HEADER = "# raftfold fuzz: the program's standard error in seed";
+
+/** Replaces the file of an earlier failure, but no file of the user's. Returns the path. */
+async function saveOutput(logPath: string, seed: number, printed: string): Promise<string> {
+  for (let number = 1;; number++) {
+    const path = `${logPath}.stderr${number === 1 ? "" : number}`;
+    const existing = await Deno.readTextFile(path).catch(() => null);
+    if (existing !== null && !existing.startsWith(OUTPUT_HEADER)) continue;
+    await Deno.writeTextFile(path, `${OUTPUT_HEADER} ${seed}\n${printed}`, { createNew: existing === null });
+    return path;
+  }
 }

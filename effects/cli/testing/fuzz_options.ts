@@ -1,7 +1,7 @@
 // The parameters of `fuzz`.
 import { FUZZ_FAULTS } from "../../testing/fuzz/schedule.ts";
 import { integer, listOf, milliseconds, oneOf, text } from "../option_parsers.ts";
-import { argumentList, json, optional, withDefault } from "../parameter.ts";
+import { argumentList, flag, json, optional, withDefault } from "../parameter.ts";
 import { seedList } from "./options.ts";
 
 export const fuzzOptions = {
@@ -9,6 +9,7 @@ export const fuzzOptions = {
   seeds: withDefault("<list>", "comma-separated seeds and ranges", seedList, "1..200"),
   nodes: optional("<n>", "number of nodes (default: 3 or 5, by the seed)", integer({ min: 3, max: 9 })),
   without: optional("<faults>", `faults to omit, of ${FUZZ_FAULTS.join(",")}`, listOf(oneOf(FUZZ_FAULTS))),
+  electionsOnly: flag("propose nothing, and require only a leader after the faults"),
   electionMs: optional("<ms>", "usual simulated duration of an election (default: measured)", milliseconds),
   tickMs: withDefault("<ms>", "simulated time between two ticks", milliseconds, "10"),
   timeoutMs: withDefault("<ms>", "real time for an answer; the first may take six times as long", milliseconds, "5000"),

@@ -126,11 +126,13 @@ export const fuzzCommand = command({
   summary: "run your own Raft, in any language, under seeded faults",
   description: "Runs a program that hosts your nodes under loss, duplication, delay, partitions and restarts. The " +
     "program answers each JSON line on its standard input with one on its standard output; docs/guides/replay.md has " +
-    "an adapter. Exit code 1 if a node breaks a safety rule, crashes, hangs or does not recover, and 2 if the " +
+    "adapters for Python, TinyKV and MIT 6.5840, and shows how to add snapshots. " +
+    "Exit code 1 if a node breaks a safety rule, crashes, hangs or does not recover, and 2 if the " +
     "program does not start or prints something else.",
   examples: [
     "deno task fuzz -- python3 adapter.py",
     "deno task fuzz --seeds 1..1000 --without restarts -- ./adapter",
+    "deno task fuzz --elections-only -- ./raft.test -test.run TestFuzz",
     "deno task fuzz --seeds 17 --out failure.log -- ./adapter",
   ],
   parameters: fuzzOptions,

@@ -1,4 +1,4 @@
-// Hosts the nodes of one run on simulated time, and writes its message log.
+// Hosts the nodes of one run on simulated time.
 //
 // Each timer runs the code of one node, and the clock drains all microtasks before the next one. So whatever happens
 // between two timers is one step of that node, even in async code.
@@ -8,9 +8,11 @@ import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import { randomStream } from "../trials/random_stream.ts";
 import { catchRejections, replaceGlobals } from "./globals.ts";
-import type { FuzzedNode, RaftHost, Subject } from "./host.ts";
-import { MessageReader } from "./messages.ts";
+import type { CompactingNode, FuzzedNode, RaftHost, Subject } from "./host.ts";
+import type { MessageReader } from "./messages.ts";
 import { Network } from "./network.ts";
+import { StateMachines } from "./state_machines.ts";
+import { type Delivery, lineOf, Transcript } from "./transcript.ts";
 import { copyOf, jsonOf } from "./values.ts";
 
 export interface RunSettings {
@@ -20,6 +22,10 @@ export interface RunSettings {
   readonly electionMs: number;
   readonly tickMs: number;
   readonly globals: boolean;
+  /** Whether progress means a leader that reaches every node, instead of an applied command. */
+  readonly electionsOnly?: boolean;
+  /** Whether the nodes compact on request, and report the snapshots that they restore. */
+  readonly snapshots?: boolean;
 }
 
 /** One life of a node, from a start to its crash. */
@@ -28,45 +34,39 @@ interface Instance {
   node: FuzzedNode | null;
 }
 
-/** The arrival of a message. */
-interface Delivery {
-  readonly id: string;
-  readonly from: number;
-  /** The number of messages that the receiver sends back in the same step. */
-  replies: number;
-}
-
 /** In election timeouts: how soon a lost call fails, and how soon one fails whose handler never returns. */
 const LOST_CALL_TIMEOUT = 0.2;
 const CALL_TIMEOUT = 8;
 
 class LostCall extends Error {}
 
+function canCompact(node: FuzzedNode | null): node is CompactingNode {
+  return node !== null && "compact" in node && typeof node.compact === "function";
+}
+
 export class Cluster {
   readonly clock: SimulatedClock = new SimulatedClock();
-  readonly reader: MessageReader = new MessageReader();
+  readonly reader: MessageReader;
+  readonly machines: StateMachines;
   readonly network: Network;
   readonly ids: readonly number[];
-  readonly lines: string[];
+  readonly lines: readonly string[];
   /** The proposals and faults so far, in words. */
   readonly story: string[] = [];
   /** The first error of a node. It ends the run. */
   thrown: { readonly node: number; readonly error: unknown } | null = null;
   /** The latest error of `propose` on each node. */
   readonly refusals: Map<number, unknown> = new Map();
-  /** Commands are numbered from 1. This has the highest number that each node has applied since its start. */
-  readonly applied: Map<number, number> = new Map();
   proposed = 0;
   steps = 0;
   usesStore = false;
-  onDelivery: (line: string, from: number, to: number) => void = () => {};
-  /** Called with the first node that applies an index. */
-  onCommit: (node: number) => void = () => {};
+  /** `repeat` delivers the message again. */
+  onDelivery: (line: string, from: number, to: number, repeat: () => void) => void = () => {};
+  readonly #transcript: Transcript;
   readonly #instances = new Map<number, Instance>();
-  readonly #machines = new Map<number, { readonly disk: Map<string, unknown>; readonly random: () => number }>();
+  readonly #servers = new Map<number, { readonly disk: Map<string, unknown>; readonly random: () => number }>();
   readonly #timers = new Map<unknown, Cancel>();
   #timerCount = 0;
-  #commit = -1;
   #running: RaftHost;
   #delivery: Delivery | null = null;
 
@@ -74,7 +74,10 @@ export class Cluster {
     const { electionMs, seed, size } = settings;
     this.network = new Network(this.clock, seed, electionMs);
     this.ids = Array.from({ length: size }, (_, i) => i + 1);
-    this.lines = [`raftfold: test seed ${seed}`, `raftfold: voters ${this.ids.join(" ")}`];
+    this.#transcript = new Transcript(this.clock, seed, this.ids);
+    this.lines = this.#transcript.lines;
+    this.reader = this.#transcript.reader;
+    this.machines = new StateMachines(this.#transcript, settings.snapshots ?? false);
     this.#running = this.#hostOf(1);
     for (const id of this.ids) this.start(id);
   }
@@ -100,7 +103,7 @@ export class Cluster {
   note(text: string): void {
     const line = `${this.clock.now()} ms: ${text}`;
     this.story.push(line);
-    this.lines.push(`# ${line}`);
+    this.#transcript.lines.push(`# ${line}`);
   }
 
   /** Starts a node, unless it is running. */
@@ -115,6 +118,9 @@ export class Cluster {
         if (typeof node?.receive !== "function" || typeof node.propose !== "function") {
           throw new TypeError("createNode must return an object with the methods receive and propose.");
         }
+        if (this.settings.snapshots && !canCompact(node)) {
+          throw new TypeError("With the option snapshots, createNode must also return the method compact.");
+        }
         instance.node = node;
         if (node.tick !== undefined) host.clock.setInterval(() => node.tick?.(), this.settings.tickMs);
       })
@@ -122,8 +128,21 @@ export class Cluster {
   }
 
   crash(id: number): void {
-    this.#instances.delete(id);
-    this.applied.delete(id);
+    if (this.#instances.delete(id)) this.#transcript.addFact("crash", id);
+    this.machines.applied.delete(id);
+  }
+
+  /** Asks a node, in a step of its own, to replace its log up to an index that it has applied. */
+  compact(id: number, index: number): void {
+    const instance = this.#instances.get(id);
+    if (instance === undefined) return;
+    this.clock.soon(() =>
+      this.#step(instance.host, () => {
+        if (!canCompact(instance.node)) return null;
+        const snapshot = this.machines.takeSnapshot(id, index);
+        return snapshot === null ? null : instance.node.compact(index, snapshot);
+      })
+    );
   }
 
   /** Offers each node a command of its own, because a deposed leader must get some too. */
@@ -164,7 +183,7 @@ export class Cluster {
   }
 
   #hostOf(id: number): RaftHost {
-    const { disk, random } = entryOf(this.#machines, id, () => ({
+    const { disk, random } = entryOf(this.#servers, id, () => ({
       disk: new Map(),
       random: randomStream(this.settings.seed, `node ${id}`).next,
     }));
@@ -211,18 +230,11 @@ export class Cluster {
     if (!Number.isSafeInteger(index) || index < 0) {
       return this.#fail(host, new TypeError(`apply needs a log index as its first argument, got ${jsonOf(index)}.`));
     }
-    const text = jsonOf(command);
-    this.lines.push(`raftfold: applied ${host.id} ${index} ${text}`);
-    const number = Number(/cmd(\d+)/.exec(text)?.[1] ?? 0);
-    this.applied.set(host.id, Math.max(number, this.applied.get(host.id) ?? 0));
-    if (index <= this.#commit) return;
-    this.#commit = index;
-    this.onCommit(host.id);
+    this.machines.apply(host.id, index, command);
   }
 
   #send(host: RaftHost, to: number, message: unknown): void {
-    const cause = this.#delivery?.from === to ? this.#delivery : null;
-    if (cause !== null) cause.replies++;
+    const cause = this.#delivery?.envelope.from === to ? this.#delivery : null;
     this.#post(host, to, message, cause, ({ node }, copy) => node?.receive(copy, host.id));
   }
 
@@ -241,7 +253,7 @@ export class Cluster {
       };
       this.#post(host, to, request, null, async (callee, copy, delivery) => {
         const response = await callee.node?.receive(copy, host.id);
-        this.#post(callee.host, host.id, response, { ...delivery, replies: 1 }, answer, lose);
+        this.#post(callee.host, host.id, response, delivery, answer, lose);
       }, lose);
     });
   }
@@ -263,21 +275,17 @@ export class Cluster {
     }
     const from = sender.id;
     const sent = copyOf(message);
-    const body = jsonOf(message);
+    const envelope = { from, to, body: jsonOf(message), cause, isCall: lose !== undefined };
+    this.#transcript.addSend(envelope);
     let copies = 0;
-    this.network.transmit(from, to, () => {
+    const deliver = (): void => {
       const receiver = this.#instances.get(to);
       if (!receiver?.node) return lose?.();
-      const delivery = { id: `m${this.lines.length + 1}`, from, replies: 0 };
-      // The paper's responses do not name their requests, and under these faults the checker could not infer them.
-      const reply = cause?.replies === 1 ? `"inReplyTo":"${cause.id}",` : "";
-      // The response to a snapshot has only a term, which is recognized only beside `inReplyTo`.
-      const content = /^\{"term":\d+\}$/i.test(body) ? body.slice(1, -1) : `"body":${body}`;
-      const line = `{"from":${from},"to":${to},"msgId":"${delivery.id}",${reply}${content}}`;
-      const isAmbiguous = copies++ > 0 && reply === "" && this.reader.responseIn(line) !== null;
-      this.lines.push(isAmbiguous ? `# node ${to} gets a duplicate of an answer from node ${from}` : line);
+      if (!this.#isUp(sender)) this.#transcript.addFact("sentBeforeCrash", from);
+      const delivery = this.#transcript.addDelivery(envelope, copies++ > 0);
       this.#step(receiver.host, () => handle(receiver, copyOf(sent), delivery), delivery);
-      this.onDelivery(line, from, to);
-    }, lose);
+      this.onDelivery(lineOf(delivery), from, to, deliver);
+    };
+    this.network.transmit(from, to, deliver, lose);
   }
 }

@@ -1,12 +1,11 @@
 // Tests any Raft implementation: measures its pace, runs the seeds, and shrinks the first failure.
 import { requireInteger } from "../../replay/cluster/state.ts";
-import { partsOf } from "../../replay/edit/minimize.ts";
-import { recognizeAcrossCopies } from "../../runtime/problem.ts";
-import { countSeeds, seedRanges, type Seeds, seedsIn } from "../sim/plan/seeds.ts";
-import type { Cluster, RunSettings } from "./cluster.ts";
-import { type FuzzedNode, Hang, type RaftHost, type Subject } from "./host.ts";
+import { countSeeds, type SeedRange, seedRanges, type Seeds, seedsIn } from "../sim/plan/seeds.ts";
+import type { RunSettings } from "./cluster.ts";
+import { failsBy, failureOf, investigate } from "./failure.ts";
+import type { CompactingNode, FuzzedNode, RaftHost, Subject } from "./host.ts";
 import { RECOVERY_TIMEOUTS, type Run, runIdle, runSchedule, runTrial } from "./run.ts";
-import { FUZZ_FAULTS, type ScheduledEvent, scheduleOf } from "./schedule.ts";
+import { FUZZ_FAULTS, scheduleOf } from "./schedule.ts";
 import { type Verdict, verdictOn } from "./verdict.ts";
 
 /** @ignore */
@@ -21,8 +20,21 @@ export interface FuzzOptions {
   readonly electionMs?: number;
   /** The milliseconds between two calls of `tick`. Default: 10. */
   readonly tickMs?: number;
-  /** Whether to simulate the global timers, `Date.now`, `performance.now` and `Math.random`. Default: false. */
+  /** Whether to simulate the global timers, `Date`, `performance.now` and `Math.random`. Default: false. */
   readonly globals?: boolean;
+}
+
+/** @ignore */
+export interface StageOptions extends FuzzOptions {
+  /** Whether to propose nothing, and to require only a leader after the faults. Default: false. */
+  readonly electionsOnly?: boolean;
+  /** Whether to call each node's `compact`, leave followers behind and repeat old snapshots. Default: false. */
+  readonly snapshots?: boolean;
+}
+
+/** The options of the command. */
+interface SubjectOptions extends Omit<StageOptions, "without"> {
+  readonly without?: readonly typeof FUZZ_FAULTS[number][];
 }
 
 /** @ignore */
@@ -35,33 +47,20 @@ export interface FuzzSummary {
   readonly electionMs: number;
   /** What could not be checked, and how to change that. */
   readonly unchecked: readonly string[];
+  /** One line that says which parts of Raft were exercised, and which were not. */
+  readonly coverage?: string;
 }
 
-/** The first run of {@linkcode fuzzRaft} that failed. Its message is the whole report. */
-export class FuzzFailure extends Error {
-  /** The name of the class. */
-  override name: string = "FuzzFailure";
-  /** The seed that repeats the failure. */
-  readonly seed: number;
-  /** The name of a safety rule, `no-progress`, `unstable-leader` or `exception`. */
-  readonly rule: string;
-  readonly #log: string;
-
-  /** Creates a failure from its report. */
-  constructor(message: string, { log, rule, seed }: { seed: number; rule: string; log: string }) {
-    super(message);
-    this.seed = seed;
-    this.rule = rule;
-    this.#log = log;
-  }
-
-  /** The message log that the report quotes, for `replay` and `view`. As a getter, it stays out of a test's output. */
-  get log(): string {
-    return this.#log;
-  }
-}
-recognizeAcrossCopies(FuzzFailure, "FuzzFailure");
-
+/** Also tests snapshots: each node has `compact(index, snapshot)`, and reports a restored one through `apply`. */
+export function fuzzRaft(
+  createNode: (host: RaftHost) => CompactingNode | Promise<CompactingNode>,
+  options: StageOptions & { readonly snapshots: boolean },
+): Promise<FuzzSummary>;
+/** With `electionsOnly`, tests a Raft that does not replicate yet. */
+export function fuzzRaft(
+  createNode: (host: RaftHost) => FuzzedNode | Promise<FuzzedNode>,
+  options: FuzzOptions & { readonly electionsOnly: boolean },
+): Promise<FuzzSummary>;
 /**
  * Runs your own Raft on simulated time under loss, duplication, delay, partitions and restarts. Rejects with a
  * {@linkcode FuzzFailure} if it breaks a safety rule, throws, or does not recover. Warns on the console about anything
@@ -71,9 +70,13 @@ recognizeAcrossCopies(FuzzFailure, "FuzzFailure");
  * optionally `tick()`. The options are `seeds`, `nodes`, `without`, `electionMs`, `tickMs` and `globals`.
  * `docs/guides/replay.md` describes them, and has adapters for messages and for RPCs.
  */
+export function fuzzRaft(
+  createNode: (host: RaftHost) => FuzzedNode | Promise<FuzzedNode>,
+  options?: FuzzOptions,
+): Promise<FuzzSummary>;
 export async function fuzzRaft(
   createNode: (host: RaftHost) => FuzzedNode | Promise<FuzzedNode>,
-  options: FuzzOptions = {},
+  options: StageOptions = {},
 ): Promise<FuzzSummary> {
   const summary = await fuzzSubject({ create: (host) => createNode(host) }, options);
   for (const gap of summary.unchecked) console.warn(`Partial check: ${gap}`);
@@ -85,57 +88,71 @@ const TRIAL_SEEDS = [1, 2, 3];
 const TRIAL_LIMIT_MS = 120_000;
 /** A lower bound on the measured election, which keeps the recovery time generous. */
 const MIN_ELECTION_MS = 50;
-/** Shrinking is limited by the nodes' steps and not by time, so that its result repeats. */
-const MAX_SHRINK_STEPS = 80_000;
-/** A step of a program is a round trip, which costs about this many steps within the process. */
-const PROGRAM_STEP_COST = 4;
-/** Most of the steps of a run that stalls come after its faults, so candidates get less time to recover. */
-const SHRINK_RECOVERY_TIMEOUTS = 15;
 
 const NO_STORE = "No node was restarted, because none writes to its store.";
-const NOT_REPEATABLE =
-  "This seed may not repeat, so keep the log: the nodes have randomness, time or shared state of their own.";
+const NOTHING_APPLIED =
+  "Elections passed every seed. To test only them, use the option electionsOnly, or fuzz --elections-only.";
 
 /** Like {@linkcode fuzzRaft}, but prints nothing. `onSeed` gets the number of seeds that have passed. */
 export async function fuzzSubject(
   subject: Subject,
-  options: FuzzOptions,
+  options: SubjectOptions,
   onSeed?: (count: number) => unknown,
+  ranges: readonly SeedRange[] = seedRanges(options.seeds === undefined ? 200 : options.seeds),
 ): Promise<FuzzSummary> {
   checkOptions(options);
-  const { globals = false, nodes, seeds = 200, tickMs = 10, without = [] } = options;
-  const ranges = seedRanges(seeds);
-  const base = { subject, globals, tickMs, seed: ranges[0].from, size: nodes ?? 3 };
-  const { electionMs, trustsResponses, usesStore } = await measure(base, options.electionMs);
-  const omitted = new Set<string>(usesStore ? without : [...without, "restarts"]);
+  const { globals = false, nodes, tickMs = 10, without = [] } = options;
+  const stage = { electionsOnly: options.electionsOnly === true, snapshots: options.snapshots === true };
+  const base = { ...stage, subject, globals, tickMs, seed: ranges[0].from, size: nodes ?? 3 };
+  const { electionMs, trustsResponses, unapplied, usesStore } = await measure(base, options.electionMs);
+  const electionsOnly = stage.electionsOnly || unapplied !== null;
+  const snapshots = stage.snapshots || subject.wantsSnapshots === true;
+  const omitted = new Set<string>(without);
+  if (!usesStore) omitted.add("restarts");
+  if (!snapshots || electionsOnly) omitted.add("snapshots");
+  if (stage.electionsOnly) omitted.add("proposal");
   const check = (run: Run): Verdict => verdictOn(run, trustsResponses);
   const gaps: string[] = [];
   let messages = 0;
+  let installs = 0;
   let passed = 0;
+  const scheduled = new Set<string>();
   for (const seed of seedsIn(ranges)) {
-    const settings = { ...base, seed, electionMs, size: nodes ?? (seed % 3 === 0 ? 5 : 3) };
+    const settings = { ...base, seed, electionMs, electionsOnly, snapshots, size: nodes ?? (seed % 3 === 0 ? 5 : 3) };
     const schedule = scheduleOf(seed, settings.size, omitted);
     const run = await runSchedule(settings, schedule, failsBy(check));
     const { gap, rule } = check(run);
     if (rule !== null) throw await investigate(run, schedule, check);
     if (gap !== null) gaps.push(`first in seed ${seed}: ${gap}`);
     messages += run.cluster.network.sent;
+    installs += run.cluster.machines.installs;
+    for (const { type } of schedule) scheduled.add(type);
     passed++;
     await onSeed?.(passed);
   }
+  if (unapplied !== null) throw failureOf(base.seed, unapplied, check(unapplied), [NOTHING_APPLIED]);
   const unchecked = [
     ...usesStore || without.includes("restarts") ? [] : [NO_STORE],
     ...gaps.length === 0 ? [] : [`In ${gaps.length} of ${countSeeds(ranges)} seeds, ${gaps[0]}`],
   ];
-  return { seeds: passed, messages, electionMs, unchecked };
+  return { seeds: passed, messages, electionMs, unchecked, coverage: describeCoverage(scheduled, installs) };
 }
 
-/** Applies a check to a run that is still in progress. */
-function failsBy(check: (run: Run) => Verdict): (cluster: Cluster) => boolean {
-  return (cluster) => check({ cluster, stall: null }).rule !== null;
+function describeCoverage(scheduled: ReadonlySet<string>, installs: number): string {
+  const parts: readonly (readonly [name: string, isExercised: boolean])[] = [
+    ["elections", true],
+    ["replication", scheduled.has("proposal")],
+    ...FUZZ_FAULTS.filter((fault) => fault !== "snapshots").map((fault) => [fault, scheduled.has(fault)] as const),
+    [scheduled.has("snapshots") ? `snapshots (${installs} installed)` : "snapshots", installs > 0],
+    ["membership changes", false],
+    ["reads", false],
+  ];
+  const list = (wanted: boolean): string =>
+    parts.filter(([, isExercised]) => isExercised === wanted).map(([name]) => name).join(", ");
+  return `Exercised: ${list(true)}. Not exercised: ${list(false)}.`;
 }
 
-function checkOptions({ electionMs = 1, nodes = 3, tickMs = 1, without = [] }: FuzzOptions): void {
+function checkOptions({ electionMs = 1, nodes = 3, tickMs = 1, without = [] }: SubjectOptions): void {
   requireInteger("electionMs", electionMs, 1);
   requireInteger("tickMs", tickMs, 1);
   requireInteger("nodes", nodes, 3);
@@ -144,11 +161,19 @@ function checkOptions({ electionMs = 1, nodes = 3, tickMs = 1, without = [] }: F
   throw new RangeError(`without must be a list of ${FUZZ_FAULTS.join(", ")}, got ${JSON.stringify(without)}`);
 }
 
+interface Habits {
+  readonly electionMs: number;
+  readonly trustsResponses: boolean;
+  readonly usesStore: boolean;
+  /** The trial in which the nodes elected a leader but applied no command. Only their elections were measured. */
+  readonly unapplied: Run | null;
+}
+
 /** Learns the implementation's habits. The trials have fixed seeds, so a seed runs alone as it does among others. */
 async function measure(
   base: Omit<RunSettings, "electionMs">,
   statedMs: number | undefined,
-): Promise<{ electionMs: number; trustsResponses: boolean; usesStore: boolean }> {
+): Promise<Habits> {
   const limitMs = Math.max(TRIAL_LIMIT_MS, RECOVERY_TIMEOUTS * (statedMs ?? 0));
   let trustsResponses = true;
   let usesStore = false;
@@ -162,6 +187,9 @@ async function measure(
   for (const seed of TRIAL_SEEDS) {
     const trial = await runTrial({ ...base, seed, electionMs: statedMs ?? 4 * MIN_ELECTION_MS }, limitMs);
     trustsResponses &&= !trial.cluster.lines.some((line) => trial.cluster.reader.hidesVerdict(line));
+    if (seed === TRIAL_SEEDS[0] && onlyElects(trial) && verdictOn(trial, trustsResponses).rule === "no-progress") {
+      return { ...await measure({ ...base, electionsOnly: true }, statedMs), unapplied: trial };
+    }
     requirePass(trial);
     usesStore ||= trial.cluster.usesStore;
     startMs = Math.min(startMs, trial.startMs);
@@ -169,58 +197,10 @@ async function measure(
   }
   const electionMs = statedMs ?? Math.max(MIN_ELECTION_MS, startMs, failoverMs);
   requirePass(await runIdle({ ...base, seed: TRIAL_SEEDS[0], electionMs }));
-  return { electionMs, trustsResponses, usesStore };
+  return { electionMs, trustsResponses, usesStore, unapplied: null };
 }
 
-/** Finds out whether a failed run repeats, and removes the events that its broken rule does not need. */
-async function investigate(
-  failed: Run,
-  schedule: readonly ScheduledEvent[],
-  check: (run: Run) => Verdict,
-): Promise<FuzzFailure> {
-  const { lines, settings } = failed.cluster;
-  const hangs = ({ cluster }: Run): boolean => cluster.thrown?.error instanceof Hang;
-  const original = { run: failed, verdict: check(failed), schedule };
-  let best = original;
-  if (hangs(failed)) return failureOf(settings.seed, failed, best.verdict, []);
-  const again = await runSchedule(settings, schedule, failsBy(check), SHRINK_RECOVERY_TIMEOUTS);
-  const remarks = again.cluster.lines.every((line, i) => line === lines[i]) ? [] : [NOT_REPEATABLE];
-  const stepCost = settings.subject.pending === undefined ? 1 : PROGRAM_STEP_COST;
-  let steps = 0;
-  for (let before = Infinity; best.schedule.length < before;) {
-    before = best.schedule.length;
-    const parts = partsOf(best.schedule);
-    for (let part = parts.next(); !part.done && steps < MAX_SHRINK_STEPS;) {
-      const run = await runSchedule(settings, part.value, failsBy(check), SHRINK_RECOVERY_TIMEOUTS);
-      const verdict = check(run);
-      const isSame = verdict.rule === best.verdict.rule;
-      if (isSame) best = { run, verdict, schedule: part.value };
-      steps += hangs(run) ? Infinity : stepCost * run.cluster.steps;
-      part = parts.next(isSame ? part.value : null);
-    }
-  }
-  if (best !== original && best.verdict.rule === "no-progress") {
-    const run = await runSchedule(settings, best.schedule, failsBy(check));
-    const verdict = check(run);
-    best = verdict.rule === null ? original : { ...best, run, verdict };
-  }
-  const shrunk = `The schedule was shrunk from ${schedule.length} events to ${best.schedule.length}.`;
-  return failureOf(settings.seed, best.run, best.verdict, [shrunk, ...remarks]);
-}
-
-function failureOf(
-  seed: number,
-  { cluster }: Run,
-  { explanation, gap, rule }: Verdict,
-  remarks: readonly string[],
-): FuzzFailure {
-  const report = [
-    `Seed ${seed} fails with ${cluster.ids.length} nodes (${rule}).`,
-    ...explanation,
-    "Schedule:",
-    ...cluster.story.map((line) => `  ${line}`),
-    ...remarks,
-    ...gap === null || cluster.network.sent === 0 ? [] : [`Partial check: ${gap}`],
-  ];
-  return new FuzzFailure(report.join("\n"), { seed, rule: String(rule), log: `${cluster.lines.join("\n")}\n` });
+function onlyElects({ cluster: { lines, machines, reader, settings } }: Run): boolean {
+  return !settings.electionsOnly && !machines.hasAppliedCommand &&
+    lines.some((line) => reader.leaderTermIn(line) !== null);
 }

@@ -1,19 +1,83 @@
 // Redirects what an implementation may use without going through its host.
+import { dateWithClock } from "../sim/host/simulated_date.ts";
 import type { RaftHost } from "./host.ts";
 
 /** An arbitrary date, because code may take a time of 0 for "never". */
 const START_DATE = 1_700_000_000_000;
+
+/** Node's `Timeout`, on simulated time. */
+class Timer {
+  readonly #start: () => number;
+  readonly #cancel: (id: number) => void;
+  readonly #firstId: number;
+  /** Null once it is cleared. */
+  #id: number | null;
+  #hasRef = true;
+
+  constructor(start: () => number, cancel: (id: number) => void) {
+    this.#start = start;
+    this.#cancel = cancel;
+    this.#firstId = this.#id = start();
+  }
+
+  refresh(): this {
+    if (this.#id === null) return this;
+    this.#cancel(this.#id);
+    this.#id = this.#start();
+    return this;
+  }
+
+  close(): this {
+    if (this.#id !== null) this.#cancel(this.#id);
+    this.#id = null;
+    return this;
+  }
+
+  ref(): this {
+    this.#hasRef = true;
+    return this;
+  }
+
+  unref(): this {
+    this.#hasRef = false;
+    return this;
+  }
+
+  hasRef(): boolean {
+    return this.#hasRef;
+  }
+
+  [Symbol.toPrimitive](): number {
+    return this.#firstId;
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+}
+
+/** The timers of each node by their numbers, which can also clear them. */
+const TIMERS = new WeakMap<RaftHost["clock"], Map<number, Timer>>();
 
 /** Points the global timers, clocks and `Math.random` at the running node. Returns a function that restores them. */
 export function replaceGlobals(running: () => RaftHost): () => void {
   const timer =
     (kind: "setTimeout" | "setInterval") =>
     (callback: (...args: unknown[]) => unknown, ms?: number, ...args: unknown[]): object => {
-      const id = running().clock[kind](() => callback(...args), ms);
-      const handle: object = { ref: () => handle, unref: () => handle, [Symbol.toPrimitive]: () => id };
+      const { clock } = running();
+      const start = (): number => clock[kind](() => callback(...args), ms);
+      const handle = new Timer(start, clock.clearTimeout);
+      TIMERS.set(clock, (TIMERS.get(clock) ?? new Map()).set(Number(handle), handle));
       return handle;
     };
-  const clear = (handle: unknown): void => running().clock.clearTimeout(Number(handle));
+  const clear = (handle: unknown): void => {
+    const { clock } = running();
+    const known = handle instanceof Timer ? handle : TIMERS.get(clock)?.get(Number(handle));
+    if (known === undefined) clock.clearTimeout(Number(handle));
+    else known.close();
+  };
+  const now = (): number => START_DATE + running().clock.now();
+  const date = dateWithClock(now);
   const restorers = [
     replace(globalThis, "setTimeout", timer("setTimeout")),
     replace(globalThis, "setInterval", timer("setInterval")),
@@ -23,7 +87,9 @@ export function replaceGlobals(running: () => RaftHost): () => void {
       (callback: () => unknown, ...args: unknown[]) => timer("setTimeout")(callback, 0, ...args),
     ),
     ...["clearTimeout", "clearInterval", "clearImmediate"].map((name) => replace(globalThis, name, clear)),
-    replace(Date, "now", () => START_DATE + running().clock.now()),
+    replace(Date, "now", now),
+    replace(Date.prototype, "constructor", date),
+    replace(globalThis, "Date", date),
     replace(performance, "now", () => running().clock.now()),
     replace(Math, "random", () => running().random()),
   ];
@@ -37,12 +103,29 @@ function replace(owner: object, name: string, value: unknown): () => void {
     original === undefined ? Reflect.deleteProperty(owner, name) : Object.defineProperty(owner, name, original);
 }
 
-/** An error in a promise that nobody awaits would end the process without naming the seed. Node has no such event. */
+/** An error in a promise that nobody awaits would end the process without naming the seed. */
 export function catchRejections(report: (error: unknown) => void): () => void {
+  if (!("Deno" in globalThis) && "process" in globalThis) return catchProcessRejections(report);
   const listener = (event: Event): void => {
     event.preventDefault();
     report(Reflect.get(event, "reason"));
   };
   globalThis.addEventListener?.("unhandledrejection", listener);
   return () => globalThis.removeEventListener?.("unhandledrejection", listener);
+}
+
+/** The listeners of the runs in progress. */
+const OWN_LISTENERS = new WeakSet<object>();
+
+/** In Node and Bun, a listener cannot mark the event as handled, so that of a test runner is suspended. */
+function catchProcessRejections(report: (error: unknown) => void): () => void {
+  const { process } = globalThis;
+  const suspended = process.listeners("unhandledRejection").filter((listener) => !OWN_LISTENERS.has(listener));
+  for (const listener of suspended) process.off("unhandledRejection", listener);
+  OWN_LISTENERS.add(report);
+  process.on("unhandledRejection", report);
+  return () => {
+    process.off("unhandledRejection", report);
+    for (const listener of suspended) process.on("unhandledRejection", listener);
+  };
 }

@@ -25,7 +25,10 @@ export interface RaftHost {
   };
   /** Returns a seeded number in [0, 1). */
   readonly random: () => number;
-  /** Reports that the node applies the command at a log index. Empty entries may be omitted. */
+  /**
+   * Reports that the node applies the command at a log index. Empty entries may be omitted. With the option
+   * `snapshots`, the command `{ snapshot }` reports a restored snapshot, also after a restart.
+   */
   readonly apply: (index: number, command: unknown) => void;
 }
 
@@ -44,12 +47,26 @@ export interface FuzzedNode {
   tick?(): unknown;
 }
 
+/**
+ * A node that is tested with the option `snapshots`.
+ *
+ * @ignore
+ */
+export interface CompactingNode extends FuzzedNode {
+  /** Replaces the log up to `index`, which the node has applied, with a snapshot whose data is `snapshot`. */
+  compact(index: number, snapshot: string): unknown;
+}
+
 /** An implementation under test. */
 export interface Subject {
   /** `fail` ends the run with an error of this node. */
   readonly create: (host: RaftHost, fail: (error: unknown) => void) => FuzzedNode | Promise<FuzzedNode>;
   /** Real I/O that must finish before simulated time continues. */
   readonly pending?: () => Promise<void> | null;
+  /** Whether it has asked for compaction. Final after its first run. */
+  readonly wantsSnapshots?: boolean;
+  /** Returns what it has printed since the previous call. */
+  readonly takeOutput?: () => Promise<string>;
 }
 
 /** A node did not finish a step. Its run is not repeated, because each attempt would wait again. */

@@ -1,4 +1,5 @@
 // What a run needs to know about a logged message, in whichever format `replay` reads it.
+import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import { ForeignReader } from "../../replay/message_log/foreign/foreign_reader.ts";
 import type { LogEvent } from "../../replay/message_log/log_event.ts";
@@ -38,6 +39,18 @@ export class MessageReader {
     const response = this.responseIn(line);
     return response?.verdict === null && !response.index?.isMatch && !/heartbeat|snapshot/i.test(line) &&
       response.answers !== null;
+  }
+
+  /** The part that the line's message plays in a recovery, if any. */
+  kindOf(line: string): "ack" | "campaign" | "rejection" | "snapshot" | null {
+    const happened = this.#read(line);
+    const response = happened !== undefined && "rpc" in happened ? happened.rpc.response : null;
+    if (response?.answers === "vote" || response?.answers === "preVote") return "campaign";
+    if (response !== null) return response.verdict === null ? null : response.verdict ? "ack" : "rejection";
+    const message = messageOf(happened);
+    if (message === null) return /snap/i.test(line) ? "snapshot" : null;
+    if (message.type === "AppendResponse") return O.isNone(message.hint) ? "ack" : "rejection";
+    return message.type === "InstallSnapshot" ? "snapshot" : "last" in message ? "campaign" : null;
   }
 
   /** The moments that a delivery is, each with its node. */

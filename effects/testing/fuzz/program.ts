@@ -4,7 +4,9 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { isInstance } from "../../runtime/realm.ts";
-import { type FuzzedNode, Hang, type RaftHost, type Subject } from "./host.ts";
+import { type CompactingNode, Hang, type RaftHost, type Subject } from "./host.ts";
+import { killDescendants } from "./process_tree.ts";
+import { parseExactly } from "./values.ts";
 
 /** Go encodes an empty list as null. */
 const Answer = t.partial({
@@ -14,6 +16,7 @@ const Answer = t.partial({
   ]),
   apply: t.union([t.null, t.array(t.type({ index: t.number, command: t.unknown }))]),
   store: t.unknown,
+  snapshots: t.boolean,
 });
 
 const ANSWER_FORM = 'Answer each line with one line such as {} or {"send":[{"to":2,"message":{…}}],' +
@@ -21,6 +24,10 @@ const ANSWER_FORM = 'Answer each line with one line such as {} or {"send":[{"to"
 const MAX_ANSWER_CHARS = 1 << 24;
 const MAX_QUOTED_CHARS = 300;
 const MAX_STDERR_CHARS = 2_500;
+/** Of a longer output of one run, the end is kept. */
+const MAX_OUTPUT_CHARS = 1 << 24;
+/** The number of turns in which the rest of that output is read. A program may print without end. */
+const MAX_OUTPUT_READS = 20;
 /** The first answer may have to wait for a compiler. */
 const START_FACTOR = 6;
 /** How long a program may take to exit after it has printed something other than an answer. */
@@ -28,6 +35,7 @@ const EXIT_WAIT_MS = 2_000;
 
 /** One process hosts all nodes of all runs. It is started again after it has failed. */
 export class Program implements Subject {
+  wantsSnapshots = false;
   #child: ChildProcessWithoutNullStreams | null = null;
   #pending: Promise<void> | null = null;
   #hasAnswered = false;
@@ -42,12 +50,12 @@ export class Program implements Subject {
   /** Rejects with a `BadInput` if the program does not follow the protocol. */
   readonly pending = (): Promise<void> | null => this.#pending;
 
-  readonly create = (host: RaftHost, fail: (error: unknown) => void): FuzzedNode => {
+  readonly create = (host: RaftHost, fail: (error: unknown) => void): CompactingNode => {
     const step = (type: string, fields: object = {}): void => {
       const input = JSON.stringify({ type, node: host.id, now: host.clock.now(), ...fields });
       this.#pending = this.#ask(input).then((answer) => {
         if (isInstance(answer, Error)) fail(answer);
-        else perform(parseAnswer(answer, input), host);
+        else this.#perform(parseAnswer(answer, input), host);
         this.#pending = null;
       });
       this.#pending.catch(() => {}); // the cluster awaits it only after the clock has stopped
@@ -57,17 +65,49 @@ export class Program implements Subject {
       tick: () => step("tick"),
       receive: (message, from) => step("receive", { from, message }),
       propose: (command) => step("propose", { command }),
+      compact: (index, snapshot) => step("compact", { index, snapshot }),
     };
+  };
+
+  readonly takeOutput = async (): Promise<string> => {
+    // Standard error is another pipe, so it may lag behind the last answer.
+    for (let reads = 0, length = -1; length !== this.#stderr.length && reads < MAX_OUTPUT_READS; reads++) {
+      length = this.#stderr.length;
+      await new Promise((resolve) => setTimeout(resolve, 1));
+    }
+    const output = this.#stderr;
+    this.#stderr = "";
+    return output;
   };
 
   async stop(): Promise<void> {
     const child = this.#child;
     if (child === null) return;
     this.#child = null;
-    // A launcher such as `go run` leaves its own child behind, which ends with its input.
+    const { pid } = child;
+    const isRunning = this.#end === null && child.exitCode === null && child.signalCode === null;
+    // Between two steps, the child of a launcher ends with its input. Within a step, it may never read again.
+    if (isRunning && pid !== undefined && this.#pending !== null) {
+      const killed = E.tryCatch(() => killDescendants(pid), String);
+      if (E.isLeft(killed)) console.warn(`Child processes of the program may still be running (${killed.left}).`);
+    }
     for (const stream of [child.stdin, child.stdout, child.stderr]) stream?.destroy();
-    if (this.#end !== null || child.exitCode !== null || child.signalCode !== null) return;
+    if (!isRunning) return;
     await new Promise((resolve) => child.once("exit", resolve).kill("SIGKILL"));
+  }
+
+  #perform({ apply, send, snapshots = false, store = null }: t.TypeOf<typeof Answer>, host: RaftHost): void {
+    this.wantsSnapshots ||= snapshots;
+    if (store !== null) host.store.set("", store);
+    // A program may iterate over its peers in a random order, as Go does over a map.
+    for (const { message, to } of send?.toSorted((a, b) => a.to - b.to) ?? []) host.send(to, message);
+    for (const { command, index } of apply ?? []) host.apply(index, command);
+  }
+
+  #addOutput(text: string): void {
+    this.#stderr += text;
+    if (this.#stderr.length <= MAX_OUTPUT_CHARS) return;
+    this.#stderr = `(Earlier output was dropped.)\n${this.#stderr.slice(-MAX_OUTPUT_CHARS / 2)}`;
   }
 
   #start(): ChildProcessWithoutNullStreams {
@@ -86,7 +126,7 @@ export class Program implements Subject {
     child.stdout?.setEncoding("utf8").on("data", (text) => update(() => this.#stdout += text));
     child.stderr?.setEncoding("utf8").on(
       "data",
-      (text) => update(() => this.#stderr = (this.#stderr + text).slice(-MAX_STDERR_CHARS)),
+      (text) => update(() => this.#addOutput(text)),
     );
     return child;
   }
@@ -131,7 +171,7 @@ export class Program implements Subject {
 
   async #giveUp(input: string, limitMs: number): Promise<Error> {
     const end = this.#end;
-    const stderr = this.#stderr.trimEnd().replace(/[^\P{C}\n\t]/gu, " ");
+    const stderr = this.#stderr.slice(-MAX_STDERR_CHARS).trimEnd().replace(/[^\P{C}\n\t]/gu, " ");
     await this.stop();
     const message = [
       `The program ${end ?? `did not answer within ${limitMs} ms`}. Its input was ${quote(input)}`,
@@ -146,7 +186,7 @@ export class Program implements Subject {
 }
 
 export function parseAnswer(line: string, input: string): t.TypeOf<typeof Answer> {
-  const json = E.tryCatch((): unknown => JSON.parse(line.trim()), String);
+  const json = E.tryCatch((): unknown => parseExactly(line.trim()), String);
   if (
     E.isRight(json) && Answer.is(json.right) && Object.keys(json.right).every((key) => Object.hasOwn(Answer.props, key))
   ) {
@@ -155,13 +195,6 @@ export function parseAnswer(line: string, input: string): t.TypeOf<typeof Answer
   throw new BadInput(
     `The program printed ${quote(line) || "an empty line"} in answer to ${quote(input)}\n${ANSWER_FORM}`,
   );
-}
-
-function perform({ apply, send, store = null }: t.TypeOf<typeof Answer>, host: RaftHost): void {
-  if (store !== null) host.store.set("", store);
-  // A program may iterate over its peers in a random order, as Go does over a map.
-  for (const { message, to } of send?.toSorted((a, b) => a.to - b.to) ?? []) host.send(to, message);
-  for (const { command, index } of apply ?? []) host.apply(index, command);
 }
 
 function quote(text: string): string {

@@ -3,7 +3,7 @@ import { many } from "../../replay/common/describe.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import { randomStream } from "../trials/random_stream.ts";
 
-export const FUZZ_FAULTS = ["loss", "duplicates", "delays", "partitions", "restarts"] as const;
+export const FUZZ_FAULTS = ["loss", "duplicates", "delays", "partitions", "restarts", "snapshots"] as const;
 
 /** The moments at which a fault does the most harm, each as what a node has just done. */
 const MOMENTS = {
@@ -13,6 +13,7 @@ const MOMENTS = {
   replicate: "delivered entries to a follower",
   append: "received entries",
   commit: "committed an entry",
+  install: "installed a snapshot",
 } as const;
 
 export type Moment = keyof typeof MOMENTS;
@@ -42,17 +43,69 @@ export interface NodeFault {
   readonly effect: "drop" | "drop incoming" | "hold";
 }
 
-export type ScheduledEvent = NetworkFault | NodeFault | { readonly type: "proposal"; readonly at: number };
+interface Compaction {
+  readonly type: "snapshots";
+  readonly at: number;
+  readonly duration: number;
+  /** A node compacts whenever it has applied this many more entries. */
+  readonly interval: number;
+}
+
+export type ScheduledEvent =
+  | NetworkFault
+  | NodeFault
+  | Compaction
+  | { readonly type: "proposal" | "staleSnapshots"; readonly at: number };
 
 /** The time within which events begin. */
 const LENGTH = 14;
 /** The number of leaders that `returningLeaders` replaces. */
 const ROUNDS = 6;
 
-/** Each seed stresses a few kinds of fault, because all kinds at once only keep a cluster from doing anything. */
+type OneOf = <const A>(options: readonly A[]) => A;
+
+function choices(seed: number, purpose: string): { readonly next: () => number; readonly oneOf: OneOf } {
+  const { next } = randomStream(seed, purpose);
+  return { next, oneOf: (options) => options[Math.floor(next() * options.length)] };
+}
+
+/** `omitted` has types of events. Even seeds never compact, because snapshots can hide the bugs of appends. */
 export function scheduleOf(seed: number, size: number, omitted: ReadonlySet<string>): readonly ScheduledEvent[] {
-  const { next } = randomStream(seed, "schedule");
-  const oneOf = <const A>(options: readonly A[]): A => options[Math.floor(next() * options.length)];
+  const snapshots = omitted.has("snapshots") || seed % 2 === 0 ? [] : snapshotEvents(seed, size, omitted);
+  // With more nodes down or cut off, the others rarely commit enough to leave one behind.
+  const isFocused = snapshots.length > 0 && seed % 4 === 1;
+  return [...basicEvents(seed, size, omitted).filter((event) => !(isFocused && "nodes" in event)), ...snapshots]
+    .filter(({ type }) => !omitted.has(type))
+    .map((event) => omitted.has("proposal") && "proposals" in event ? { ...event, proposals: 0 } : event)
+    .sort((a, b) => a.at - b.at);
+}
+
+/** Leaves nodes behind while the others compact, crashes some after they catch up, and repeats old snapshots. */
+function snapshotEvents(seed: number, size: number, omitted: ReadonlySet<string>): readonly ScheduledEvent[] {
+  const { next, oneOf } = choices(seed, "snapshots");
+  const round = (at: number): readonly ScheduledEvent[] => {
+    const fault = { at, nodes: [1 + Math.floor(next() * size)], effect: "drop" } as const;
+    const duration = oneOf([0.5, 2, 3]);
+    const end = at + duration;
+    const restart = { ...fault, type: "restarts", at: end, duration: 0, after: "install" } as const;
+    return [
+      oneOf([
+        { ...fault, type: "partitions", duration, after: null, proposals: 3 },
+        { ...fault, type: "partitions", duration, after: "lead", proposals: 6 },
+        { ...fault, type: "restarts", duration, after: null, proposals: 3 },
+      ]),
+      ...[-0.4, -0.3, -0.2, 0.7, 1.2].map((offset) => ({ type: "proposal", at: end + offset } as const)),
+      ...oneOf([[], [restart], [{ ...restart, at: end + 2, after: null }]]),
+      ...omitted.has("duplicates") ? [] : [{ type: "staleSnapshots", at: end + 1.2 + oneOf([0.05, 0.6]) } as const],
+    ];
+  };
+  const compaction = { type: "snapshots", at: 0, duration: LENGTH, interval: oneOf([1, 2, 3, 5]) } as const;
+  return [compaction, ...[1.5, 5.5, 9.5].flatMap((at) => round(at + next()))];
+}
+
+/** Each seed stresses a few kinds of fault, because all kinds at once only keep a cluster from doing anything. */
+function basicEvents(seed: number, size: number, omitted: ReadonlySet<string>): readonly ScheduledEvent[] {
+  const { next, oneOf } = choices(seed, "schedule");
   const some = <A>(counts: readonly number[], make: () => A): A[] => Array.from({ length: oneOf(counts) }, make);
   const ids = Array.from({ length: size }, (_, i) => i + 1);
   const time = (): number => next() * LENGTH;
@@ -96,9 +149,7 @@ export function scheduleOf(seed: number, size: number, omitted: ReadonlySet<stri
   const proposals = some([3, 8, 14], time).flatMap((start) =>
     some([1, 1, 3], (): ScheduledEvent => ({ type: "proposal", at: start + 0.3 * next() }))
   );
-  return [...network, ...partitions, ...restarts, ...proposals].filter(({ type }) => !omitted.has(type)).sort((a, b) =>
-    a.at - b.at
-  );
+  return [...network, ...partitions, ...restarts, ...proposals];
 }
 
 /**

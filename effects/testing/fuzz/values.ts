@@ -1,10 +1,23 @@
 // Copies and prints the values of an implementation, whose types are unknown.
 import { isInstance } from "../../runtime/realm.ts";
 
+/** TypeScript does not declare these functions yet, and older runtimes lack them. */
+const { isRawJSON, rawJSON } = JSON as { isRawJSON?(value: unknown): boolean; rawJSON?(text: string): unknown };
+
+/** Parses JSON. An integer that a number cannot hold keeps its digits when it is copied and encoded again. */
+export function parseExactly(json: string): unknown {
+  if (rawJSON === undefined || !/\d{16}/.test(json)) return JSON.parse(json);
+  return JSON.parse(
+    json,
+    (_, value, { source = "" }: { source?: string } = {}) =>
+      /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? rawJSON(source) : value,
+  );
+}
+
 /** A deep copy. Unlike `structuredClone`, it keeps classes, on which handlers often dispatch. */
 export function copyOf<A>(value: A): A;
 export function copyOf(value: unknown): unknown {
-  if (typeof value !== "object" || value === null) return value;
+  if (typeof value !== "object" || value === null || isRawJSON?.(value)) return value;
   if (Array.isArray(value)) return value.map(copyOf);
   if (isInstance(value, Uint8Array)) return Uint8Array.prototype.slice.call(value); // Buffer's own slice shares memory
   if (isInstance(value, Map)) return new Map(copyOf([...value]));

@@ -8,6 +8,7 @@ import { reasonOf } from "../../runtime/problem.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Run } from "./run.ts";
+import { stallCause } from "./stall_cause.ts";
 
 export interface Verdict {
   /** The broken rule, or null if the run passed. */
@@ -27,15 +28,6 @@ const UNKNOWN_FORMAT =
 const UNKNOWN_VERDICTS =
   `Some responses have no field such as success, so votes and acknowledgements were not checked. ${USE_KNOWN_FIELDS}`;
 
-const STALL_CAUSES = {
-  silent:
-    "No election timer fires in simulated time. Provide tick, use the host's clock, or set the option globals. For timeouts of a minute or more, state the election timeout.",
-  neverApplied:
-    "No election succeeds, the commit index does not advance, or the adapter does not report each applied command with the text that was proposed.",
-  stuck:
-    "A timer is not restarted after a change of role or a failed election, a vote is not cleared in a new term, or a leader does not retry after a lost or rejected append.",
-} as const;
-
 const CHURN_CAUSE =
   "Appends and heartbeats do not reset the election timer, an old timer is not cancelled, or the leader's heartbeats are missing or too rare for the election timeout.";
 
@@ -54,14 +46,14 @@ export function verdictOn({ churn, cluster, followsTrials, stall }: Run, trustsR
     return { rule: "unstable-leader", gap, explanation: [`Unstable leader: ${churn}.`, `Usual cause: ${CHURN_CAUSE}`] };
   }
   if (stall === null) return { rule: null, gap, explanation: [] };
-  const hasApplied = followsTrials || [...cluster.applied.values()].some((number) => number > 0);
-  const cause = STALL_CAUSES[cluster.network.sent === 0 ? "silent" : hasApplied ? "stuck" : "neverApplied"];
+  const hasApplied = followsTrials || cluster.machines.hasAppliedCommand;
+  const cause = stallCause(cluster, stall, hasApplied);
   const refusals = [...cluster.refusals].map(([id, error]) => `On node ${id}, propose last threw: ${textOf(error)}`);
   return {
     rule: "no-progress",
     gap,
     explanation: [
-      `No progress: ${stall}.`,
+      `No progress: ${stall.text}.`,
       ...findings,
       `Usual cause of no progress: ${cause}`,
       ...hasApplied ? [] : refusals,

@@ -2,12 +2,12 @@
 import { createInterface } from "node:readline";
 import process from "node:process";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
+import type { CompactingNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { type Habits, withMessages } from "./paper_raft.ts";
 
 const [bug] = Deno.args;
-const nodes: FuzzedNode[] = [];
-let answer: { send: object[]; apply: object[]; store?: unknown };
+const nodes: CompactingNode[] = [];
+let answer: { send: object[]; apply: object[]; store?: unknown; snapshots?: true };
 let now = 0;
 
 for await (const line of createInterface({ input: process.stdin })) {
@@ -25,6 +25,9 @@ for await (const line of createInterface({ input: process.stdin })) {
       apply: (index, command) => void answer.apply.push({ index, command }),
     } as RaftHost);
   }
+  if (event.type === "start" && bug === "compacts") answer.snapshots = true;
+  if (event.type === "start" && now === 0) console.error(`first start of node ${event.node}`);
+  if (event.type === "compact") nodes[event.node].compact(event.index, event.snapshot);
   if (event.type === "tick") nodes[event.node].tick?.();
   if (event.type === "propose") await Promise.try(() => nodes[event.node].propose(event.command)).catch(() => {});
   if (event.type === "receive") {

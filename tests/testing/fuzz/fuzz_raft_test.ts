@@ -1,7 +1,8 @@
 /** `fuzzRaft` passes correct implementations, names the bugs of others, and says what it could not check. */
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
-import { FuzzFailure, type FuzzOptions, fuzzRaft, fuzzSubject } from "../../../effects/testing/fuzz/fuzz_raft.ts";
+import { FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
+import { type FuzzOptions, fuzzRaft, fuzzSubject } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { runSchedule } from "../../../effects/testing/fuzz/run.ts";
 import { copyOf, jsonOf } from "../../../effects/testing/fuzz/values.ts";

@@ -1,5 +1,5 @@
 // A Raft as people write it from Figure 2, with optional habits and one optional bug, in both usual shapes.
-import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
+import type { CompactingNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 
 /** Each bug, and what a report about it must say. */
 export const BUGS = {
@@ -24,9 +24,21 @@ export const BUGS = {
   "sorts match indexes as strings": /sorted as strings/,
 } as const;
 
+export const SNAPSHOT_BUGS = {
+  "installs stale snapshots": /late or duplicated snapshot/,
+  "does not apply a snapshot": /does not pass it to the state machine/,
+  "keeps its applied index after a snapshot": /must set lastApplied/,
+  "does not save the data of a snapshot": /data is lost/,
+  "sends its current term as the snapshot's": /not the current term/,
+  "keeps nextIndex after a snapshot": /snapshots again and again/,
+  "sends no snapshots": /must send a snapshot/,
+  "compacts its whole log": /must keep the later entries|passes without compaction/,
+} as const;
+
 export interface Habits {
   readonly bug?:
     | keyof typeof BUGS
+    | keyof typeof SNAPSHOT_BUGS
     | "keeps its match indexes"
     | "counts stale acknowledgements"
     | "ignores heartbeats"
@@ -51,12 +63,20 @@ type AppendRequest = {
   entries: Entry[];
   leaderCommit: number;
 };
-type Request = VoteRequest | AppendRequest;
-type Response = { term: number; voteGranted?: boolean; success?: boolean };
+type SnapshotRequest = {
+  term: number;
+  leaderId: number;
+  lastIncludedIndex: number;
+  lastIncludedTerm: number;
+  data: string;
+};
+type Request = VoteRequest | AppendRequest | SnapshotRequest;
+type Response = { term: number; voteGranted?: boolean; success?: boolean; type?: string };
 type Ask = (to: number, request: Request, then: (response: Response) => void) => void;
 
 class PaperRaft {
-  readonly #state: { term: number; vote: number | null; log: Entry[] };
+  /** The entries up to `base` are compacted. Placeholders keep the positions of the others. */
+  readonly #state: { term: number; vote: number | null; log: Entry[]; base: number; snapshot: string };
   #role: "follower" | "preCandidate" | "candidate" | "leader" = "follower";
   #commit = 0;
   #deadline = 0;
@@ -65,7 +85,10 @@ class PaperRaft {
   readonly #match: number[] = [];
 
   constructor(readonly host: RaftHost, readonly habits: Habits, readonly ask: Ask) {
-    this.#state = host.store.get("state") ?? { term: 0, vote: null, log: [] };
+    this.#state = host.store.get("state") ?? { term: 0, vote: null, log: [], base: 0, snapshot: "" };
+    if (this.#has("does not save the data of a snapshot")) this.#state.snapshot = "";
+    this.#commit = this.#state.base;
+    if (this.#commit > 0) host.apply(this.#commit, { snapshot: this.#state.snapshot });
     if (this.#has("does not persist its vote")) this.#state.vote = null;
     this.#resetTimer();
   }
@@ -85,9 +108,19 @@ class PaperRaft {
     this.#broadcast();
   }
 
+  compact(base: number, snapshot: string): void {
+    if (this.#has("compacts its whole log")) this.#state.log.length = base;
+    Object.assign(this.#state, { base, snapshot });
+    this.#persist();
+  }
+
   handle(request: Request): Response {
     if ("leaderId" in request || !request.preVote) this.#observe(request.term);
     const { term } = this.#state;
+    if ("data" in request) {
+      if (request.term === term) this.#install(request);
+      return { term, type: "InstallSnapshotResponse" };
+    }
     return "leaderId" in request
       ? { term, success: this.#append(request) }
       : { term, voteGranted: this.#vote(request) };
@@ -141,15 +174,29 @@ class PaperRaft {
     if (this.#has("clears its vote on an append")) this.#state.vote = null;
     if (this.#has("believes every commit index")) this.#commitTo(Math.min(leaderCommit, log.length));
     if (prevLogIndex > log.length) return false;
-    if (this.#termAt(prevLogIndex) !== prevLogTerm && !this.#has("skips the term check")) return false;
+    const { base } = this.#state;
+    if (prevLogIndex >= base && this.#termAt(prevLogIndex) !== prevLogTerm && !this.#has("skips the term check")) {
+      return false;
+    }
     if (this.#has("always truncates")) log.length = prevLogIndex;
     entries.forEach((entry, i) => {
+      if (prevLogIndex + i < base) return;
       if (log[prevLogIndex + i]?.term !== entry.term && !this.#has("never truncates")) log.length = prevLogIndex + i;
       log[prevLogIndex + i] ??= entry;
     });
     if (entries.length > 0 && !this.#has("does not persist appended entries")) this.#persist();
     this.#commitTo(Math.min(leaderCommit, prevLogIndex + entries.length));
     return true;
+  }
+
+  #install({ data, lastIncludedIndex: index, lastIncludedTerm: term }: SnapshotRequest): void {
+    this.#role = "follower";
+    this.#resetTimer();
+    if (index <= this.#commit && !this.#has("installs stale snapshots")) return;
+    if (this.#termAt(index) !== term) this.#state.log = Array(index).fill({ term, command: null });
+    this.compact(index, data);
+    if (!this.#has("keeps its applied index after a snapshot")) this.#commit = index;
+    if (!this.#has("does not apply a snapshot")) this.host.apply(index, { snapshot: data });
   }
 
   #commitTo(index: number): void {
@@ -196,7 +243,19 @@ class PaperRaft {
     for (const to of this.host.peers) this.#replicate(to);
   }
 
+  #sendSnapshot(to: number): void {
+    if (this.#has("sends no snapshots")) return;
+    const { base, snapshot: data, term } = this.#state;
+    const lastIncludedTerm = this.#has("sends its current term as the snapshot's") ? term : this.#termAt(base);
+    this.ask(to, { term, leaderId: this.host.id, lastIncludedIndex: base, lastIncludedTerm, data }, (reply) => {
+      this.#observe(reply.term);
+      if (this.#state.term !== term || this.#has("keeps nextIndex after a snapshot")) return;
+      this.#next[to] = Math.max(this.#next[to], base + 1);
+    });
+  }
+
   #replicate(to: number): void {
+    if (this.#next[to] <= this.#state.base) return this.#sendSnapshot(to);
     const { id: leaderId, peers } = this.host;
     const { log, term } = this.#state;
     const prevLogIndex = this.#next[to] - 1;
@@ -221,7 +280,7 @@ class PaperRaft {
 }
 
 /** RPCs that return promises, with timers. */
-export function withCalls(habits: Habits = {}): (host: RaftHost) => FuzzedNode {
+export function withCalls(habits: Habits = {}): (host: RaftHost) => CompactingNode {
   return (host) => {
     const raft = new PaperRaft(
       host,
@@ -229,12 +288,16 @@ export function withCalls(habits: Habits = {}): (host: RaftHost) => FuzzedNode {
       (to, request, then) => host.call<Response>(to, request).then(then, () => {}),
     );
     host.clock.setInterval(() => raft.checkTimer(), (habits.timeoutMs ?? 100) / 10);
-    return { receive: (request) => raft.handle(request), propose: (command) => raft.propose(command) };
+    return {
+      receive: (request) => raft.handle(request),
+      propose: (command) => raft.propose(command),
+      compact: (index, snapshot) => raft.compact(index, snapshot),
+    };
   };
 }
 
 /** Messages with ticks. The checker does not know the field that ties a response to its request. */
-export function withMessages(habits: Habits = {}): (host: RaftHost) => FuzzedNode {
+export function withMessages(habits: Habits = {}): (host: RaftHost) => CompactingNode {
   return (host) => {
     const callbacks = new Map<number, (response: Response) => void>();
     const raft = new PaperRaft(host, habits, (to, request, then) => {
@@ -245,6 +308,7 @@ export function withMessages(habits: Habits = {}): (host: RaftHost) => FuzzedNod
     return {
       tick: () => raft.checkTimer(),
       propose: (command) => raft.propose(command),
+      compact: (index, snapshot) => raft.compact(index, snapshot),
       receive(message: (Request | Response) & { nonce: number }, from) {
         const { nonce } = message;
         if ("leaderId" in message || "candidateId" in message) host.send(from, { ...raft.handle(message), nonce });

@@ -3,6 +3,8 @@ import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { BadInput } from "../../../effects/runtime/input/bad_input.ts";
 import { attemptNow } from "../../../effects/runtime/problem.ts";
 import { parseAnswer } from "../../../effects/testing/fuzz/program.ts";
+import { copyOf, jsonOf } from "../../../effects/testing/fuzz/values.ts";
+import { waitFor } from "../../support/wait.ts";
 import { ROOT, run } from "../../cli/replay/command_line.ts";
 import { longTest } from "../../support/long.ts";
 import { tempDirectory } from "../../support/directory.ts";
@@ -15,9 +17,15 @@ longTest("fuzz passes a correct program, and saves a log that replay confirms fo
     run("fuzz", "--json", "--seeds", "1..2", "--out", log, "--", Deno.execPath(), "run", ADAPTER, bug);
   const correct = await fuzz("");
   assertEquals([correct.code, JSON.parse(correct.out).unchecked], [0, []]);
+  assertMatch(correct.out, /Not exercised: [^(]*snapshots,/);
+  assertMatch((await fuzz("compacts")).out, /snapshots \([1-9]\d* installed/);
+  await Deno.writeTextFile(`${log}.stderr`, "the user's own");
   const faulty = await fuzz("commits older terms");
   assertEquals([faulty.code, JSON.parse(faulty.out).rule], [1, "commit-of-older-term"]);
   assertMatch((await run("replay", log)).out, /violation.*commit-of-older-term/);
+  const printed = await Deno.readTextFile(JSON.parse(faulty.out).stderr);
+  assertEquals(printed.match(/first start of node 1/g)?.length, 1);
+  assertEquals(await Deno.readTextFile(`${log}.stderr`), "the user's own");
 });
 
 longTest("fuzz explains a program that hangs, exits, prints something else or is missing", async () => {
@@ -52,3 +60,19 @@ Deno.test("a damaged answer of a program is refused, or keeps all its parts", ()
     }
   }
 });
+
+Deno.test("a program's 64-bit integers keep their digits", () => {
+  const store = '{"id":18446744073709551615,"time":-1700000000123456789,"share":0.12345678901234568,"term":3}';
+  assertEquals(jsonOf(copyOf(parseAnswer(`{"store":${store}}`, "{}").store)), store);
+});
+
+if (Deno.build.os === "linux") {
+  longTest("fuzz ends a hung program behind a launcher, and does not expand a huge list of seeds", async () => {
+    const directory = tempDirectory();
+    const launcher = ["sh", "-c", 'sleep 600 & echo $! > "$0/pid"; read line; echo {}; wait', directory];
+    const options = ["--seeds", "1,3..100000000", "--timeout-ms", "2000", "--out", `${directory}/log`];
+    assertEquals((await run("fuzz", ...options, "--", ...launcher)).code, 1);
+    const stat = `/proc/${Number(await Deno.readTextFile(`${directory}/pid`))}/stat`;
+    await waitFor("the program's end", () => Deno.readTextFile(stat).then((text) => text.includes(") Z"), () => true));
+  });
+}

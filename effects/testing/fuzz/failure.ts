@@ -1,0 +1,126 @@
+// Shrinks a failed run, and writes its report.
+import { partsOf } from "../../replay/edit/minimize.ts";
+import { recognizeAcrossCopies } from "../../runtime/problem.ts";
+import type { Cluster } from "./cluster.ts";
+import { Hang } from "./host.ts";
+import { type Run, runSchedule } from "./run.ts";
+import type { ScheduledEvent } from "./schedule.ts";
+import type { Verdict } from "./verdict.ts";
+
+/** Shrinking is limited by the nodes' steps and not by time, so that its result repeats. */
+const MAX_SHRINK_STEPS = 80_000;
+/** A step of a program is a round trip, which costs about this many steps within the process. */
+const PROGRAM_STEP_COST = 4;
+/** Most of the steps of a run that stalls come after its faults, so candidates get less time to recover. */
+const SHRINK_RECOVERY_TIMEOUTS = 15;
+
+const NOT_REPEATABLE =
+  "This seed may not repeat, so keep the log: the nodes have randomness, time or shared state of their own.";
+
+/** Compaction can only change the timing of these failures. */
+const TERM_RULES: readonly unknown[] = ["two-votes", "two-leaders", "leader-without-majority", "figure-2"];
+const NEEDS_COMPACTION =
+  "This schedule passes without compaction, so also check the code for snapshots: the offset of log indexes, the entries that are kept, and what is saved and restored.";
+
+/** The first run of {@linkcode fuzzRaft} that failed. Its message is the whole report. */
+export class FuzzFailure extends Error {
+  /** The name of the class. */
+  override name: string = "FuzzFailure";
+  /** The seed that repeats the failure. */
+  readonly seed: number;
+  /** The name of a safety rule, `no-progress`, `unstable-leader` or `exception`. */
+  readonly rule: string;
+  readonly #log: string;
+
+  /** Creates a failure from its report. */
+  constructor(message: string, { log, rule, seed }: { seed: number; rule: string; log: string }) {
+    super(message);
+    this.seed = seed;
+    this.rule = rule;
+    this.#log = log;
+  }
+
+  /** The message log that the report quotes, for `replay` and `view`. As a getter, it stays out of a test's output. */
+  get log(): string {
+    return this.#log;
+  }
+}
+recognizeAcrossCopies(FuzzFailure, "FuzzFailure");
+
+/** What the program printed during the run of each failure. */
+export const PROGRAM_OUTPUTS: WeakMap<FuzzFailure, string> = new WeakMap();
+
+/** Applies a check to a run that is still in progress. */
+export function failsBy(check: (run: Run) => Verdict): (cluster: Cluster) => boolean {
+  return (cluster) => check({ cluster, stall: null }).rule !== null;
+}
+
+/** Finds out whether a failed run repeats, and removes the events that its broken rule does not need. */
+export async function investigate(
+  failed: Run,
+  schedule: readonly ScheduledEvent[],
+  check: (run: Run) => Verdict,
+): Promise<FuzzFailure> {
+  const { lines, settings } = failed.cluster;
+  const hangs = ({ cluster }: Run): boolean => cluster.thrown?.error instanceof Hang;
+  const original = { run: failed, verdict: check(failed), schedule };
+  let best = original;
+  if (hangs(failed)) return failureOf(settings.seed, failed, best.verdict, []);
+  const again = await runSchedule(settings, schedule, failsBy(check), SHRINK_RECOVERY_TIMEOUTS);
+  const remarks = again.cluster.lines.every((line, i) => line === lines[i]) ? [] : [NOT_REPEATABLE];
+  const stepCost = settings.subject.pending === undefined ? 1 : PROGRAM_STEP_COST;
+  let steps = 0;
+  const tryInstead = async (candidate: readonly ScheduledEvent[]): Promise<boolean> => {
+    const run = await runSchedule(settings, candidate, failsBy(check), SHRINK_RECOVERY_TIMEOUTS);
+    const verdict = check(run);
+    const isSame = verdict.rule === best.verdict.rule;
+    if (isSame) best = { run, verdict, schedule: candidate };
+    steps += hangs(run) ? Infinity : stepCost * run.cluster.steps;
+    return isSame;
+  };
+  // A report that mentions snapshots or restarts without need points at the wrong code.
+  for (const kind of failed.cluster.machines.compactions > 0 ? [/snapshots/i, /restarts/] : []) {
+    await tryInstead(best.schedule.filter(({ type }) => !kind.test(type)));
+  }
+  for (let before = Infinity; best.schedule.length < before;) {
+    before = best.schedule.length;
+    const parts = partsOf(best.schedule);
+    for (let part = parts.next(); !part.done && steps < MAX_SHRINK_STEPS;) {
+      part = parts.next(await tryInstead(part.value) ? part.value : null);
+    }
+  }
+  if (best !== original && best.verdict.rule === "no-progress") {
+    const run = await runSchedule(settings, best.schedule, failsBy(check));
+    const verdict = check(run);
+    best = verdict.rule === null ? original : { ...best, run, verdict };
+  }
+  if (best.run.cluster.machines.compactions > 0 && !TERM_RULES.includes(best.verdict.rule)) {
+    const uncompacted = best.schedule.filter(({ type }) => type !== "snapshots");
+    if (check(await runSchedule(settings, uncompacted, failsBy(check))).rule === null) remarks.push(NEEDS_COMPACTION);
+  }
+  const shrunk = `The schedule was shrunk from ${schedule.length} events to ${best.schedule.length}.`;
+  return failureOf(settings.seed, best.run, best.verdict, [shrunk, ...remarks]);
+}
+
+export function failureOf(
+  seed: number,
+  { cluster, output = "" }: Run,
+  { explanation, gap, rule }: Verdict,
+  remarks: readonly string[],
+): FuzzFailure {
+  const report = [
+    `Seed ${seed} fails with ${cluster.ids.length} nodes (${rule}).`,
+    ...explanation,
+    "Schedule:",
+    ...cluster.story.map((line) => `  ${line}`),
+    ...remarks,
+    ...gap === null || cluster.network.sent === 0 ? [] : [`Partial check: ${gap}`],
+  ];
+  const failure = new FuzzFailure(report.join("\n"), {
+    seed,
+    rule: String(rule),
+    log: `${cluster.lines.join("\n")}\n`,
+  });
+  PROGRAM_OUTPUTS.set(failure, output);
+  return failure;
+}

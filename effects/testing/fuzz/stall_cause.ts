@@ -1,0 +1,44 @@
+// Names the usual cause of a run without progress, by what the nodes were still sending at its end.
+import type { Cluster } from "./cluster.ts";
+import type { Stall } from "./run.ts";
+
+const CAUSES = {
+  silent:
+    "No election timer fires in simulated time. Provide tick, use the host's clock, or set the option globals. For timeouts of a minute or more, state the election timeout.",
+  neverApplied:
+    "No election succeeds, the commit index does not advance, or the adapter does not report each applied command with the text that was proposed.",
+  noLeader:
+    "A timer is not restarted after a change of role or a failed election, a vote is not cleared in a new term, or a leader sends no heartbeats.",
+  endlessSnapshots:
+    "The leader sends snapshots again and again. It does not advance nextIndex and matchIndex after one, or the follower does not install it, answer it, or take its index and term as the start of its log.",
+  endlessRetries:
+    "The leader retries, but the follower keeps rejecting its appends. nextIndex does not move back far enough, the conflict hint is wrong, or the follower has lost or misplaced entries.",
+  unapplied:
+    "Appends are accepted, but the commit index does not advance or reach the node, the apply loop is not woken, or the leader no longer sends the missing entries.",
+  unanswered:
+    "The leader does not retry after a lost or rejected append, or the follower does not answer it, or a timer is not restarted after a change of role.",
+} as const;
+
+const COMPACTED =
+  "If the entries that a follower needs are compacted, the leader must send a snapshot, and repeat a lost one. A follower must answer a stale snapshot, and an append that starts within its own snapshot, so that nextIndex advances.";
+
+const MAX_LINES = 300;
+const MIN_REPEATS = 3;
+
+/** `commits` is whether these nodes are known to apply commands. */
+export function stallCause(cluster: Cluster, { behind, since }: Stall, commits: boolean): string {
+  const { lines, machines, network, reader, settings } = cluster;
+  if (network.sent === 0) return CAUSES.silent;
+  if (settings.electionsOnly) return CAUSES.noLeader;
+  if (!commits) return CAUSES.neverApplied;
+  // The first half of the wait may still hold the messages of the faults.
+  const recent = lines.slice(Math.max(lines.length - MAX_LINES, (since + lines.length) / 2));
+  const involvesBehind = new RegExp(`^\\{(?:"from":\\d,)?"(?:from|to)":[${behind.join("")}],`);
+  const kinds = recent.filter((line) => involvesBehind.test(line)).map((line) => reader.kindOf(line));
+  const repeats = (kind: typeof kinds[number]): boolean => kinds.filter((one) => one === kind).length >= MIN_REPEATS;
+  if (repeats("snapshot")) return CAUSES.endlessSnapshots;
+  const hasLeader = recent.some((line) => reader.leaderTermIn(line) !== null);
+  if (!hasLeader && (repeats("campaign") || kinds.length === 0)) return CAUSES.noLeader;
+  const cause = repeats("rejection") ? CAUSES.endlessRetries : repeats("ack") ? CAUSES.unapplied : CAUSES.unanswered;
+  return machines.compactions > 0 ? `${COMPACTED} Otherwise: ${cause}` : cause;
+}

@@ -1,0 +1,66 @@
+// The service on each node: it records what is applied, and creates and checks the data of snapshots.
+import type { Transcript } from "./transcript.ts";
+import { jsonOf } from "./values.ts";
+
+/** Equal commands make equal states, so a snapshot needs only its index. The 6.5840 adapter parses this form. */
+function stateAt(index: number): string {
+  return `state${index}`;
+}
+
+export class StateMachines {
+  /** Commands are numbered from 1. This has the highest number that each node has applied since its start. */
+  readonly applied: Map<number, number> = new Map();
+  compactions = 0;
+  /** The number of snapshots that nodes have taken over from a peer. */
+  installs = 0;
+  /** Called with the first node that applies an index. */
+  onCommit: (node: number) => void = () => {};
+  /** `uncompacted` is the number of entries from the node's latest snapshot up to `index`. */
+  onApply: (node: number, index: number, uncompacted: number) => void = () => {};
+  onInstall: (node: number) => void = () => {};
+  readonly #snapshotIndexes = new Map<number, number>();
+  #commit = -1;
+
+  constructor(readonly transcript: Transcript, readonly hasSnapshots: boolean) {
+    if (hasSnapshots) transcript.addFact("reportsSnapshots");
+  }
+
+  get hasAppliedCommand(): boolean {
+    return [...this.applied.values()].some((number) => number > 0);
+  }
+
+  apply(node: number, index: number, command: unknown): void {
+    if (this.hasSnapshots && typeof command === "object" && command !== null && "snapshot" in command) {
+      return this.#restore(node, index, command.snapshot);
+    }
+    const text = jsonOf(command);
+    this.transcript.lines.push(`raftfold: applied ${node} ${index} ${text}`);
+    const number = Number(/cmd(\d+)/.exec(text)?.[1] ?? 0);
+    this.applied.set(node, Math.max(number, this.applied.get(node) ?? 0));
+    this.onApply(node, index, index - (this.#snapshotIndexes.get(node) ?? 0));
+    if (index <= this.#commit) return;
+    this.#commit = index;
+    this.onCommit(node);
+  }
+
+  /** Returns the data of a new snapshot, or null if the node already has one that is as recent. */
+  takeSnapshot(node: number, index: number): string | null {
+    if (!this.#advance(node, index)) return null;
+    this.compactions++;
+    this.transcript.addFact("compaction", node, index);
+    return stateAt(index);
+  }
+
+  #restore(node: number, index: number, data: unknown): void {
+    this.transcript.addFact(jsonOf(data) === jsonOf(stateAt(index)) ? "restore" : "wrongRestore", node, index);
+    if (!this.#advance(node, index)) return;
+    this.installs++;
+    this.onInstall(node);
+  }
+
+  #advance(node: number, index: number): boolean {
+    const isNewer = index > (this.#snapshotIndexes.get(node) ?? 0);
+    if (isNewer) this.#snapshotIndexes.set(node, index);
+    return isNewer;
+  }
+}

@@ -1,0 +1,99 @@
+/** `fuzzRaft` tests a Raft from its elections to its snapshots, and does not blame harmless habits. */
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import type { CompactingNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
+import { withSimulatedDate } from "../../../effects/testing/sim/host/simulated_date.ts";
+import { FuzzFailure, fuzzRaft } from "../../../effects/testing/sim/mod.ts";
+import { right } from "../../support/either.ts";
+import { longTest } from "../../support/long.ts";
+import { isFullRun, times } from "../../support/times.ts";
+import { type Habits, SNAPSHOT_BUGS, withCalls, withMessages } from "./paper_raft.ts";
+
+type Create = (host: RaftHost) => CompactingNode;
+
+function failureOf(run: Promise<unknown>): Promise<FuzzFailure> {
+  return assertRejects(() => run, FuzzFailure);
+}
+
+function withoutReplication(habits: Habits = {}): Create {
+  return (host) => ({ ...withCalls({ ...habits, timeoutMs: 2_000 })(host), propose() {} });
+}
+
+longTest("a Raft without replication gets the safety rules, and passes only with electionsOnly", async () => {
+  assertEquals((await failureOf(fuzzRaft(withoutReplication({ bug: "votes twice" })))).rule, "two-votes");
+  assertMatch((await failureOf(fuzzRaft(withoutReplication(), { seeds: 2 }))).message, /no-progress.*electionsOnly/s);
+  const { coverage = "", unchecked } = await fuzzRaft(withoutReplication(), { seeds: 6, electionsOnly: true });
+  assertEquals(unchecked, []);
+  assertMatch(coverage, /Not exercised: replication, snapshots/);
+  const stalled = fuzzRaft(withoutReplication({ bug: "campaigns only once" }), { electionsOnly: true });
+  assertMatch((await failureOf(stalled)).message, /found no current leader/);
+});
+
+for (const create of [withCalls, withMessages]) {
+  longTest(`a correct Raft passes with snapshots (${create.name})`, async () => {
+    const { coverage = "", unchecked } = await fuzzRaft(create(), { seeds: times(40, 6), snapshots: true });
+    assertEquals(unchecked, []);
+    assertMatch(coverage, /snapshots \([1-9]\d* installed\)\. Not exercised: membership changes, reads\./);
+  });
+}
+
+for (const [bug, cause] of Object.entries(SNAPSHOT_BUGS).filter((_, i) => isFullRun || i % 3 === 0)) {
+  longTest(`fuzzRaft names the cause if a Raft ${bug}`, async () => {
+    const { log, message, rule } = await failureOf(fuzzRaft(withCalls({ bug } as Habits), { snapshots: true }));
+    assertMatch(message, cause);
+    assertEquals(right(checkLog(log)).violations.at(0)?.rule ?? "no-progress", rule);
+  });
+}
+
+longTest("a Raft that compacts on its own is neither asked to, nor blamed for the gaps", async () => {
+  let restores = 0;
+  const create: Create = (host) => {
+    const apply = (index: number, command: unknown): void => {
+      if (typeof command !== "string") return void restores++;
+      host.apply(index, command);
+      if (index % 3 === 0) node.compact(index, "own");
+    };
+    const node = withCalls()({ ...host, apply });
+    return { ...node, compact: () => Promise.reject(new Error("a method of its own")) };
+  };
+  assertEquals([(await fuzzRaft(create, { seeds: times(40, 6) })).unchecked, restores > 0], [[], true]);
+});
+
+longTest("a response that leaves in a later step is not paired with the request of that step", async () => {
+  const queued = (habits: Habits): Create => (host) => {
+    const outbox: (() => void)[] = [];
+    const node = withMessages(habits)({ ...host, send: (to, message) => outbox.push(() => host.send(to, message)) });
+    const flush = (): void => outbox.splice(0).forEach((send) => send());
+    return { ...node, tick: () => (flush(), node.tick?.()), receive: (...input) => (flush(), node.receive(...input)) };
+  };
+  await fuzzRaft(queued({}), { seeds: times(100, 6) });
+  const { log, rule } = await failureOf(fuzzRaft(queued({ bug: "votes twice" })));
+  assertEquals([rule, log.includes("inReplyTo")], ["two-votes", false]);
+});
+
+longTest("a leader that retries without end is not told that it does not retry", async () => {
+  const { message } = await failureOf(fuzzRaft(withCalls({ bug: "never goes back" })));
+  assertMatch(message, /cause of no progress: The leader retries/);
+});
+
+Deno.test("with globals, new Date() and a timer's refresh() follow simulated time", async () => {
+  const seen: unknown[] = [];
+  await failureOf(fuzzRaft(({ id }) => {
+    const start = Date.now();
+    const timer = setTimeout(
+      () => id === 1 && seen.push(new Date().getTime() - start, new Date().constructor === Date),
+      100,
+    );
+    for (const ms of [60, 200, 350, 370]) setTimeout(() => timer.refresh(), ms);
+    setTimeout(() => clearTimeout(Number(timer)), 360);
+    setTimeout(() => Promise.reject(new Error("the end")), 1_000);
+    return { receive() {}, propose() {} };
+  }, { globals: true }));
+  assertEquals([...seen, new Date().constructor === Date], [160, true, 300, true, true]);
+});
+
+Deno.test("a date's constructor is Date inside, beside and after a simulation", async () => {
+  const isSame = (): boolean => new Date().constructor === Date;
+  const inside = withSimulatedDate(() => 0, () => Promise.resolve().then(isSame));
+  assertEquals([isSame(), await inside, isSame()], [true, true, true]);
+});
