@@ -1,0 +1,371 @@
+// Lets `raftfold fuzz` run the Raft lab of MIT 6.5840. It needs Go 1.25. Copy this file beside raft.go, and run there:
+//
+//	go test -run TestFuzz -build raft.test
+//	raftfold fuzz --tick-ms 25 -- ./raft.test -test.run TestFuzz
+//
+// Add --elections-only until part B works. In the report, node 1 is your server 0.
+//
+// Each life of a node runs in a synctest bubble, whose clock advances only on an event. The course's types move
+// between packages from year to year, so this file reaches them by reflection.
+
+//go:debug asynctimerchan=0
+//go:debug randseednop=0
+
+package raft
+
+import (
+	"bytes"
+	"encoding/gob"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+type fuzzObject = map[string]interface{}
+
+type fuzzEvent struct {
+	Type, Command, Snapshot string
+	Node, From, Index       int
+	Now, Seed               int64
+	Peers                   []int
+	Store                   fuzzDisk
+	Message                 struct {
+		Rpc         string `json:"rpc"`
+		RpcId, Wire int
+	}
+}
+
+type fuzzAnswer struct {
+	Send      []fuzzObject `json:"send,omitempty"`
+	Apply     []fuzzObject `json:"apply,omitempty"`
+	Store     *fuzzDisk    `json:"store,omitempty"`
+	Snapshots bool         `json:"snapshots,omitempty"`
+}
+
+type fuzzDisk struct{ State, Snapshot []byte }
+
+// fuzzNode is one life of a node. Its two channels lead out of the bubble.
+type fuzzNode struct {
+	events  chan fuzzEvent
+	answers chan fuzzAnswer
+
+	raft, persister reflect.Value
+	started, ended  chan struct{}
+	saved           fuzzDisk
+
+	mu     sync.Mutex
+	random *rand.Rand
+	calls  map[int]chan []byte
+	answer fuzzAnswer
+}
+
+// fuzzWire holds the encoded messages of the current run. Only one node runs at a time.
+var fuzzWire [][]byte
+
+var fuzzOutput = flag.String("build", "", "write the program for raftfold fuzz to this file")
+
+func TestFuzz(t *testing.T) {
+	if *fuzzOutput != "" {
+		fuzzBuild(t)
+		return
+	}
+	in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	nodes := map[int]*fuzzNode{}
+	for in.More() {
+		var event fuzzEvent
+		fuzzCheck(in.Decode(&event))
+		if len(nodes) == 0 {
+			os.Stdout = os.Stderr // for your debug output
+			runtime.GOMAXPROCS(1) // so that most seeds repeat
+		}
+		if event.Type == "start" {
+			if old := nodes[event.Node]; old != nil {
+				old.ask(fuzzEvent{Type: "end"})
+			}
+			if event.Now == 0 && event.Node == 1 {
+				fuzzWire = nil
+			}
+			node := &fuzzNode{events: make(chan fuzzEvent), answers: make(chan fuzzAnswer)}
+			nodes[event.Node] = node
+			go synctest.Test(t, node.run)
+		}
+		fuzzCheck(out.Encode(nodes[event.Node].ask(event)))
+	}
+}
+
+func (n *fuzzNode) ask(event fuzzEvent) fuzzAnswer {
+	n.events <- event
+	return <-n.answers
+}
+
+// run never returns: the clock of a crashed node just stops.
+func (n *fuzzNode) run(*testing.T) {
+	var epoch time.Time
+	for event := range n.events {
+		if event.Type == "start" {
+			// The clocks differ, because a node may seed its timeouts with the time.
+			epoch = time.Now().Add(time.Duration(event.Seed))
+		}
+		time.Sleep(time.Until(epoch.Add(time.Duration(event.Now) * time.Millisecond)))
+		synctest.Wait()
+		go n.handle(event)
+		synctest.Wait()
+		disk := fuzzDisk{fuzzField(n.persister, "raftstate").Bytes(), fuzzField(n.persister, "snapshot").Bytes()}
+		if !bytes.Equal(disk.State, n.saved.State) || !bytes.Equal(disk.Snapshot, n.saved.Snapshot) {
+			n.saved, n.answer.Store = disk, &disk
+		}
+		n.answers <- n.answer
+		n.answer = fuzzAnswer{}
+	}
+}
+
+func (n *fuzzNode) handle(event fuzzEvent) {
+	if event.Type == "start" {
+		n.start(event)
+	}
+	<-n.started
+	switch event.Type {
+	case "receive":
+		n.receive(event)
+	case "propose":
+		fuzzInvoke(n.raft.MethodByName("Start"), event.Command)
+	case "compact":
+		fuzzInvoke(n.raft.MethodByName("Snapshot"), event.Index, []byte(event.Snapshot))
+	case "end":
+		close(n.ended)
+	}
+}
+
+func (n *fuzzNode) start(event fuzzEvent) {
+	rand.Seed(event.Seed)
+	n.random, n.calls = rand.New(rand.NewSource(event.Seed)), map[int]chan []byte{}
+	n.started, n.ended = make(chan struct{}), make(chan struct{})
+	_, n.answer.Snapshots = reflect.TypeOf(&Raft{}).MethodByName("Snapshot")
+	signature := reflect.TypeOf(Make)
+
+	peers := reflect.Zero(signature.In(0))
+	for id := 1; id <= len(event.Peers)+1; id++ {
+		end := reflect.New(peers.Type().Elem().Elem())
+		requests := fuzzField(end, "ch")
+		requests.Set(reflect.MakeChan(requests.Type(), 0))
+		go n.forwardCalls(id, requests)
+		peers = reflect.Append(peers, end)
+	}
+
+	n.saved, n.persister = event.Store, reflect.New(signature.In(2).Elem())
+	fuzzField(n.persister, "raftstate").SetBytes(n.saved.State)
+	fuzzField(n.persister, "snapshot").SetBytes(n.saved.Snapshot)
+	if snapshot := string(n.saved.Snapshot); snapshot != "" {
+		var index int64
+		fmt.Sscanf(snapshot, "state%d", &index) // fuzz explains any other content
+		n.apply(index, fuzzObject{"snapshot": snapshot})
+	}
+
+	applyCh := reflect.MakeChan(reflect.ChanOf(reflect.BothDir, signature.In(3).Elem()), 0)
+	made := fuzzInvoke(reflect.ValueOf(Make), peers.Interface(), event.Node-1, n.persister.Interface(), applyCh.Interface())
+	n.raft = reflect.ValueOf(made[0].Interface())
+	close(n.started)
+	go n.readApplied(applyCh)
+}
+
+func (n *fuzzNode) readApplied(applyCh reflect.Value) {
+	for message, ok := applyCh.Recv(); ok; message, ok = applyCh.Recv() {
+		get := message.FieldByName
+		if valid := get("SnapshotValid"); valid.IsValid() && valid.Bool() {
+			term, index, snapshot := get("SnapshotTerm"), get("SnapshotIndex"), get("Snapshot").Bytes()
+			confirm := n.raft.MethodByName("CondInstallSnapshot") // in older skeletons
+			if !confirm.IsValid() || fuzzInvoke(confirm, term.Interface(), index.Interface(), snapshot)[0].Bool() {
+				n.apply(index.Int(), fuzzObject{"snapshot": string(snapshot)})
+			}
+		} else if get("CommandValid").Bool() {
+			n.apply(get("CommandIndex").Int(), get("Command").Interface())
+		}
+	}
+}
+
+func (n *fuzzNode) apply(index int64, command interface{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.answer.Apply = append(n.answer.Apply, fuzzObject{"index": index, "command": command})
+}
+
+// ---- RPCs ----
+
+// forwardCalls takes the place of labrpc's network for one ClientEnd.
+func (n *fuzzNode) forwardCalls(to int, requests reflect.Value) {
+	<-n.started
+	for {
+		received, _ := requests.Recv()
+		select {
+		case <-n.ended:
+			return
+		default:
+			request := reflect.New(received.Type())
+			request.Elem().Set(received)
+			go n.call(to, request)
+		}
+	}
+}
+
+func (n *fuzzNode) call(to int, request reflect.Value) {
+	method := strings.TrimPrefix(fuzzField(request, "svcMeth").String(), "Raft.")
+	encoded, response := fuzzField(request, "args").Bytes(), make(chan []byte, 1)
+	n.mu.Lock()
+	id := len(fuzzWire)
+	n.calls[id] = response
+	n.send(to, method, id, n.decodeArgs(method, encoded), encoded)
+	// As in labrpc, a lost call may fail soon or after seconds.
+	timeout := 250 * time.Millisecond << uint(n.random.Intn(5))
+	n.mu.Unlock()
+
+	replyCh := fuzzField(request, "replyCh")
+	result := reflect.New(replyCh.Type().Elem())
+	select {
+	case reply := <-response:
+		fuzzField(result, "ok").SetBool(true)
+		fuzzField(result, "reply").SetBytes(reply)
+	case <-time.After(timeout):
+	case <-n.ended:
+	}
+	n.mu.Lock()
+	delete(n.calls, id)
+	n.mu.Unlock()
+	replyCh.Send(result.Elem())
+}
+
+func (n *fuzzNode) receive(event fuzzEvent) {
+	message := event.Message
+	n.mu.Lock()
+	encoded, response := fuzzWire[message.Wire], n.calls[message.RpcId]
+	n.mu.Unlock()
+	if isReply := message.Wire != message.RpcId; isReply {
+		select {
+		case response <- encoded:
+		default: // the call has already returned
+		}
+		return
+	}
+	handler := n.raft.MethodByName(message.Rpc)
+	reply := reflect.New(handler.Type().In(1).Elem()).Interface()
+	fuzzInvoke(handler, n.decodeArgs(message.Rpc, encoded), reply)
+	var buffer bytes.Buffer
+	gob.NewEncoder(&buffer).Encode(reply) // labrpc ignores this error too
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.send(event.From, message.Rpc+"Reply", message.RpcId, reply, buffer.Bytes())
+}
+
+func (n *fuzzNode) decodeArgs(method string, encoded []byte) interface{} {
+	handler := n.raft.MethodByName(method)
+	if !handler.IsValid() {
+		panic("Raft has no RPC handler named " + method)
+	}
+	args := reflect.New(handler.Type().In(0))
+	fuzzCheck(gob.NewDecoder(bytes.NewReader(encoded)).DecodeValue(args))
+	return args.Elem().Interface()
+}
+
+// send shows fuzz the fields of a message, and keeps its bytes for the receiver. The caller holds n.mu.
+func (n *fuzzNode) send(to int, rpc string, id int, content interface{}, encoded []byte) {
+	fields, err := json.Marshal(content)
+	fuzzCheck(err)
+	message := fmt.Sprintf(`{"rpc":%q,%s,"rpcId":%d,"wire":%d}`, rpc, fields[1:len(fields)-1], id, len(fuzzWire))
+	message = strings.Replace(message, `",,"`, `","`, 1) // a struct without fields
+	fuzzWire = append(fuzzWire, encoded)
+	n.answer.Send = append(n.answer.Send, fuzzObject{"to": to, "message": json.RawMessage(message)})
+}
+
+// ---- The build ----
+
+// fuzzBuild compiles a copy of the lab that behaves in a bubble as it does in real time. Line numbers stay the same.
+func fuzzBuild(t *testing.T) {
+	rewrites := [][2]string{
+		// Real timers fire slightly late, so after a sleep of 150 ms, `elapsed > 150 ms` holds.
+		{`(\btime\.(?:Sleep|After|AfterFunc|NewTimer|NewTicker|Tick)|(?i:timer|ticker)\.Reset)\(([^)])`, "${1}(1000+${2}"},
+		// A bubble's clock cannot advance while a goroutine waits for a real mutex.
+		{`\bsync\.(?:RW)?Mutex\b`, "fuzzMutex"},
+		{`(?s)^.*\n(?:import)?\s*"sync".*$`, "${0}\nvar _ sync.Locker\n"},
+		// Annotations need the course's tester.
+		{`\b(tester\.Annotate\w*)\(`, "fuzzIgnore(${1},"},
+	}
+	directory, copies := t.TempDir(), map[string]string{}
+	names, err := filepath.Glob("*.go")
+	fuzzCheck(err)
+	for _, name := range names {
+		source, err := os.ReadFile(name)
+		fuzzCheck(err)
+		if bytes.Contains(source, []byte("func fuzzBuild(")) {
+			continue
+		}
+		for _, rewrite := range rewrites {
+			source = regexp.MustCompile(rewrite[0]).ReplaceAll(source, []byte(rewrite[1]))
+		}
+		copies[name] = filepath.Join(directory, name)
+		fuzzCheck(os.WriteFile(copies[name], source, 0600))
+	}
+	overlay, err := json.Marshal(fuzzObject{"Replace": copies})
+	fuzzCheck(err)
+	path := filepath.Join(directory, "overlay.json")
+	fuzzCheck(os.WriteFile(path, overlay, 0600))
+	output, err := exec.Command("go", "test", "-c", "-vet=off", "-overlay", path, "-o", *fuzzOutput).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s\nTo build without the rewrites, run: go test -c -o %s", err, output, *fuzzOutput)
+	}
+}
+
+type fuzzMutex struct{ sync.RWMutex }
+
+func (m *fuzzMutex) Lock()  { fuzzAcquire(m.TryLock) }
+func (m *fuzzMutex) RLock() { fuzzAcquire(m.TryRLock) }
+
+func fuzzAcquire(try func() bool) {
+	// Most holders release the lock as soon as they run.
+	for waitedMs := -100; !try(); waitedMs++ {
+		if waitedMs < 0 {
+			runtime.Gosched()
+		} else if waitedMs < 20000 {
+			time.Sleep(time.Millisecond)
+		} else {
+			panic("deadlock: a mutex was held for 20 s. Look for a missing Unlock, a second Lock, or a channel or RPC under the lock.")
+		}
+	}
+}
+
+func fuzzIgnore(...interface{}) {}
+
+// ---- Reflection ----
+
+// fuzzField returns a field of the struct at pointer, writable even if it is unexported.
+func fuzzField(pointer reflect.Value, name string) reflect.Value {
+	field := pointer.Elem().FieldByName(name)
+	if !field.IsValid() {
+		panic(fmt.Sprintf("%v has no field %s. Use the course's labrpc.go and persister.go.", pointer.Type(), name))
+	}
+	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
+}
+
+func fuzzInvoke(function reflect.Value, args ...interface{}) []reflect.Value {
+	values := make([]reflect.Value, len(args))
+	for i, arg := range args {
+		values[i] = reflect.ValueOf(arg)
+	}
+	return function.Call(values)
+}
+
+func fuzzCheck(err error) {
+	if err != nil {
+		panic(err)
+	}
+}

@@ -1,0 +1,67 @@
+/** The adapters for the courses are formatted, and pass `go vet` beside declarations of what they use. */
+import { assertEquals } from "@std/assert";
+import { dirname } from "node:path";
+import { ROOT } from "../../cli/replay/command_line.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { longDefinition, runsLongTests } from "../../support/long.ts";
+import { runProcess } from "../../support/process.ts";
+
+const version = runsLongTests
+  ? await Promise.try(() => new Deno.Command("go", { args: ["version"] }).output()).catch(() => null)
+  : null;
+const hasGo = Number(/go1\.(\d+)/.exec(new TextDecoder().decode(version?.stdout))?.[1]) >= 25;
+if (runsLongTests && !hasGo) console.warn("SKIPPED: the adapters for the courses, without Go 1.25.");
+
+const MODULE = "github.com/pingcap-incubator/tinykv";
+
+const DECLARATIONS: Readonly<Record<string, string>> = {
+  // The courses state old versions, which limit the language.
+  "go.mod": `module ${MODULE}\ngo 1.13`,
+  "mit/raft.go": "package raft; type Raft struct{}; func Make() {}",
+  "proto/pkg/eraftpb/types.go": `package eraftpb
+    const MessageType_MsgPropose, MessageType_MsgSnapshot = 2, 7
+    type HardState struct{}
+    type ConfState struct{ Nodes []uint64 }
+    type Entry struct{ Index uint64; Data []byte }
+    type SnapshotMetadata struct{ Index, Term uint64; ConfState *ConfState }
+    type Snapshot struct{ Data []byte; Metadata *SnapshotMetadata }
+    type Message struct{ MsgType int; From, To, Term uint64; Entries []*Entry; Snapshot *Snapshot }`,
+  "tinykv/raft.go": `package raft
+    import . "${MODULE}/proto/pkg/eraftpb"
+    type config struct{ peers []uint64; Applied uint64 }
+    type log struct{ committed, applied uint64; LastIndex func() uint64; unstableEntries, nextEnts func() []Entry }
+    type ready struct{ HardState; Snapshot; Entries, CommittedEntries []Entry; Messages []Message }
+    type Raft struct{ id uint64; RaftLog *log; msgs []Message; tick func(); Step func(Message) }
+    type RawNode struct {
+      Tick func(); Step func(Message); Propose func([]byte)
+      HasReady func() bool; Ready func() ready; Advance func(ready)
+    }
+    type MemoryStorage struct {
+      hardState HardState; snapshot Snapshot; ents []Entry
+      SetHardState func(HardState) error; Append func([]Entry) error; ApplySnapshot func(Snapshot) error
+      CreateSnapshot func(uint64, *ConfState, []byte) (Snapshot, error); Compact func(uint64) error
+    }
+    var NewMemoryStorage func() *MemoryStorage
+    var newTestConfig func(uint64, []uint64, int, int, *MemoryStorage) *config
+    var newRaft func(*config) *Raft
+    var NewRawNode func(*config) (*RawNode, error)
+    var IsEmptySnap func(*Snapshot) bool
+    var IsEmptyHardState func(HardState) bool`,
+};
+
+async function checkAdapters(): Promise<void> {
+  const cwd = tempDirectory();
+  for (const [path, text] of Object.entries(DECLARATIONS)) {
+    await Deno.mkdir(dirname(`${cwd}/${path}`), { recursive: true });
+    await Deno.writeTextFile(`${cwd}/${path}`, `${text}\n`);
+  }
+  for (const course of ["mit", "tinykv"]) {
+    await Deno.copyFile(`${ROOT}/docs/adapters/${course}_fuzz_test.go`, `${cwd}/${course}/fuzz_test.go`);
+  }
+  for (const [program, ...args] of [["gofmt", "-d", `${ROOT}/docs/adapters`], ["go", "vet", "./..."]]) {
+    const { code, stderr, stdout } = await runProcess(program, args, { cwd, env: { CGO_ENABLED: "0" } });
+    assertEquals([stdout + stderr, code], ["", 0]);
+  }
+}
+
+Deno.test({ ...longDefinition("the Go adapters are formatted and vetted", checkAdapters), ignore: !hasGo });
