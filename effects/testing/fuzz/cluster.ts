@@ -119,7 +119,7 @@ export class Cluster {
           throw new TypeError("createNode must return an object with the methods receive and propose.");
         }
         if (this.settings.snapshots && !canCompact(node)) {
-          throw new TypeError("With the option snapshots, createNode must also return the method compact.");
+          throw new TypeError("With the option exerciseSnapshots, createNode must also return the method compact.");
         }
         instance.node = node;
         if (node.tick !== undefined) host.clock.setInterval(() => node.tick?.(), this.settings.tickMs);

@@ -29,7 +29,7 @@ export interface StageOptions extends FuzzOptions {
   /** Whether to propose nothing, and to require only a leader after the faults. Default: false. */
   readonly electionsOnly?: boolean;
   /** Whether to call each node's `compact`, leave followers behind and repeat old snapshots. Default: false. */
-  readonly snapshots?: boolean;
+  readonly exerciseSnapshots?: boolean;
 }
 
 /** The options of the command. */
@@ -54,7 +54,7 @@ export interface FuzzSummary {
 /** Also tests snapshots: each node has `compact(index, snapshot)`, and reports a restored one through `apply`. */
 export function fuzzRaft(
   createNode: (host: RaftHost) => CompactingNode | Promise<CompactingNode>,
-  options: StageOptions & { readonly snapshots: boolean },
+  options: StageOptions & { readonly exerciseSnapshots: boolean },
 ): Promise<FuzzSummary>;
 /** With `electionsOnly`, tests a Raft that does not replicate yet. */
 export function fuzzRaft(
@@ -102,7 +102,7 @@ export async function fuzzSubject(
 ): Promise<FuzzSummary> {
   checkOptions(options);
   const { globals = false, nodes, tickMs = 10, without = [] } = options;
-  const stage = { electionsOnly: options.electionsOnly === true, snapshots: options.snapshots === true };
+  const stage = { electionsOnly: options.electionsOnly === true, snapshots: options.exerciseSnapshots === true };
   const base = { ...stage, subject, globals, tickMs, seed: ranges[0].from, size: nodes ?? 3 };
   const { electionMs, trustsResponses, unapplied, usesStore } = await measure(base, options.electionMs);
   const electionsOnly = stage.electionsOnly || unapplied !== null;

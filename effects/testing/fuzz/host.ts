@@ -27,7 +27,7 @@ export interface RaftHost {
   readonly random: () => number;
   /**
    * Reports that the node applies the command at a log index. Empty entries may be omitted. With the option
-   * `snapshots`, the command `{ snapshot }` reports a restored snapshot, also after a restart.
+   * `exerciseSnapshots`, the command `{ snapshot }` reports a restored snapshot, also after a restart.
    */
   readonly apply: (index: number, command: unknown) => void;
 }
@@ -48,7 +48,7 @@ export interface FuzzedNode {
 }
 
 /**
- * A node that is tested with the option `snapshots`.
+ * A node that is tested with the option `exerciseSnapshots`.
  *
  * @ignore
  */

@@ -171,7 +171,7 @@ export class Program implements Subject {
 
   async #giveUp(input: string, limitMs: number): Promise<Error> {
     const end = this.#end;
-    const stderr = this.#stderr.slice(-MAX_STDERR_CHARS).trimEnd().replace(/[^\P{C}\n\t]/gu, " ");
+    const stderr = endOf(this.#stderr).trimEnd().replace(/[^\P{C}\n\t]/gu, " ");
     await this.stop();
     const message = [
       `The program ${end ?? `did not answer within ${limitMs} ms`}. Its input was ${quote(input)}`,
@@ -195,6 +195,13 @@ export function parseAnswer(line: string, input: string): t.TypeOf<typeof Answer
   throw new BadInput(
     `The program printed ${quote(line) || "an empty line"} in answer to ${quote(input)}\n${ANSWER_FORM}`,
   );
+}
+
+/** Go prints the reason and the place of a panic first, and then a stack that may be longer than the excerpt. */
+function endOf(output: string): string {
+  const panic = output.search(/^(?:panic|fatal error): /m);
+  const isCutOff = panic >= 0 && output.length - panic > MAX_STDERR_CHARS;
+  return isCutOff ? `${output.slice(panic, panic + MAX_STDERR_CHARS)}…` : output.slice(-MAX_STDERR_CHARS);
 }
 
 function quote(text: string): string {

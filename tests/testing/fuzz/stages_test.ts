@@ -31,7 +31,7 @@ longTest("a Raft without replication gets the safety rules, and passes only with
 
 for (const create of [withCalls, withMessages]) {
   longTest(`a correct Raft passes with snapshots (${create.name})`, async () => {
-    const { coverage = "", unchecked } = await fuzzRaft(create(), { seeds: times(40, 6), snapshots: true });
+    const { coverage = "", unchecked } = await fuzzRaft(create(), { seeds: times(40, 6), exerciseSnapshots: true });
     assertEquals(unchecked, []);
     assertMatch(coverage, /snapshots \([1-9]\d* installed\)\. Not exercised: membership changes, reads\./);
   });
@@ -39,7 +39,7 @@ for (const create of [withCalls, withMessages]) {
 
 for (const [bug, cause] of Object.entries(SNAPSHOT_BUGS).filter((_, i) => isFullRun || i % 3 === 0)) {
   longTest(`fuzzRaft names the cause if a Raft ${bug}`, async () => {
-    const { log, message, rule } = await failureOf(fuzzRaft(withCalls({ bug } as Habits), { snapshots: true }));
+    const { log, message, rule } = await failureOf(fuzzRaft(withCalls({ bug } as Habits), { exerciseSnapshots: true }));
     assertMatch(message, cause);
     assertEquals(right(checkLog(log)).violations.at(0)?.rule ?? "no-progress", rule);
   });
