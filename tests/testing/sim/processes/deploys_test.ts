@@ -143,6 +143,18 @@ fleetTest("a deploy that kills the old processes keeps the quorum", 3, async (fl
   assertEquals(fleet.voters.length, 3);
 });
 
+longTest("one more process finishes a rollout that has killed the old ones below expect", async () => {
+  const fleet = new Fleet(1, { program: "store", cleanupMs: 0, maxDnsLagMs: 0 });
+  const failure = await fleet.run(async () => {
+    fleet.expect = 6;
+    fleet.release = { appVersion: 1 };
+    await fleet.deploy({ surge: 1, unavailable: 0, kills: true });
+    await fleet.settle();
+  });
+  assertEquals(failure, null, `${failure?.check}: ${failure?.sentence}`);
+  assertEquals([...fleet.excuses], ["a lost process of an earlier release got no replacement"]);
+});
+
 // hashicorp/consul-k8s#3000: servers that leave during a rollout change the quorum, and so the tolerated faults.
 fleetTest("a rolling restart of five tolerates a crash at each step, and ends with five voters", 5, async (fleet) => {
   const { pods } = fleet;
