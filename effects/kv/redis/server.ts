@@ -343,7 +343,7 @@ export class Acceptor implements RespServer {
       counters: newCounters(),
     };
     // Set up before the accept loop, so that a bind failure also stops the loop.
-    this.listening = Promise.resolve(listener.listening).then(() => E.right(this.address), (cause) => {
+    this.listening = (listener.listening ?? Promise.resolve()).then(() => E.right(this.address), (cause) => {
       this.#stop();
       return cannotListen(options.listen, cause, this.#context.logger);
     });

@@ -102,8 +102,9 @@ class RunningServer implements HttpServer {
     this.#serve = (port) => serve(port, () => this.#isClosed);
     this.#parts = parts;
     const server = this.#server = this.#last = this.#serve(port);
-    // Registered before `#watch`, so that a failed first bind is not retried.
-    this.listening = Promise.resolve(server.listening).then(() => E.right(this.address), (error) => {
+    // Registered before `#watch`, so that a failed first bind is not retried. Wrapping the promise would delay it if it
+    // comes from another realm.
+    this.listening = (server.listening ?? Promise.resolve()).then(() => E.right(this.address), (error) => {
       this.#isClosed = true;
       return cannotListen(parts.listen, error, parts.logger);
     });
