@@ -60,6 +60,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     await Deno.writeTextFile(`${project}/deno.json`, JSON.stringify({ imports }));
     // The version is new, so this also tests the guide's way around Deno's minimum dependency age.
     await run(["add", "--min-dep-age=0", "jsr:@raftfold/raftfold", "npm:fp-ts@2.16.11", "npm:io-ts@2.2.22"]);
+    await run(["add", "npm:croner@11.2.0"]);
     for (const [i, { code }] of examples.entries()) {
       await Deno.mkdir(`${project}/${i}`);
       await Deno.writeTextFile(`${project}/${i}/main.ts`, code);
