@@ -46,9 +46,45 @@ Deno.test("a release that crashes 8 s after it is ready replaces no pod, and is 
   await platform.finish();
 });
 
+Deno.test("a release whose job crashes its process at once replaces no pod", inFullRun, async () => {
+  await using platform = new Platform();
+  await platform.create(CURRENT);
+  const pod = await platform.start(platform.image((source) => source.replace("own) => {", "$& Deno.exit(1);")));
+  for (let life = 0; life < 2; life++) assertEquals(await platform.becomesAvailable(pod), false);
+  await platform.terminate(pod);
+  await platform.untilMembers(3);
+  await platform.finish();
+});
+
+Deno.test("the two deploys of the frameworks guide introduce raftfold", inFullRun, async () => {
+  await using platform = new Platform();
+  const plain = platform.image(() => 'Deno.serve({ port: 8000 }, () => new Response("Hello"));');
+  const withJob = { ...CURRENT, main: `${ROOT}/tests/frameworks/apps/cluster/main.js` };
+  const startWithOwnProbe = async (image: typeof CURRENT): Promise<void> => {
+    const { name } = await platform.start(image);
+    await platform.until(`${name} to serve`, async () => await platform.curl(`${name}:8000`) === "Hello");
+  };
+  await platform.prepare();
+  for (let i = 0; i < 3; i++) await startWithOwnProbe(plain);
+  for (const old of platform.pods) {
+    await startWithOwnProbe(withJob);
+    for (const { name } of platform.pods) assertEquals(await platform.curl(`${name}:8080/ready`), "");
+    assertEquals(platform.ticks, []);
+    await platform.terminate(old);
+  }
+  for (const pod of platform.pods) await platform.untilReady(pod);
+  await platform.until("the job to run", () => platform.ticks.length > 0);
+
+  const [first] = platform.ticks;
+  await platform.deploy(withJob);
+  await platform.until("the job to move", () => platform.ticks.some(({ fence }) => fence > first.fence));
+});
+
 Deno.test("a new pod accepts writes while appVersion rises", inFullRun, async () => {
   await using platform = new Platform();
   await platform.create(CURRENT);
+  // A new pod forwards a write only while it knows the leader, so let the founders finish taking the job over.
+  await platform.until("the founders to settle", () => platform.ticks.length > 70);
   const next = platform.image((source) => source.replace("appVersion = 0", "appVersion = 1"));
   for (const old of platform.pods) {
     await platform.serveWhenReady(await platform.start(next));

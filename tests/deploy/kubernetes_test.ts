@@ -26,7 +26,10 @@ describe("the Kubernetes manifest", { ignore: !isThorough || Deno.build.os !== "
 
   function dockerfile(instruction: string): string[] {
     const [, words] = Deno.readTextFileSync(`${ROOT}/docs/deploy/Dockerfile`).match(`\n${instruction} (\\[.*)`)!;
-    return JSON.parse(words).map((word: string) => word === "deno" ? Deno.execPath() : word.replace(/^\/app/, ROOT));
+    // Outside a container, the program is not PID 1 and needs no init process.
+    return JSON.parse(words.replace('"/tini", "--", ', "")).map((word: string) =>
+      word === "deno" ? Deno.execPath() : word.replace(/^\/app/, ROOT)
+    );
   }
 
   function container(pod: string, { args, env }: Container) {

@@ -40,7 +40,7 @@ const RESTART_DELAY_MS = 2_000;
 
 export class Platform {
   readonly directory = tempDirectory();
-  /** What the job has printed, in all containers that have ended. */
+  /** What the job has printed. */
   readonly ticks: { ticks: number; fence: number; at: number }[] = [];
   /** The count in each response to a visit. */
   readonly visits: number[] = [];
@@ -49,7 +49,7 @@ export class Platform {
   readonly #objects = parseAllDocuments(Deno.readTextFileSync(`${APP}/kubernetes.yaml`)).map((one) => one.toJS());
   readonly #spec = this.#objects.find(({ kind }) => kind === "Deployment").spec;
   readonly #container: Container = this.#spec.template.spec.containers[0];
-  readonly #clients: Promise<void>[] = [];
+  readonly #clients: Promise<unknown>[] = [];
   #started = 0;
   #logs = "";
 
@@ -66,9 +66,14 @@ export class Platform {
     return { main, library };
   }
 
-  async create(image: Image): Promise<void> {
+  /** Creates the secrets and the client's host. */
+  async prepare(): Promise<void> {
     await run("sh", [`${ROOT}/docs/deploy/make-secrets.sh`, `${this.directory}/secrets`]);
     await this.#hosts.add("client");
+  }
+
+  async create(image: Image): Promise<void> {
+    await this.prepare();
     for (let i = 0; i < this.#spec.replicas; i++) await this.start(image);
     for (const pod of this.pods) await this.serveWhenReady(pod);
   }
@@ -176,17 +181,25 @@ export class Platform {
   /** Sends visits to a pod from when it is ready until one fails. */
   async serveWhenReady(pod: Pod): Promise<void> {
     await this.untilReady(pod);
-    this.#clients.push(
-      this.curl("--fail-early", "--rate", "10/s", `${pod.name}:8000/[1-2000]`).then((text) => {
-        for (const [, count] of text.matchAll(/"visits":(\d+)/g)) this.visits.push(Number(count));
-      }),
-    );
+    const { status, stdout } = this.#curl([
+      "--no-buffer",
+      "--fail-early",
+      "--rate",
+      "10/s",
+      "-w",
+      "\n",
+      `${pod.name}:8000/[1-2000]`,
+    ]).spawn();
+    const read = forEachJson<{ visits: number }>(stdout, ({ visits }) => this.visits.push(visits));
+    this.#clients.push(Promise.all([status, read]));
   }
 
   async curl(...words: string[]): Promise<string> {
-    const { stdout } = await this.#hosts.command("client", ["curl", "-sf", "--noproxy", "*", "-m", "10", ...words])
-      .output();
-    return new TextDecoder().decode(stdout);
+    return new TextDecoder().decode((await this.#curl(words).output()).stdout);
+  }
+
+  #curl(words: readonly string[]): Deno.Command {
+    return this.#hosts.command("client", ["curl", "-sf", "--noproxy", "*", "-m", "10", ...words], { stdout: "piped" });
   }
 
   async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
@@ -218,17 +231,36 @@ export class Platform {
     const mounted = (value: string) => value.replace(/^\/data/, `/${pod.name}`).replace(/^\//, `${this.directory}/`);
     const env = Object.fromEntries(this.#container.env.map(({ name, value }) => [name, mounted(value)]));
     const entrypoint: string[] = JSON.parse(Deno.readTextFileSync(`${APP}/Dockerfile`).match(/^ENTRYPOINT (.*)/m)![1]);
-    const words = [Deno.execPath(), ...entrypoint.slice(1, -1), "--no-config", "--import-map", map, pod.image.main];
+    const words = [
+      Deno.execPath(),
+      ...entrypoint.slice(entrypoint.indexOf("run"), -1),
+      "--no-config",
+      "--import-map",
+      map,
+      pod.image.main,
+    ];
     pod.child = this.#hosts.command(pod.name, words, {
       env: { ...env, NO_PROXY: "*" },
       cwd: this.directory,
       stdout: "piped",
       stderr: "piped",
     }).spawn();
-    const { code, stderr, stdout } = await pod.child.output();
-    pod.child = undefined;
-    this.#logs += `${pod.name}: ${new TextDecoder().decode(stderr).slice(-1_000)}\n`;
-    this.ticks.push(...new TextDecoder().decode(stdout).split("\n").slice(0, -1).map((line) => JSON.parse(line)));
+    const [{ code }, stderr] = await Promise.all([
+      pod.child.status.finally(() => pod.child = undefined),
+      pod.child.stderr.text(),
+      forEachJson<Platform["ticks"][number]>(pod.child.stdout, (tick) => this.ticks.push(tick)),
+    ]);
+    this.#logs += `${pod.name}: ${stderr.slice(-1_000)}\n`;
     return code;
+  }
+}
+
+/** Calls `found` with each line of `stream` that is a JSON object, as it arrives. */
+async function forEachJson<A>(stream: Deno.ChildProcess["stdout"], found: (value: A) => void): Promise<void> {
+  let rest = "";
+  for await (const text of stream.pipeThrough(new TextDecoderStream())) {
+    const lines = (rest + text).split("\n");
+    rest = lines.pop() ?? "";
+    for (const line of lines) if (/^\{.*\}$/.test(line)) found(JSON.parse(line));
   }
 }

@@ -28,6 +28,15 @@ const store = await replicate(
   },
 );
 
+// Each new process takes the job over once, so that a job that crashes its process stops the rollout at the first pod.
+const trial = setInterval(() => {
+  const { id, leader, members } = store.node.status();
+  if (!leader || !members.some((one) => one.id === id && one.part === "voter")) return;
+  clearInterval(trial);
+  const canWrite = members.every((one) => (one.appVersion ?? appVersion) >= appVersion);
+  if (canWrite) void store.node.transferLeadership(id);
+}, 5_000);
+
 // While `appVersion` rises, only old processes can write. A new one therefore forwards each write to an old leader.
 async function visit(): Promise<Response> {
   const { leader, members } = store.node.status();
@@ -41,4 +50,5 @@ const server = Deno.serve(
   visit,
 );
 await store.stopped;
+clearInterval(trial);
 await server.shutdown();
