@@ -18,6 +18,7 @@ import "../core/forming/voters_test.ts";
 import "../core/forming/wanted_voters_test.ts";
 import "../core/inflights_test.ts";
 import "../core/kept_states_test.ts";
+import "../core/leaderless_test.ts";
 import "../core/leadership/challenge_test.ts";
 import "../core/leadership/comparison_test.ts";
 import "../core/leadership/decide_test.ts";
