@@ -14,7 +14,7 @@ import type { ApplyProgress } from "../replica/apply.ts";
 import { leaderOf } from "../state/engine.ts";
 import { LinkWatch, type LinkWatchParts } from "../peers/link_watch.ts";
 import type { WriteQueue } from "../requests/write_queue.ts";
-import type { PauseDetector } from "../state/ticker.ts";
+import { hiddenBlockMs, type PauseDetector } from "../state/ticker.ts";
 import type { Delays } from "./delays.ts";
 import type { Moves } from "./moves.ts";
 import { SizeWatch } from "./size_watch.ts";
@@ -142,7 +142,9 @@ export class SelfWatch {
     const gapMs = now - this.#tickAt;
     // A node that was paused itself cannot blame its peers for that time.
     if (pauses.endedAt > this.#tickAt) this.#listensSince = this.#awakeSince = now;
-    else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs) journal.recordOngoing({ type: "Starved", times: 1 }, gapMs);
+    else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs + this.#toleratedMs) {
+      journal.recordOngoing({ type: "Starved", times: 1 }, gapMs);
+    }
     this.#tickAt = now;
     if (this.#parts.cluster.local.isRemoved) return journal.recordOngoing({ type: "Removed" });
     const isStarting = now - this.#began < START_MS;
@@ -275,11 +277,12 @@ export class SelfWatch {
 
   #checkStall(now: number): void {
     const { applier: { index }, delays: { applyingMs, syncingMs }, engine: { node }, journal, queue } = this.#parts;
+    const limitMs = THRESHOLDS.totalDelayMs + hiddenBlockMs(this.#parts.settings);
     // An fsync is otherwise recorded when it returns, which a failing disk may never do.
-    if (syncingMs >= THRESHOLDS.totalDelayMs) {
+    if (syncingMs >= limitMs) {
       journal.recordOngoing({ type: "SlowDisk", leader: node.role === "leader", slowestMs: syncingMs }, syncingMs);
     }
-    if (applyingMs >= THRESHOLDS.totalDelayMs) journal.recordOngoing({ type: "SlowApply" }, applyingMs);
+    if (applyingMs >= limitMs) journal.recordOngoing({ type: "SlowApply" }, applyingMs);
     const isIdle = queue.pendingCount === 0;
     if (isIdle || index !== this.#progress.applied) this.#progress = { applied: index, at: now };
     // Pipelined writes can all be slow while the log advances steadily, so one entry is followed as well.

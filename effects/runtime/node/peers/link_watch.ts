@@ -6,6 +6,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { ClusterGuard } from "./admission.ts";
 import type { NodeContext } from "../state/engine.ts";
+import { hiddenBlockMs } from "../state/ticker.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerProbes } from "./peer_probes.ts";
 import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
@@ -87,7 +88,8 @@ export class LinkWatch {
       sentAt >= awakeSince && ms !== null && ms < Infinity ? ms : []
     );
     const [min, max] = [Math.min(...trips), Math.max(...trips)];
-    return trips.length < MIN_EVEN_TRIPS || (min <= toleratedMs && max - min >= Math.min(min, PROBE_INTERVAL_MS));
+    if (trips.length < MIN_EVEN_TRIPS || min <= hiddenBlockMs(this.#parts.settings)) return true;
+    return min <= toleratedMs && max - min >= Math.min(min, PROBE_INTERVAL_MS);
   }
 
   #recordLosses(peer: NodeId, now: number, awakeSince: number): void {

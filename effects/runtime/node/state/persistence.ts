@@ -8,7 +8,7 @@ import type { Persist } from "../../../../core/outbox.ts";
 import { THRESHOLDS } from "../../findings/thresholds.ts";
 import { reasonOf } from "../../problem.ts";
 import type { Engine, NodeContext } from "./engine.ts";
-import type { PauseDetector } from "./ticker.ts";
+import { hiddenBlockMs, type PauseDetector } from "./ticker.ts";
 
 interface PersistenceParts extends NodeContext {
   /** Its clock excludes process pauses, so that they are not blamed on the disk. */
@@ -117,8 +117,8 @@ export class Persistence {
   }
 
   #note(ms: number): void {
-    const { engine, journal } = this.#parts;
-    if (ms <= THRESHOLDS.slowSyncMs) return;
+    const { engine, journal, settings } = this.#parts;
+    if (ms <= THRESHOLDS.slowSyncMs + hiddenBlockMs(settings)) return;
     journal.recordOngoing({ type: "SlowDisk", leader: engine.node.role === "leader", slowestMs: ms }, ms);
   }
 

@@ -4,7 +4,7 @@
 // count against an election timer that the message has just reset. The ticks of a long pause are dropped. A follower
 // must get the chance to hear from a live leader before it campaigns, and a leader must not reset its followers'
 // election timers with a burst of heartbeats just before stepping down.
-import { toleratedDelayMs } from "../../../../core/blocking.ts";
+import { isLongTimeout, toleratedDelayMs } from "../../../../core/blocking.ts";
 import { type Pause, recentPauses } from "../../../../core/leadership/links.ts";
 import type { Tick } from "../../../../core/message.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
@@ -81,6 +81,11 @@ export class Ticker {
 
 /** This much of each tolerated block counts as awake, so that time passes even in a process that always blocks. */
 const AWAKE_PER_BLOCK_MS = 100;
+
+/** The longest tolerated block that can fall between two ticks unnoticed. So short a delay proves nothing about its cause. */
+export function hiddenBlockMs({ electionMs, tickMs }: NodeContext["settings"]): number {
+  return isLongTimeout(electionMs) ? tickMs + THRESHOLDS.lateTickMs : 0;
+}
 
 export class PauseDetector {
   /** The latest pause and those shortly before it, oldest first. */

@@ -33,6 +33,14 @@ const EPISODES = {
       () => Promise.all([fleet.runner, ...minority(fleet)].map((pod) => blockRepeatedly(fleet, [pod]))),
     ),
 
+  /** Blocks that can fall between two ticks, and begin during an fsync. */
+  blockBriefly: (fleet: BusyFleet) =>
+    undisturbed(fleet, async () => {
+      const { pods, world } = fleet;
+      const [pod, ms] = [world.pick(pods), world.pick([300, 700, 1_100])];
+      for (let i = 0; i < 20; i++) await world.sleep(1).then(() => fleet.block(pod, ms));
+    }),
+
   async killLeader(fleet: BusyFleet) {
     const [{ runner, world }, restarted] = [fleet, minority(fleet)];
     if (world.pick([true, false])) {
@@ -124,7 +132,7 @@ const EPISODES = {
 
 export const EPISODE_NAMES = Object.keys(EPISODES) as readonly Episode[];
 
-const BLOCKS: readonly Episode[] = ["blockJob", "blockTogether", "blockApart"];
+const BLOCKS: readonly Episode[] = ["blockJob", "blockTogether", "blockApart", "blockBriefly"];
 const CRASHES: readonly Episode[] = ["killLeader", "restart", "killSuccessor"];
 
 /** The fields of `fixed` replace what the seed draws. */

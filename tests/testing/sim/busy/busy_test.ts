@@ -100,7 +100,7 @@ Deno.test("a preferred process takes over as soon as with the default timeout", 
 
 Deno.test("a long timeout does not hide a slow network", async () => {
   await assertPasses(new BusyFleet(1, { ...OPTIONS, electionMs: 10_000 }), async (fleet) => {
-    fleet.sockets.delayMs = 300;
+    fleet.sockets.delayMs = 400;
     await fleet.world.sleep(20_000);
     assertStringIncludes(fleet.problems().join(" "), "have been slow");
   });
