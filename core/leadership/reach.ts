@@ -1,4 +1,5 @@
 // How well the members reach each other, from this node's probes and the members' reports.
+import * as O from "fp-ts/lib/Option.js";
 import { shortTimeoutMs } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";
 import { voteResult } from "../quorum.ts";
@@ -43,16 +44,36 @@ export function linkBetween(view: LeadershipView, a: NodeId, b: NodeId): LinkRep
 }
 
 /** Whether the members for which `isIncluded` holds form a quorum. */
-export function isQuorum({ configuration }: LeadershipView, isIncluded: (id: NodeId) => boolean): boolean {
+export function isQuorum(
+  { configuration }: Pick<LeadershipView, "configuration">,
+  isIncluded: (id: NodeId) => boolean,
+): boolean {
   return voteResult(configuration, configuration.members.map(isIncluded)) === "won";
 }
 
-/** Whether no probe and no report shows any trouble. A healthy cluster needs no closer look than this. */
-export function isCalm({ now, peers, timing }: Pick<LeadershipView, "now" | "peers" | "timing">): boolean {
-  for (const peer of peers.values()) {
+type Reach = Pick<LeadershipView, "configuration" | "following" | "id" | "now" | "peers" | "timing">;
+
+/**
+ * Whether no probe and no report shows any trouble. A healthy cluster needs no closer look than this. Nor does one with
+ * a minority that is down, which may last for weeks: this node could serve those members no better than the leader.
+ */
+export function isCalm(view: Reach): boolean {
+  const { now, peers, timing } = view;
+  const troubled: NodeId[] = [];
+  for (const [id, peer] of peers) {
     const { report, trips } = peer;
-    if (isSettling(peer, now, timing) || hasLateTrip(trips, now, timing) || report?.work?.isFailing) return false;
-    for (const { medianMs } of report?.links?.values() ?? []) if (medianMs > timing.lateMs) return false;
+    if (isSettling(peer, now, timing)) return false;
+    if (hasLateTrip(trips, now, timing) || report?.work?.isFailing) troubled.push(id);
+    else for (const [to, { medianMs }] of report?.links ?? []) if (medianMs > timing.lateMs) troubled.push(to);
   }
-  return true;
+  return troubled.length === 0 ||
+    (troubled.every((id) => isDown(view, id)) && isQuorum(view, (id) => !isDown(view, id)));
+}
+
+/** Whether another follower has never been reached, or has sent nothing during all the probes that still count. */
+function isDown({ following, id: self, peers }: Reach, id: NodeId): boolean {
+  if (id === self || id === O.toUndefined(following)) return false;
+  const trips = peers.get(id)?.trips;
+  if (trips === undefined) return true;
+  return trips.at(0)?.ms === Infinity && trips.every(({ isLost, ms }) => !isLost && !Number.isFinite(ms));
 }

@@ -55,6 +55,13 @@ table("a cluster is calm", (scene: Scene) => isCalm(viewOf(scene)), [
   ["with links in time", { 2: { ms: 180, to: { 3: 180 } }, 3: { ageMs: null } }, true],
   ["not with a late probe", { 3: { ms: [181, 1, 1] } }, false],
   ["not with a late report", { 2: { to: { 3: 181 } } }, false],
+  ["with a follower that is down", { 2: { to: { 3: 2_000 } }, 3: { ms: Infinity } }, true],
+  ["with a follower that was never reached", { 2: { to: { 3: 2_000 } }, 3: null }, true],
+  ["not with a follower that has just gone down", { 3: { ms: [1, Infinity, Infinity] } }, false],
+  ["not with a follower that has just returned", { 3: { ms: [Infinity, Infinity, 1] } }, false],
+  ["not with a late report beside a follower that is down", { 2: { to: { 1: 181 } }, 3: { ms: Infinity } }, false],
+  ["not with a leader that is down", { 2: { ms: Infinity } }, false],
+  ["not with a majority that is down", { leads: {}, 2: { ms: Infinity }, 3: { ms: Infinity } }, false],
   ["not just after a restart", { 2: { connectedMs: 0 } }, false],
   ["not with failing work", { 2: { work: { isFailing: true, interruptedForMs: 0 } } }, false],
 ]);

@@ -42,7 +42,8 @@ export function hasNews(parts: ViewParts, { at, hasLeader, term }: LastDecision,
   const { lapsedAt, waitingMs } = leaderWork.measure(now);
   const wasInterrupted = waitingMs > 0 || Math.max(lapsedAt, pauses.endedAt) >= at;
   const hasNewLeader = node.term !== term || O.isSome(node.lead) !== hasLeader;
-  return !delays.isIdle || wasInterrupted || hasNewLeader || isImpaired(parts) || !isCalm({ now, peers, timing });
+  const reach = { configuration: node.configuration, following: node.lead, id: node.id, now, peers, timing };
+  return !delays.isIdle || wasInterrupted || hasNewLeader || isImpaired(parts) || !isCalm(reach);
 }
 
 function isImpaired(parts: ViewParts): boolean {
