@@ -12,6 +12,7 @@ import {
   connect,
   createSecureContext,
   createServer,
+  type SecureContext,
   type SecureContextOptions,
   type Server,
   type TLSSocket,
@@ -55,6 +56,7 @@ class TlsNetwork implements Network {
   readonly #options: TlsOptions;
   readonly #listeners = new Set<TlsListener>();
   #cancel: Cancel;
+  #parsed: SecureContext | undefined;
 
   constructor(source: CredentialSource, options: TlsOptions) {
     this.#source = source;
@@ -67,6 +69,11 @@ class TlsNetwork implements Network {
     const { ca, cert, key } = this.#source.current;
     // Without `allowPartialTrustChain`, OpenSSL does not accept an intermediate CA as a trust anchor.
     return { ca, cert, key, minVersion: "TLSv1.3", allowPartialTrustChain: true };
+  }
+
+  /** Node takes milliseconds to parse the credentials, which a peer that keeps failing its handshake must not repeat. */
+  get #nodeContext(): SecureContext {
+    return this.#parsed ??= createSecureContext(this.#secureContext);
   }
 
   certificate(): CertificateValidity {
@@ -89,6 +96,7 @@ class TlsNetwork implements Network {
     this.#refresh();
     const socket = connect({
       ...this.#secureContext,
+      ...IS_NODE && { secureContext: this.#nodeContext },
       socket: tcp,
       servername: certificateName(id),
       checkServerIdentity: (name, { raw }) =>
@@ -129,7 +137,7 @@ class TlsNetwork implements Network {
       // `TlsListener` has its own timeout. Deno's would keep each failed socket in memory for two minutes.
       ..."Deno" in globalThis && { handshakeTimeout: -1 },
       // Node's server ignores `allowPartialTrustChain` unless it is given a ready-made context.
-      SNICallback: IS_NODE ? (_name, use) => use(null, createSecureContext(this.#secureContext)) : undefined,
+      SNICallback: IS_NODE ? (_name, use) => use(null, this.#nodeContext) : undefined,
     });
     return await new TlsListener(server, { ...options, authorities: () => this.#source.current.authorities }).bind(at);
   }
@@ -171,6 +179,7 @@ class TlsNetwork implements Network {
 
   #refresh(): void {
     if (!this.#source.refresh()) return;
+    this.#parsed = undefined;
     for (const { server } of this.#listeners) server.setSecureContext(this.#secureContext);
   }
 
