@@ -14,12 +14,12 @@ export const MARKED_LIMITS = {
 };
 
 export class SoakClock implements Clock {
-  /** The handshake timeout of the next dials. */
-  handshakeMs = 5_000;
   /** Whether a link dials again only when `redial` is called, which makes the attempts countable. */
   holdsRedials = false;
   readonly #redials = new Set<() => void>();
   readonly #timers = new Map<() => void, number>();
+  readonly #handshakes = new Set<() => void>();
+  #handshakeMs = HANDSHAKE_MS;
   #skippedMs = 0;
 
   get timers(): number {
@@ -39,7 +39,7 @@ export class SoakClock implements Clock {
   }
 
   after(ms: number, callback: () => void): Cancel {
-    if (ms === HANDSHAKE_MS) return this.#start(this.handshakeMs, callback);
+    if (ms === HANDSHAKE_MS) return this.#start(this.#handshakeMs, callback);
     if (ms < BACKOFF_MS / 2 || ms > BACKOFF_MS) return this.#start(ms, callback);
     if (!this.holdsRedials) return this.#start(20, callback);
     this.#redials.add(callback);
@@ -53,6 +53,12 @@ export class SoakClock implements Clock {
     dial();
   }
 
+  /** Times out the handshakes in flight, and every later one after `ms`. */
+  shortenHandshakes(ms: number): void {
+    this.#handshakeMs = ms;
+    for (const fire of this.#handshakes) fire();
+  }
+
   /** Moves the time forward, and fires the timers that are then due. */
   skip(ms: number): void {
     this.#skippedMs += ms;
@@ -62,6 +68,7 @@ export class SoakClock implements Clock {
   #start(ms: number, callback: () => void): Cancel {
     const cancel = (): void => {
       this.#timers.delete(fire);
+      this.#handshakes.delete(fire);
       clear();
     };
     const fire = (): void => {
@@ -70,6 +77,7 @@ export class SoakClock implements Clock {
     };
     const clear = systemClock.after(ms, fire);
     this.#timers.set(fire, this.now() + ms);
+    if (ms === HANDSHAKE_MS) this.#handshakes.add(fire);
     return cancel;
   }
 }

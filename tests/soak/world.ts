@@ -67,6 +67,7 @@ export class World implements Logger {
       storage: fileStorage(`${this.setup.directory}/${id}`, { segmentBytes: 2_048 }),
       transport: tcpTransport({ listen, tls, limits: MARKED_LIMITS }),
       compaction: { entries: 16 },
+      requestTimeoutMs: 90_000,
       clock: this.clock,
       logger: this,
     };

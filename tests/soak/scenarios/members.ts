@@ -1,7 +1,7 @@
 // Leaders, members and jobs that come and go.
 import assert from "node:assert/strict";
-import * as E from "fp-ts/lib/Either.js";
 import { rmSync } from "node:fs";
+import type { MemberChanges } from "../../../mod.ts";
 import { waitFor } from "../../support/wait.ts";
 import type { Scenario } from "../world.ts";
 
@@ -50,15 +50,20 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
       const cluster = addresses.slice(0, 3);
       const [first, , third] = await world.members(3, cluster);
       const address = cluster[2];
+      // On a busy machine, the outcome of a request may be unknown, so the configuration decides.
+      const change = (changes: MemberChanges, voters: number): Promise<boolean> =>
+        waitFor(`${voters} voters`, async () => {
+          await first.node.changeMembers(changes);
+          return first.node.status().configuration.voters.length === voters;
+        });
       let last = third;
       return async () => {
         const { id } = last.node;
         await last.close();
         rmSync(`${directory}/${id}`, { recursive: true });
-        await waitFor("the removal", async () => E.isRight(await first.node.changeMembers({ remove: [id] })));
+        await change({ remove: [id] }, 2);
         last = await world.member(3, cluster, { ...world.options(id + 1, address), address, join: true });
-        const added = await first.node.changeMembers({ add: new Map([[id + 1, address]]) }, { timeoutMs: 60_000 });
-        assert(E.isRight(added), JSON.stringify(added));
+        await change({ add: new Map([[id + 1, address]]) }, 3);
         assert.equal(await first.dispatch(1), await last.read());
       };
     },

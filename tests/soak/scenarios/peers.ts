@@ -26,8 +26,8 @@ function failingDial(peer: FaultyPeer): Scenario {
       const third = peer.address?.(setup) ?? free;
       const [{ node }] = await world.members(2, [first, second, third]);
       await peer.start?.(third, world);
-      clock.handshakeMs = peer.handshakeMs ?? clock.handshakeMs;
-      await world.fastForward(`${peer.reason} in the log`, () => peer.reason.test(world.logText));
+      if (peer.handshakeMs !== undefined) clock.shortenHandshakes(peer.handshakeMs);
+      await waitFor(`${peer.reason} in the log`, () => peer.reason.test(world.logText));
       clock.holdsRedials = true;
       return async () => {
         await clock.redial();
