@@ -6,54 +6,43 @@ import type { RaftHost } from "./host.ts";
 const START_DATE = 1_700_000_000_000;
 
 /** Node's `Timeout`, on simulated time. */
-class Timer {
-  readonly #start: () => number;
-  readonly #cancel: (id: number) => void;
-  readonly #firstId: number;
-  /** Null once it is cleared. */
-  #id: number | null;
-  #hasRef = true;
+interface Timer extends Disposable {
+  refresh(): Timer;
+  close(): Timer;
+  ref(): Timer;
+  unref(): Timer;
+  hasRef(): boolean;
+  [Symbol.toPrimitive](): number;
+}
 
-  constructor(start: () => number, cancel: (id: number) => void) {
-    this.#start = start;
-    this.#cancel = cancel;
-    this.#firstId = this.#id = start();
-  }
-
-  refresh(): this {
-    if (this.#id === null) return this;
-    this.#cancel(this.#id);
-    this.#id = this.#start();
-    return this;
-  }
-
-  close(): this {
-    if (this.#id !== null) this.#cancel(this.#id);
-    this.#id = null;
-    return this;
-  }
-
-  ref(): this {
-    this.#hasRef = true;
-    return this;
-  }
-
-  unref(): this {
-    this.#hasRef = false;
-    return this;
-  }
-
-  hasRef(): boolean {
-    return this.#hasRef;
-  }
-
-  [Symbol.toPrimitive](): number {
-    return this.#firstId;
-  }
-
-  [Symbol.dispose](): void {
-    this.close();
-  }
+/** Private fields would not work in a proxy, or in the copy that a node stores with the rest of its state. */
+function startTimer(start: () => number, cancel: (id: number) => void): Timer {
+  const firstId = start();
+  let id: number | null = firstId;
+  let hasRef = true;
+  const setRef = (value: boolean): Timer => {
+    hasRef = value;
+    return timer;
+  };
+  const timer: Timer = {
+    refresh() {
+      if (id === null) return timer;
+      cancel(id);
+      id = start();
+      return timer;
+    },
+    close() {
+      if (id !== null) cancel(id);
+      id = null;
+      return timer;
+    },
+    ref: () => setRef(true),
+    unref: () => setRef(false),
+    hasRef: () => hasRef,
+    [Symbol.toPrimitive]: () => firstId,
+    [Symbol.dispose]: () => void timer.close(),
+  };
+  return timer;
 }
 
 /** The timers of each node by their numbers, which can also clear them. */
@@ -66,13 +55,13 @@ export function replaceGlobals(running: () => RaftHost): () => void {
     (callback: (...args: unknown[]) => unknown, ms?: number, ...args: unknown[]): object => {
       const { clock } = running();
       const start = (): number => clock[kind](() => callback(...args), ms);
-      const handle = new Timer(start, clock.clearTimeout);
+      const handle = startTimer(start, clock.clearTimeout);
       TIMERS.set(clock, (TIMERS.get(clock) ?? new Map()).set(Number(handle), handle));
       return handle;
     };
   const clear = (handle: unknown): void => {
     const { clock } = running();
-    const known = handle instanceof Timer ? handle : TIMERS.get(clock)?.get(Number(handle));
+    const known = TIMERS.get(clock)?.get(Number(handle));
     if (known === undefined) clock.clearTimeout(Number(handle));
     else known.close();
   };

@@ -92,6 +92,18 @@ Deno.test("with globals, new Date() and a timer's refresh() follow simulated tim
   assertEquals([...seen, new Date().constructor === Date], [160, true, 300, true, true]);
 });
 
+Deno.test("with globals, a stored copy or a proxy of a timer clears it", async () => {
+  const { message } = await failureOf(fuzzRaft(({ store }) => {
+    const [stored, wrapped] = [1, 2].map((ms) => setTimeout(() => Promise.reject(new Error("not cleared")), ms));
+    store.set("timer", stored);
+    clearTimeout(Object(store.get("timer")));
+    clearTimeout(new Proxy(Object(wrapped), {}));
+    setTimeout(() => Promise.reject(new Error("the end")), 10);
+    return { receive() {}, propose() {} };
+  }, { globals: true }));
+  assertMatch(message, /failed: the end/);
+});
+
 Deno.test("a date's constructor is Date inside, beside and after a simulation", async () => {
   const isSame = (): boolean => new Date().constructor === Date;
   const inside = withSimulatedDate(() => 0, () => Promise.resolve().then(isSame));
