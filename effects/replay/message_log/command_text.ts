@@ -3,6 +3,7 @@ import type { Entry, NodeId } from "../../../core/entry.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { type AppliedCommand, type Events, peerMessageOf } from "./log_event.ts";
 import { trailingFields, withoutFields } from "./statements.ts";
+import { digestOf } from "../checks/safety/evidence.ts";
 
 /** How Python, Ruby, Go and Java print an object's address, which differs between nodes. */
 export const ADDRESS = new RegExp(
@@ -42,6 +43,12 @@ export class CommandTexts {
     });
   }
 
+  /** The digest of the latest entry that a message has at `index`, if its payload is known. */
+  digestAt(index: number): number | null {
+    const entry = this.#known.entries.get(index)?.at(-1);
+    return entry === undefined ? null : digestOf(entry.data);
+  }
+
   /** The text without a logger's fields and without memory addresses. */
   commandOf({ index, loggerKeys, text }: AppliedCommand): string {
     if (loggerKeys === undefined) return text;
@@ -62,15 +69,17 @@ export class CommandTexts {
     return a.text.replace(ADDRESS, "") === b.text.replace(ADDRESS, "") ? "same" : "sameWithoutFields";
   }
 
-  /** Whether both texts are the entry, followed by fields that differ only in the name of the node that prints them. */
+  /** Whether the texts differ only in their nodes' names, in fields that follow the entry or repeat a logger's key. */
   #differInOwnNames(a: AppliedCommand, b: AppliedCommand): boolean {
     if (this.isEntry(a.index, a.text) || this.isEntry(b.index, b.text)) return false;
     const others = [...trailingFields(b.text)];
-    for (const { before, field } of trailingFields(a.text)) {
+    let areFromLogger = true;
+    for (const { before, field, key } of trailingFields(a.text)) {
       const other = others.shift();
       const renamed = field.split(this.#nameOf(a.node)).join(this.#nameOf(b.node));
       if (other === undefined || (other.field !== field && other.field !== renamed)) return false;
-      if (before === other.before && this.isEntry(a.index, before)) return true;
+      areFromLogger &&= this.#known.loggerKeys.has(key);
+      if (before === other.before && (areFromLogger || this.isEntry(a.index, before))) return true;
     }
     return false;
   }

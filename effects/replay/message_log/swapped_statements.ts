@@ -52,10 +52,21 @@ export function findSwap(
   const fitAsWritten = commands.filter(({ index, text }) => texts.isEntry(index, text));
   const fitSwapped = commands.filter(({ node, text }) => texts.isEntry(Number(nameOf(node)), text));
   if (fitAsWritten.length > 0 && fitAsWritten.length >= fitSwapped.length) return "none";
-  const matchesEntries = new Set(fitSwapped.map(({ text }) => text)).size > 1;
+  const hasUnknownNumber = commands.some(({ index, node }) =>
+    !names.has(nameOf(node)) || texts.digestAt(index) === null
+  );
+  const matchesEntries = new Set(fitSwapped.map(({ text }) => text)).size > 1 ||
+    (hasUnknownNumber && isEncoding(commands.map(({ node, text }) => [text, texts.digestAt(Number(nameOf(node)))])));
   const hasTooManyNodes =
     new Set(commands.map(({ node }) => node)).size > (names.size > 0 ? maxNodes : MAX_UNNAMED_NODES);
   return matchesEntries || hasTooManyNodes ? "confirmed" : "suspected";
+}
+
+/** Whether each text has a payload, and two texts are equal exactly if their payloads are. */
+function isEncoding(pairs: readonly (readonly [text: string, payload: number | null])[]): boolean {
+  const payloads = new Map(pairs);
+  return new Set(payloads.values()).size === payloads.size &&
+    pairs.every(([text, payload]) => payload !== null && payloads.get(text) === payload);
 }
 
 /** A real conflict must stay one, so it is not enough that the swapped reading has fewer. */

@@ -44,6 +44,16 @@ describe("a trailing field", () => {
     }
   });
 
+  it("of a logger is dropped although a child logger repeats it", async () => {
+    const log = (last: string): Lines => [
+      ...committed([btoa("red")]).map((line) => `${line} node=1`),
+      ...NODES.map((id) => applied(id, 1, id === 3 ? last : "red", `node=${id} node=${id}`)),
+    ];
+    assertEquals(await rulesIn(log("red")), []);
+    assertMatch(notesOn(log("red")), /without their trailing fields/);
+    assertEquals(await rulesIn(log("blue")), ["invariant"]);
+  });
+
   const run = (entry: unknown, text: string): Lines => [
     ...committed([entry]),
     ...NODES.map((id) => applied(id, 1, text.replaceAll("#", String(id)))),
@@ -79,7 +89,7 @@ describe("statements that look swapped", () => {
   it("are refused if the entries or the number of nodes confirm it", async () => {
     const logs = [
       [...committed([..."ab"]), ...swapped("ab")],
-      [...committed([..."abcdef"].map(btoa)), ...swapped("abcdef")],
+      ...["ab", "abca", "abcde", "abcdef"].map((texts) => [...committed([...texts].map(btoa)), ...swapped(texts)]),
       ["raftfold: voters 1 2 3", ...swapped("abcd")],
       ['{"nodes":[1,2,3]}', '{"node":1,"type":"Campaign"}', ...swapped("aabaaab", [1, 2])],
       swapped("abcdefghij"),
@@ -93,6 +103,9 @@ describe("statements that look swapped", () => {
   });
 
   it("otherwise keep their violation, with a note", async () => {
+    for (const [entries, texts] of [["xyz", "abc"], ["xx", "ab"], ["wxyz", "abbb"], ["x", "ab"]]) {
+      assertEquals(await rulesIn([...committed([...entries]), ...swapped(texts)]), ["invariant"], entries);
+    }
     for (const nodes of [NODES, [1, 2, 3, 4, 5, 6, 7]]) {
       const lines = nodes.flatMap((id) => [1, 2, 3].map((index) => applied(id, index, id === 1 ? "inc" : "undefined")));
       for (const start of [[], committed(["inc", "inc", "inc"]), committed(["x", "y", "z"], nodes)]) {
