@@ -14,13 +14,22 @@ export function readPages(): { path: string; text: string }[] {
     .map((path) => ({ path, text: Deno.readTextFileSync(new URL(path, ROOT)) }));
 }
 
-/** Every `ts` block. An example that takes its node id from its arguments is meant to run as three processes. */
-export function readExamples(): { place: string; code: string; kind: "test" | "cluster" | "program" }[] {
+type Kind = "test" | "cluster" | "workers" | "program";
+
+/** A `cluster` runs as three processes with their ids as arguments. `workers` take no arguments, and never exit. */
+function kindOf(code: string): Kind {
+  if (/^Deno\.test\(/m.test(code)) return "test";
+  if (/Deno\.args|process\.argv/.test(code)) return "cluster";
+  return /^startJob\(/m.test(code) ? "workers" : "program";
+}
+
+/** Every `ts` block. */
+export function readExamples(): { place: string; code: string; kind: Kind }[] {
   return readPages().flatMap(({ path, text }) =>
     Array.from(text.matchAll(/^```ts\n(.*?)^```$/gms), ({ 1: code, index }) => ({
       place: `${path}:${text.slice(0, index).split("\n").length}`,
       code,
-      kind: /^Deno\.test\(/m.test(code) ? "test" : /Deno\.args|process\.argv/.test(code) ? "cluster" : "program",
+      kind: kindOf(code),
     }))
   );
 }

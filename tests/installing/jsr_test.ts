@@ -47,6 +47,17 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     await waitFor(`${condition}`, condition, { details: () => JSON.stringify(started.map(({ seen }) => seen)) });
   }
 
+  /** Runs a program twice, as in two terminals: one works, and the other takes over when that one is killed. */
+  async function assertTakeover(cwd: string): Promise<void> {
+    started.push(spawn(["run", "-A", "main.ts"], cwd), spawn(["run", "-A", "main.ts"], cwd));
+    const working = () => started.filter(({ seen }) => seen.stdout !== "");
+    // Three lines give the other process time to show that it wrongly works too.
+    await until(() => started.some(({ seen }) => seen.stdout.split("\n").length > 3));
+    assertEquals(working().length, 1);
+    await working()[0].kill();
+    await until(() => working().length === 2);
+  }
+
   beforeAll(async () => {
     directory = tempDirectory();
     registry = startRegistry(directory);
@@ -107,6 +118,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
   for (const [i, { place, kind }] of examples.entries()) {
     it(`runs the example at ${place}`, async () => {
       const cwd = `${project}/${i}`;
+      if (kind === "workers") return await assertTakeover(cwd);
       if (kind !== "cluster") return void await run([kind === "test" ? "test" : "run", "-A", "main.ts"], cwd);
       started.push(...["1", "2", "3"].map((id) => spawn(["run", "-A", "main.ts", id], cwd)));
       await until(() => started.some(({ seen }) => seen.stdout !== ""));
