@@ -30,3 +30,14 @@ export function shortTicks({ election: { status }, options: { promiseMs = 0 } }:
   const isLong = status.hasLongTimeout === true && promiseMs > DEFAULT_ELECTION_MS;
   return isLong ? Math.round(ticks * DEFAULT_ELECTION_MS / promiseMs) : ticks;
 }
+
+/** Enough for a redial, a handshake and a change of members. */
+const MAX_RESPITE_MS = 3_000;
+
+/**
+ * For how long a leader needs its event loop after a block. A short time renews the lease, and shows whether the cluster
+ * `isUnsettled`: whether a process is joining, leaving or disconnected. The shares bound what the job loses.
+ */
+export function respiteMs(blockMs: number, isUnsettled: boolean): number {
+  return Math.min(MAX_RESPITE_MS, blockMs / (isUnsettled ? 4 : 20));
+}

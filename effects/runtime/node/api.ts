@@ -20,6 +20,7 @@ import { ClientSession } from "./requests/client_session.ts";
 import { supports } from "./state/cluster_record.ts";
 import { deadlineOf, extendTimeout, leaderOf } from "./state/engine.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
+import { Respite } from "./leadership/respite.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 import type { PlannedReason } from "../../../core/leadership/reasons.ts";
 import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";
@@ -80,6 +81,12 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   /** Aborts when the leadership under which work last started ends. It is not part of `RaftNode`. */
   tenure(): AbortSignal {
     return this.#node.leaderWork.tenure;
+  }
+
+  /** Creates the pauses between the blocking steps of a job. It is not part of `RaftNode`. */
+  newRespite(): Respite {
+    const { context, forming, pauses } = this.#node;
+    return new Respite({ ...context, forming, pauses });
   }
 
   /** Reports the end of a write that may have taken several entries. It is not part of `RaftNode`. */

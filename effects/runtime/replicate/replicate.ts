@@ -135,6 +135,13 @@ function createStore<State, Action>(
   return created.right;
 }
 
+/** See `Job.run`. */
+interface Run {
+  readonly signal: AbortSignal;
+  readonly leading: AbortSignal;
+  readonly saving: SaveWindow;
+}
+
 async function startStore<State, Action>(
   options: ReplicateOptions<State>,
   store: Store,
@@ -152,8 +159,9 @@ async function startStore<State, Action>(
   store.attach(node, member);
   const isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
   if (isEphemeral) void node.notifyLeadership({ type: "EphemeralStoreAdded" });
+  const respite = node.newRespite();
   const runner: JobRunner | undefined = job && new JobRunner(node, {
-    run: (signal, fence, leading, saving) => job(signal, fence, handle(leading, saving)),
+    run: (signal, fence, leading, saving) => job(signal, fence, handle({ leading, saving, signal })),
     fenceBase: { get: () => store.machine.fenceBase, propose: (base, signal) => store.proposeFenceBase(base, signal) },
     latestRun,
     priorityBonus: JOB_PRIORITY_BONUS,
@@ -162,16 +170,19 @@ async function startStore<State, Action>(
   void store.view.announceResumedState();
   return handle();
 
-  /** The program's handle, or with the arguments that of one run of the job. */
-  function handle(leading?: AbortSignal, saving?: SaveWindow): ReplicatedStore<State, Action> {
+  /** The program's handle, or that of one run of the job. */
+  function handle(run?: Run): ReplicatedStore<State, Action> {
+    const { leading, saving } = run ?? {};
     for (const ended of [leading, saving?.closed]) ended?.addEventListener("abort", () => store.endRun(ended));
     return member.handle<Omit<ReplicatedStore<State, Action>, keyof ClusterMember>>({
       get state() {
         return store.view.state as State;
       },
-      dispatch: (action: Action, options: DispatchOptions = {}) =>
-        (saving?.admit((closed) => store.dispatch(action, options, closed)) ??
-          store.dispatch(action, options)) as Promise<State>,
+      dispatch: (action: Action, options: DispatchOptions = {}) => {
+        if (run === undefined) return store.dispatch(action, options) as Promise<State>;
+        const saved = run.saving.admit((closed) => store.dispatch(action, options, closed));
+        return respite.after(saved, run.signal, options) as Promise<State>;
+      },
       read: ({ signal, timeoutMs } = {}) =>
         store.read({ signal: signal ?? leading, timeoutMs }, leading) as Promise<State>,
       subscribe: (listener: (state: State) => unknown) =>

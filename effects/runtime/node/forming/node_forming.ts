@@ -77,6 +77,8 @@ export class NodeForming implements HandshakeObserver {
   #tickedAt: number | undefined;
   /** When a peer last answered a survey with a leader. */
   #leaderReportedAt = -Infinity;
+  /** When a process last asked to join or leave. */
+  #requestedAt = -Infinity;
   #listensUntil = 0;
   #earlyTicks = 0;
   #wait = { waitsFor: "", loggedAt: 0 };
@@ -108,6 +110,13 @@ export class NodeForming implements HandshakeObserver {
   /** Whether another member has asked to be removed. */
   isLeaving(id: NodeId): boolean {
     return this.#running?.leavers.has(id) === true || this.#parts.cluster.presenceOf(id)?.isLeaving === true;
+  }
+
+  /** Whether a member is disconnected, the members are changing, or a process has asked for a change since `at`. */
+  isUnsettledSince(at: number): boolean {
+    const { isChangingMembers, members } = this.view.refreshed();
+    return this.#requestedAt >= at || isChangingMembers ||
+      members.some(({ id, isConnected }) => !isConnected || this.isLeaving(id));
   }
 
   declarationTo(id: NodeId): Pick<Profile, "presence" | "roster"> {
@@ -191,7 +200,10 @@ export class NodeForming implements HandshakeObserver {
 
   /** Returns the encoded answer to a probe. */
   probed(payload: string): string {
-    return answerProbe(payload, (contact) => this.observe(contact));
+    return answerProbe(payload, (contact) => {
+      if (contact.type === "Probed" && O.isSome(contact.request)) this.#requestedAt = this.#parts.clock.now();
+      return this.observe(contact);
+    });
   }
 
   /** Reports a long time without a leader. Returns why the program must close, if it must. */
