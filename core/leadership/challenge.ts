@@ -4,6 +4,7 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { toleratedDelayMs } from "../blocking.ts";
 import { isVoter } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
 import { compare, type TrackRecord, type Verdict } from "./comparison.ts";
@@ -169,7 +170,12 @@ function confirm(
 function isConfirmed({ worseMs }: Suspect, view: LeadershipView, { defect, leader }: LeaderVerdict): boolean {
   // Medians and the leader's reports outlast a short spell of slowness.
   const isOver = defect === "SlowToMajority" && linkTo(view, leader).hasRecovered;
-  return worseMs >= CONFIRM_MS[defect] && !isOver;
+  return worseMs >= confirmMs(defect, view) && !isOver;
+}
+
+/** A blocked leader connects to a member that has just started only after its block, and reports that after the next. */
+function confirmMs(defect: Defect, { timing }: LeadershipView): number {
+  return CONFIRM_MS[defect] + (defect === "MissesMember" ? 2 * toleratedDelayMs(timing.electionMs) : 0);
 }
 
 /** Only a minority can be faulty. If more leaders in a row are slow, the cause is the load, which follows them. */
@@ -233,5 +239,5 @@ function isTimeToAsk({ askAt, worseMs }: Suspect, view: LeadershipView, { defect
   const turnMs = voters.indexOf(id) / voters.length * timing.electionMs;
   // A follower that lacks what the leader had applied a moment ago would be no improvement.
   const keepsUp = condition.applied >= (peers.get(leader)?.previouslyApplied ?? 0);
-  return now >= askAt && worseMs >= CONFIRM_MS[defect] + turnMs && keepsUp;
+  return now >= askAt && worseMs >= confirmMs(defect, view) + turnMs && keepsUp;
 }
