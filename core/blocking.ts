@@ -36,7 +36,7 @@ const MAX_RESPITE_MS = 3_000;
 
 /**
  * For how long a leader needs its event loop after a block. A short time renews the lease, and shows whether the cluster
- * `isUnsettled`: whether a process is joining, leaving or disconnected. The shares bound what the job loses.
+ * `isUnsettled`: whether a process is joining, leaving, lagging or down. The shares bound what the job loses.
  */
 export function respiteMs(blockMs: number, isUnsettled: boolean): number {
   return Math.min(MAX_RESPITE_MS, blockMs / (isUnsettled ? 4 : 20));

@@ -10,7 +10,7 @@ import type { RequestOptions } from "../contract/raft_node.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PauseDetector } from "../state/ticker.ts";
 
-interface RespiteParts extends Pick<NodeContext, "clock" | "settings"> {
+interface RespiteParts extends Pick<NodeContext, "clock" | "engine" | "settings"> {
   readonly forming: Pick<NodeForming, "isUnsettledSince">;
   readonly pauses: Pick<PauseDetector, "awakeMs" | "endedAt">;
 }
@@ -29,9 +29,9 @@ export class Respite {
 
   /** Delays the result of a `request` that has just begun, but not beyond its own limits or the abort of the `run`. */
   after<A>(request: Promise<A>, run: AbortSignal, options: RequestOptions): Promise<A> {
-    const { clock, forming, settings } = this.#parts;
+    const { clock, engine, forming, settings } = this.#parts;
     if (!isLongTimeout(settings.electionMs)) return request;
-    const beganAt = clock.now();
+    const [beganAt, { commit }] = [clock.now(), engine.node];
     return request.then(async (result) => {
       const { endedAt, ms } = this.#latestBlocks();
       const deadline = beganAt + (options.timeoutMs ?? Infinity);
@@ -44,9 +44,16 @@ export class Respite {
       };
       await holdUntil(endedAt + respiteMs(ms, false));
       const latest = endedAt + respiteMs(ms, true);
-      if (clock.now() < latest && forming.isUnsettledSince(endedAt - ms)) await holdUntil(latest);
+      if (clock.now() >= latest) return result;
+      if (this.#hasMemberBefore(commit) || forming.isUnsettledSince(endedAt - ms)) await holdUntil(latest);
       return result;
     });
+  }
+
+  /** Such a member is catching up, or has not yet opened the connection that carries its acknowledgements. */
+  #hasMemberBefore(index: number): boolean {
+    const { node } = this.#parts.engine;
+    return node.role === "leader" && node.own.progress.some(({ match }) => match < index);
   }
 
   #latestBlocks(): { readonly ms: number; readonly endedAt: number } {
