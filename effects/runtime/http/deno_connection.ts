@@ -37,6 +37,8 @@ export interface ConnectionOptions {
   readonly onError: (error: unknown) => Response;
   /** Whether to refuse new requests on open connections. Default: never. */
   readonly isClosed?: () => boolean;
+  /** Closes a connection after this long without a request. Default: never. `node:http` has its own timeouts. */
+  readonly idleMs?: number | undefined;
 }
 
 /**
@@ -50,6 +52,7 @@ const CLOSING = problem(503, "Unhealthy", "Cannot serve requests: the server is 
 export class DenoConnection {
   /** Resolves when the connection is closed. */
   readonly closed: Promise<void>;
+  readonly #idleMs: number | undefined;
   #abort: () => void = () => {};
   #requests = 0;
   #busyUntil = 0;
@@ -61,9 +64,11 @@ export class DenoConnection {
     serve: ServeConnection,
     connection: Deno.Conn,
     handler: (request: Request) => Promise<Response>,
-    { isClosed, onError }: ConnectionOptions,
+    { idleMs, isClosed, onError }: ConnectionOptions,
     onFailure: (failure: NativeServerFailure) => void,
   ) {
+    this.#idleMs = idleMs;
+    if (idleMs !== undefined) this.#closeIfIdleAfter(idleMs);
     const fail = (error: unknown): void => {
       VERDICTS.set(serve, "fails");
       onFailure(new NativeServerFailure(String(error)));
@@ -127,9 +132,8 @@ export class DenoConnection {
   drain(): void {
     if (this.#state === "closed") return;
     this.#state = "draining";
-    clearTimeout(this.#timer);
     // Even a delay of 0 is needed, because Deno sends a reply only after the current task.
-    this.#timer = setTimeout(() => this.#requests === 0 && this.destroy(), Math.max(0, this.#busyUntil - now()));
+    this.#closeIfIdleAfter(Math.max(0, this.#busyUntil - now()));
   }
 
   destroy(): void {
@@ -144,6 +148,12 @@ export class DenoConnection {
     this.#requests--;
     if (busyMs > 0) this.#busyUntil = Math.max(this.#busyUntil, now() + busyMs);
     if (this.#state === "draining") this.drain();
+    else if (this.#state === "open" && this.#idleMs !== undefined) this.#closeIfIdleAfter(this.#idleMs);
+  }
+
+  #closeIfIdleAfter(ms: number): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#requests === 0 && this.destroy(), ms);
   }
 }
 

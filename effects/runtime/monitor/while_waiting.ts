@@ -18,6 +18,12 @@ const DELAY_MS = 3_000;
 /** No node runs when the port closes, so only a download can still be in flight. */
 const GRACE_MS = 1_000;
 
+/**
+ * A scraper whose machine dies never closes its connection. This outlasts the ten minutes for which some load balancers
+ * reuse an idle one.
+ */
+const IDLE_MS = 11 * 60_000;
+
 const PAGE_URL = /^https?:\/\/[^/]*\/(\?|$)/;
 const LIVE_URL = /^https?:\/\/[^/]*\/live(\?|$)/;
 
@@ -85,7 +91,7 @@ export class ProcessPort {
 
   async #open(): Promise<Either<Problem, HttpServer>> {
     const { clock, listen = "", logger, security: { tls, watch } } = this.#parts;
-    const server = serveHttp((request) => this.#handler(request), { clock, listen, logger, tls });
+    const server = serveHttp((request) => this.#handler(request), { clock, idleMs: IDLE_MS, listen, logger, tls });
     if (E.isLeft(server)) return server;
     const address = await server.right.listening;
     if (E.isLeft(address)) return address;
