@@ -1,5 +1,6 @@
 // What exporters and GUIs ask for.
 import { assertEquals, assertMatch } from "@std/assert";
+import process from "node:process";
 import { ask, Setup } from "./setup.ts";
 
 Deno.test("INFO counts keys with a TTL, expired keys and memory", async () => {
@@ -14,6 +15,21 @@ Deno.test("INFO counts keys with a TTL, expired keys and memory", async () => {
     /used_memory:\d{7,} .*used_memory_rss:\d{7,} .*expired_keys:1 .*# CPU used_cpu_sys/,
   );
   await setup.server.close();
+});
+
+Deno.test("INFO answers while Node has no descriptor with which to measure its memory", async () => {
+  const setup = new Setup();
+  const { memoryUsage } = process;
+  const fail = (): never => {
+    throw new Error("EMFILE: too many open files, uv_resident_set_memory");
+  };
+  process.memoryUsage = Object.assign(fail, { rss: fail });
+  try {
+    assertMatch(await ask(await setup.connect(), "INFO\n"), /# Memory maxmemory:0 .*role:/);
+  } finally {
+    process.memoryUsage = memoryUsage;
+    await setup.server.close();
+  }
 });
 
 Deno.test("the user, modules, slow log and latency monitor are reported", async () => {

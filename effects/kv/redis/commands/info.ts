@@ -185,8 +185,7 @@ async function expiredKeys(server: ServerContext): Promise<number> {
 /** The memory of the process. With the SQLite store, the data is on disk, so no limit applies to it. */
 async function memory(server: ServerContext): Promise<Record<string, string | number>> {
   const found = await ask(server, { type: "Read", cf: "default", calls: [] });
-  const { external, heapUsed, rss } = process.memoryUsage();
-  const sizes = Object.entries({ used_memory: heapUsed + external, used_memory_rss: rss, maxmemory: 0 });
+  const sizes = Object.entries({ ...usedMemory(), maxmemory: 0 });
   return {
     ...Object.fromEntries(
       sizes.flatMap(([name, bytes]) => [[name, bytes], [`${name}_human`, `${(bytes / 2 ** 20).toFixed(2)}M`]]),
@@ -194,6 +193,15 @@ async function memory(server: ServerContext): Promise<Record<string, string | nu
     number_of_cached_scripts: found?.type === "Replies" ? found.scripts ?? 0 : 0,
     maxmemory_policy: "noeviction",
   };
+}
+
+function usedMemory(): Record<string, number> {
+  try {
+    const { external, heapUsed, rss } = process.memoryUsage();
+    return { used_memory: heapUsed + external, used_memory_rss: rss };
+  } catch {
+    return {}; // Node needs a free descriptor to read /proc. Clients still need the other fields.
+  }
 }
 
 function cpuSection(): Record<string, string> {
