@@ -63,14 +63,17 @@ export function doctor(
   output: Output,
   parts: DoctorParts = systemParts(options),
 ): TaskEither<Problem, ExitCode> {
-  const { json, nodes } = options;
+  const { json } = options;
+  const nodes = options.nodes.map((node) => node.replace(/^https?:\/\/([^/]+)\/?$/, "$1"));
+  // The members announce their addresses without a scheme.
+  const scheme = options.nodes.some((node) => node.startsWith("https://")) ? "https:" : "http:";
   return pipe(
     TE.fromEither(pipe(nodes, E.traverseArray(checkAddress))),
     TE.flatMapEither(() => clientToken(options.tokenFile, parts)),
     TE.flatMap((token) => {
       const headers = authorizationHeaders(token);
-      const asking = { ...parts, ask: (url: string, signal: AbortSignal) => parts.ask(url, { headers, signal }) };
-      return TE.fromTask(() => fetchReports(nodes, asking));
+      const ask: ReportTransport["ask"] = (url, signal) => parts.ask(url.replace("http:", scheme), { headers, signal });
+      return TE.fromTask(() => fetchReports(nodes, { ...parts, ask }));
     }),
     TE.flatMapEither(checkReports),
     TE.map((answers): ExitCode => {

@@ -22,7 +22,7 @@ function report(id: number, more: Partial<NodeReport> = {}): NodeReport {
 /** Runs `doctor` against fake nodes. A host that is missing from `answers` refuses the connection. */
 async function run(
   answers: Readonly<Record<string, unknown>>,
-  { json = false, listens = false }: { readonly json?: boolean; readonly listens?: boolean } = {},
+  { json = false, listens = false, node = "node-1:80" } = {},
 ): Promise<{ readonly code: number; readonly said: string; readonly asked: readonly string[] }> {
   const asked: string[] = [];
   const parts: DoctorParts = {
@@ -42,7 +42,7 @@ async function run(
   };
   const output = new CapturedOutput();
   const code = await pipe(
-    TE.fromEither(doctorCommand.parse({ nodes: ["node-1:80"], json })),
+    TE.fromEither(doctorCommand.parse({ nodes: [node], json })),
     TE.flatMap((options) => doctor(options, output, parts)),
     exitCode(output),
   );
@@ -53,6 +53,13 @@ Deno.test("doctor queries every member and states its scope", async () => {
   const { asked, code, said } = await run({ "node-1": report(1), "node-2": report(2), "node-3": report(3) });
   assertEquals([code, asked], [0, IDS.map((id) => `http://node-${id}:80/diagnosis`)]);
   assertMatch(said, /^No problem was found\.\n\nLooked at the reports of nodes 1, 2, 3 since 2026-12-23 11:00:00 UTC/);
+});
+
+Deno.test("doctor accepts a URL as status does, and then asks every member with its scheme", async () => {
+  for (const scheme of ["http", "https"]) {
+    const { asked } = await run({ "node-1": report(1) }, { node: `${scheme}://node-1:80/` });
+    assertEquals(asked, IDS.map((id) => `${scheme}://node-${id}:80/diagnosis`));
+  }
 });
 
 Deno.test("doctor names a tie-breaker, whose short terms would otherwise look like a fault", async () => {
