@@ -8,7 +8,7 @@ import { DateJumps } from "../clock/date_jumps.ts";
 import { durationInWords } from "../findings/describe_finding.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
 import type { Logger } from "../logging/logger.ts";
-import { counterOf, EventCounter } from "../logging/recurring.ts";
+import { counterOf, EventCounter, recurringIn } from "../logging/recurring.ts";
 import { type Alarm, mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
 
 /** An entry ends when its observation has not repeated for this long. */
@@ -186,7 +186,7 @@ export class Journal {
 
   /** The sentences that the screens show beside the findings: recurring log events, and polled notes. */
   remarks(id: NodeId): readonly { readonly text: string; readonly isRisk: boolean }[] {
-    const events = [...this.#counters].flatMap((counter) => counter.recurring());
+    const events = recurringIn([...this.#counters]);
     return [
       ...events.map(({ ageMs, count, risk, text }) => ({
         text: `On node ${id}, ${count} times in the last ${durationInWords(ageMs)}: ${text}.` +

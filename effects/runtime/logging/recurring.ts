@@ -136,6 +136,16 @@ export class EventCounter {
   }
 }
 
+/** Merges equal events, as when the transport and the monitor cannot read the same file. */
+export function recurringIn(counters: readonly EventCounter[]): readonly Recurrence[] {
+  const byText = new Map<string, Recurrence>();
+  for (const event of counters.flatMap((counter) => counter.recurring())) {
+    const { ageMs, count } = byText.get(event.text) ?? { ageMs: 0, count: 0 };
+    byText.set(event.text, { ...event, count: count + event.count, ageMs: Math.max(ageMs, event.ageMs) });
+  }
+  return [...byText.values()];
+}
+
 function isRecurring({ count, firstAt, intervals, lastAt, level }: Series, now: number): boolean {
   if (count < MIN_COUNT || (level === "warn" && lastAt - firstAt < MIN_WARNING_MS)) return false;
   // The lower median keeps one late straggler from being shown for long.

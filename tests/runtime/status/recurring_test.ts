@@ -7,6 +7,7 @@ import { right } from "../../support/either.ts";
 import { longTest } from "../../support/long.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 import { screenOf } from "./screen.ts";
+import { countingLogger } from "../../../effects/runtime/logging/recurring.ts";
 
 function watched() {
   const clock = new SimulatedClock();
@@ -49,6 +50,15 @@ Deno.test("a refusal is shown, unless a peer has only dialed the previous owner 
     await clock.advance(2_000);
   }
   assertMatch(shown(), /3 times .*TLS: expired/);
+});
+
+Deno.test("an event that two components log is shown once", async () => {
+  const { clock, journal, logger, shown } = watched();
+  for (const component of [logger, journal.watch(countingLogger(silentLogger, clock))]) {
+    for (let i = 0; i < 3; i++) component.log("error", "It failed.");
+    await clock.advance(1_000);
+  }
+  assertEquals(shown(), "On node 1, 6 times in the last 2.0 s: It failed.");
 });
 
 Deno.test("remarks are bounded, and have neither stack traces nor credentials", () => {
