@@ -27,6 +27,7 @@ import "../runtime/http/closing_test.ts";
 import "../runtime/http/deadlines_test.ts";
 import "../runtime/http/event_stream_test.ts";
 import "../runtime/http/fallback_test.ts";
+import "../runtime/http/idle_test.ts";
 import "../runtime/http/large_replies_test.ts";
 import "../runtime/http/node_problem_test.ts";
 import "../runtime/http/token_file_test.ts";
