@@ -312,8 +312,9 @@ export interface OwnStatus extends Tagged<"OwnStatus"> {
   readonly connected?: boolean;
   /**
    * Whether the election timeout is long so that hosts may block. A transfer then ends when its target closes its
-   * connection, and a preferred voter takes over after five healthy seconds. With `leaseEndsOnDisconnect`, a node that
-   * has entries and no leader also asks for pre-votes every one to two seconds. Default: false.
+   * connection, and a voter with the job that its leader lacks takes over after five healthy seconds. With
+   * `leaseEndsOnDisconnect`, a node that has entries and no leader also asks for pre-votes every one to two seconds.
+   * Default: false.
    */
   readonly hasLongTimeout?: boolean;
   /** Why the current leader has replaced the previous one, if the host knows. It is only for recordings. */

@@ -2,6 +2,12 @@
 import type { ElectionState, Node } from "./node.ts";
 import type { Options } from "./options.ts";
 
+/**
+ * A store's processes may or may not have the job, during a rollout or for good. Priorities make leadership follow the
+ * job, even if the leader runs a release of raftfold that knows nothing of it.
+ */
+export const JOB_PRIORITY_BONUS = 1_000_000_000;
+
 /** How long after a stall a node's priority does not count. */
 const PROBATION_MS = 60_000;
 

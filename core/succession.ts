@@ -11,7 +11,7 @@ import { isLeaseRevoked } from "./lease.ts";
 import type { Resign } from "./message.ts";
 import type { Leader, Node, Succession, Successor, WhyTransfer } from "./node.ts";
 import type { Rejected } from "./outbox.ts";
-import { claimedPriority } from "./priority.ts";
+import { claimedPriority, JOB_PRIORITY_BONUS } from "./priority.ts";
 import { startTransfer, stepTransferLeader } from "./transfer.ts";
 
 /** How many election timeouts a preferred voter must stay healthy, so that an unstable one does not cause churn. */
@@ -89,11 +89,17 @@ function isOutranked(leader: Leader): boolean {
   return leader.election.peers.some(({ priority }) => priority > own);
 }
 
+/** How long a voter of this `priority` must have been healthy. A long timeout must not keep a job from running at all. */
+function stableTicks(leader: Leader, priority: number): number {
+  const ticks = STABLE_TIMEOUTS * leader.options.electionTick;
+  const bringsJob = priority >= JOB_PRIORITY_BONUS && claimedPriority(leader) < JOB_PRIORITY_BONUS;
+  return bringsJob ? shortTicks(leader, ticks) : ticks;
+}
+
 /** The voter to transfer to. Without a healthy one, even an impaired leader is better than none. */
 function target(leader: Leader, reason: WhyTransfer): Option<Ranked> {
   const isPreferred = ({ healthyTicks, priority }: Ranked): boolean =>
-    priority > claimedPriority(leader) &&
-    healthyTicks > shortTicks(leader, STABLE_TIMEOUTS * leader.options.electionTick);
+    priority > claimedPriority(leader) && healthyTicks > stableTicks(leader, priority);
   return O.fromNullable(
     ranking(otherVoters(leader)).find((voter) =>
       voter.isHealthy && (reason !== "HigherPriority" || isPreferred(voter))

@@ -11,12 +11,6 @@ import type { LeadershipEvent } from "./view.ts";
 const MAX_SUSPENSION_MS = 16 * MEMORY_MS;
 
 /**
- * A store's processes may or may not have the job, during a rollout or for good. Priorities make leadership follow the
- * job, even if the leader runs a release of raftfold that knows nothing of it.
- */
-export const JOB_PRIORITY_BONUS = 1_000_000_000;
-
-/**
  * How long an aborted run may take to return, before it counts as stuck and `close` continues without it. That is
  * enough to finish a request and save a checkpoint, and leaves most of the usual 30 seconds of grace for leaving the
  * cluster.

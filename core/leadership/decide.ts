@@ -19,7 +19,8 @@ import { PROBE_INTERVAL_MS } from "./links.ts";
 import { isCalm, reportOf } from "./reach.ts";
 import type { MoveReason } from "./reasons.ts";
 import { NO_RESIGNATION, type Resignation, reviewResignation, seeksSuccessor } from "./resignation.ts";
-import { initialClaim, JOB_PRIORITY_BONUS, type PriorityClaim, priorityOf, reviewClaim } from "./claim.ts";
+import { JOB_PRIORITY_BONUS } from "../priority.ts";
+import { initialClaim, type PriorityClaim, priorityOf, reviewClaim } from "./claim.ts";
 import type { Decided, LeadershipEvent, LeadershipView } from "./view.ts";
 import { NO_HISTORY, probeIntervalOf, tickWork, unfitForWork, type WorkHistory } from "./work.ts";
 

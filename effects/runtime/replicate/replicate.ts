@@ -1,6 +1,6 @@
 // Replicates a `(state, action) => state` reducer, without codec or snapshot code.
 import * as E from "fp-ts/lib/Either.js";
-import { JOB_PRIORITY_BONUS } from "../../../core/leadership/claim.ts";
+import { JOB_PRIORITY_BONUS } from "../../../core/priority.ts";
 import { errorLogger } from "../logging/writers.ts";
 import type { LeaseOptions } from "../node/contract/settings.ts";
 import { attemptNow } from "../problem.ts";

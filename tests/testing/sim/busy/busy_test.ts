@@ -6,6 +6,8 @@ import { times } from "../../../support/times.ts";
 import { Sweep } from "../processes/sweep.ts";
 import { EPISODE_NAMES, runBusy } from "./busy.ts";
 import { BusyFleet, type BusyOptions } from "./busy_fleet.ts";
+import { idle } from "../../../compat/manual/247f0fe0/world.ts";
+import { Machine } from "../../../compat/manual/247f0fe0/machine.ts";
 
 const OPTIONS: BusyOptions = {
   size: 3,
@@ -87,15 +89,23 @@ Deno.test("a node stays ready beside a blocked leader, but not beside a hung one
   }
 });
 
-Deno.test("a preferred process takes over as soon as with the default timeout", async () => {
-  await assertPasses(new BusyFleet(1, OPTIONS), async (fleet) => {
+Deno.test("a preferred process waits five long timeouts", async () => {
+  await assertPasses(new BusyFleet(1, { ...OPTIONS, electionMs: 10_000 }), async (fleet) => {
     const [preferred] = fleet.followers;
-    fleet.kill([preferred]);
-    fleet.start([preferred]);
-    await fleet.world.sleep(1_000);
     preferred.node?.setLeaderPriority(1);
-    await fleet.until("The job moves", 8_000, () => fleet.runner === preferred);
+    await fleet.world.sleep(20_000);
+    assertEquals(fleet.runner === preferred, false);
+    await fleet.until("The job moves", 35_000, () => fleet.runner === preferred);
   });
+});
+
+longTest("a leader that lacks the job does not keep it waiting for five long timeouts", async () => {
+  await using w = new Machine();
+  const stores = await w.three(undefined, () => ({ electionMs: 10_000, requestTimeoutMs: 60_000 }));
+  const follower = stores.find(({ isLeader }) => !isLeader)!;
+  await w.wait(follower.close());
+  await w.store(follower.node.id, idle, { electionMs: 10_000 });
+  assertEquals((await w.run(1, 15_000)).id, follower.node.id);
 });
 
 Deno.test("a long timeout does not hide a slow network", async () => {
