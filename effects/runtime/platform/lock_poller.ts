@@ -5,43 +5,77 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import process from "node:process";
+import { type Clock, wait } from "../clock/clock.ts";
 import { descriptorsOf, linkTarget } from "./lock_file.ts";
 
 const IS_LINUX = process.platform === "linux";
 const IS_ATTEMPT_COSTLY = IS_LINUX && !("Deno" in globalThis);
 
-/** A holder in another container is invisible. After this many polls without a visible one, one in this many tries. */
-const BLIND_POLLS = 8;
+/** Both intervals keep a waiting process under 0.2 % of a core. A look at `/proc` costs less than any attempt. */
+const ATTEMPT_MS = 250;
+const LOOK_MS = 200;
+
+/**
+ * A holder may be invisible for a moment while it locks or dies, so the first retry is quick.
+ * The delay then doubles, because a holder in another container stays invisible.
+ */
+const MIN_RETRY_MS = 20;
+const MAX_RETRY_MS = 2_000;
+
+/** The holder's descriptor in `/proc`, and the real path of the lock file. */
+interface Holder {
+  readonly link: string;
+  readonly target: string;
+}
 
 export class LockPoller {
   readonly #path: string;
   readonly #tryLock: () => Option<() => void>;
-  /** The holder's descriptor in `/proc`, and the real path of the lock file. */
-  #holder: { readonly link: string; readonly target: string } | undefined;
-  #blindPolls = 0;
+  readonly #isAttemptCostly: boolean;
+  #blindAttempts = 0;
 
-  constructor(path: string, tryLock: () => Option<() => void>) {
+  /** Only tests pass `isAttemptCostly`. */
+  constructor(path: string, tryLock: () => Option<() => void>, isAttemptCostly: boolean = IS_ATTEMPT_COSTLY) {
     this.#path = path;
     this.#tryLock = tryLock;
+    this.#isAttemptCostly = isAttemptCostly;
   }
 
   /** Returns the unlock function, or none if the lock is still held. */
-  poll(): Option<() => void> {
-    if (IS_ATTEMPT_COSTLY && !this.#isAttemptDue()) return O.none;
+  attempt(): Option<() => void> {
     const lock = this.#tryLock();
     if (IS_LINUX && O.isSome(lock)) O.tryCatch(() => fs.writeFileSync(this.#path, `${process.pid}\n`));
     return lock;
   }
 
-  #isAttemptDue(): boolean {
-    if (this.#holder === undefined || linkTarget(this.#holder.link) !== this.#holder.target) {
-      this.#holder = O.toUndefined(O.tryCatch(() => {
-        const target = fs.realpathSync(this.#path);
-        const [link] = descriptorsOf(Number(fs.readFileSync(target, "utf8")), target);
-        return link === undefined ? undefined : { link, target };
-      }));
-    }
-    this.#blindPolls = this.#holder === undefined ? this.#blindPolls + 1 : 0;
-    return this.#holder === undefined && (this.#blindPolls < BLIND_POLLS || this.#blindPolls % BLIND_POLLS === 0);
+  /** Resolves when the lock may have been released or deleted, or when `signal` aborts. */
+  untilAttemptDue(clock: Clock, signal: AbortSignal): Promise<void> {
+    if (!this.#isAttemptCostly) return wait(ATTEMPT_MS, clock, signal);
+    const holder = findHolder(this.#path);
+    this.#blindAttempts = holder === undefined ? this.#blindAttempts + 1 : 0;
+    if (holder !== undefined) return wait(LOOK_MS, repeatingWhileHeld(holder, clock), signal);
+    return wait(Math.min(MIN_RETRY_MS * 2 ** (this.#blindAttempts - 1), MAX_RETRY_MS), clock, signal);
   }
+}
+
+function findHolder(path: string): Holder | undefined {
+  return O.toUndefined(O.tryCatch(() => {
+    const target = fs.realpathSync(path);
+    const [link] = descriptorsOf(Number(fs.readFileSync(target, "utf8")), target);
+    return link === undefined ? undefined : { link, target };
+  }));
+}
+
+/** A timer that starts over until the file is closed or deleted. A promise for each look would cost more CPU time. */
+function repeatingWhileHeld({ link, target }: Holder, clock: Clock): Pick<Clock, "after"> {
+  return {
+    after(ms, callback) {
+      const look = (): void => {
+        if (linkTarget(link) === target) cancel = clock.after(ms, look);
+        else callback();
+      };
+      let cancel = clock.after(ms, look);
+      return () => cancel();
+    },
+  };
 }

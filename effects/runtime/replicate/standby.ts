@@ -9,9 +9,6 @@ import { LockPoller } from "../platform/lock_poller.ts";
 
 const LOCK = "holder";
 
-/** Leaves half of the half second that a takeover may last for starting the member. */
-const POLL_MS = 250;
-
 /** How often the holder checks that its directory still exists. */
 const CHECK_MS = 1_000;
 
@@ -29,9 +26,9 @@ export async function holdDirectory(directory: string, clock: Clock, signal: Abo
   while (!signal.aborted) {
     createDirectory(directory);
     do {
-      const lock = poller.poll();
+      const lock = poller.attempt();
       if (O.isSome(lock)) return watchLock(path, lock.value, clock);
-      await wait(POLL_MS, clock, signal);
+      await poller.untilAttemptDue(clock, signal);
     } while (!signal.aborted && fs.existsSync(path));
     // The holder of a deleted directory must end its run before another worker starts one in a new directory.
     await wait(2 * CHECK_MS, clock, signal);
