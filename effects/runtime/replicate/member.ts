@@ -116,6 +116,8 @@ export interface Start {
   readonly signal?: AbortSignal;
   /** The node that this start replaces. Its monitor is still open. */
   readonly previous?: ClusterMember["node"];
+  /** Creates the transport, unless the options have one. */
+  readonly tcp?: typeof tcpTransport;
 }
 
 /** The monitor that each member's node has. */
@@ -126,7 +128,7 @@ export async function startMember<Command, Reply, Query, Answer>(
   kind: "job" | "store" | "tie-breaker",
   options: MemberOptions | DiscoveringMemberOptions,
   stateMachine: StateMachine<Command, Reply, Query, Answer>,
-  { canReadState, previous, signal }: Start & StateReader = {},
+  { canReadState, previous, signal, tcp = tcpTransport }: Start & StateReader = {},
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const { closeOnSignal: _, dataDir, insecure, listen: _listen, tls, ...settings } = options;
   const { id } = options;
@@ -136,7 +138,7 @@ export async function startMember<Command, Reply, Query, Answer>(
   const ownStorage = options.storage ?? fileStorage(logDirectory(directory), { recordBytes: 0 });
   const { storage, transport } = waitingForPredecessor(
     ownStorage,
-    options.transport ?? tcpTransport({ listen: bound ?? "", advertise: address, tls, insecure, signal }),
+    options.transport ?? tcp({ listen: bound ?? "", advertise: address, tls, insecure, signal }),
     options,
     signal,
   );

@@ -4,6 +4,7 @@ import { systemClock } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { threadState } from "../platform/thread_state.ts";
 import { reasonOf } from "../problem.ts";
+import { exclusiveTcpTransport } from "../transport/tcp/tcp_transport.ts";
 import { LatestRun } from "./job.ts";
 import { type ClusterMember, invalidSetting, type Start } from "./member.ts";
 import { Rejoining } from "./rejoining.ts";
@@ -120,7 +121,7 @@ class JobWorker {
     const { signal } = ending;
     const end = (): void => ending.abort();
     const start = (start: Start): Promise<ClusterMember> =>
-      startJobMember(this.#settings, this.#job, this.#latestRun, start);
+      startJobMember(this.#settings, this.#job, this.#latestRun, { ...start, tcp: exclusiveTcpTransport });
     for (const cause of [this.closing.signal, lost]) cause.addEventListener("abort", end);
     try {
       this.member = new Rejoining(await start({ signal }), this.#settings, start, ending).handle({});

@@ -1,8 +1,10 @@
 // `startJob` in real processes and threads.
 import { assert, assertEquals, assertGreater } from "@std/assert";
+import { tempDirectory } from "../../support/directory.ts";
 import { freeAddresses } from "../../support/ports.ts";
+import { runProcess } from "../../support/process.ts";
 import { JobWorkers } from "./job_workers.ts";
-import { testInRuntimes } from "./runtimes.ts";
+import { bundled, testInRuntimes } from "./runtimes.ts";
 
 function assertRisingFences(workers: JobWorkers, count: number): void {
   const fences = workers.events("run").map(({ value }) => value);
@@ -57,3 +59,9 @@ for (const ephemeralMember of [false, true]) {
     assertEquals(workers.stderr, "");
   }, [ephemeralMember ? "node" : "deno"]);
 }
+
+testInRuntimes("startJob: peers do not keep a worker of node:cluster from disconnecting", async (runtime) => {
+  const args = [await bundled("cluster_primary"), ...freeAddresses(2)];
+  const { stderr, stdout } = await runProcess(runtime, args, { cwd: tempDirectory() });
+  assertEquals(stdout, "closed\nclosed\n", stderr);
+}, ["node", "bun"]);

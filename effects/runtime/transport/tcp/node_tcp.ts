@@ -7,8 +7,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { connect, createServer, type Server, type Socket as NetSocket } from "node:net";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Address } from "../../storage/storage.ts";
-import { formatAddress, type HostAndPort, parseAddress } from "../address.ts";
-import type { Listener, Network, Socket } from "./socket.ts";
+import { formatAddress, parseAddress } from "../address.ts";
+import type { Binding, Listener, Network, Socket } from "./socket.ts";
 
 /** Unauthenticated TCP for Node and Bun. */
 export const nodeTcp: Network = { dial, listen, close: () => {} };
@@ -24,7 +24,7 @@ export async function connectTcp(address: Address, signal: AbortSignal): Promise
   return await connected(connect({ host, port }), "connect", signal);
 }
 
-async function listen(at: HostAndPort): Promise<Either<string, Listener>> {
+async function listen(at: Binding): Promise<Either<string, Listener>> {
   const server = createServer();
   // A cluster worker can get connections before `start`. If nobody took them, `close` would wait for them forever.
   const early: Socket[] = [];
@@ -76,10 +76,10 @@ export function connected<S extends NetSocket>(
 }
 
 /** Starts `server`. Resolves with the bound address, or with the error message on the left. */
-export function listening(server: Server, at: HostAndPort): Promise<Either<string, Address>> {
+export function listening(server: Server, at: Binding): Promise<Either<string, Address>> {
   return new Promise((resolve) => {
     server.once("error", (error) => resolve(E.left(error.message)));
-    server.listen(at.port, at.hostname, () => {
+    server.listen({ port: at.port, host: at.hostname, exclusive: at.exclusive }, () => {
       server.removeAllListeners("error");
       const bound = server.address();
       if (bound === null || typeof bound === "string") throw new Error("Cannot determine the bound address.");

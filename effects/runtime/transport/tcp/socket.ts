@@ -45,7 +45,7 @@ export interface Network {
   /** The validity of this node's certificate, with TLS. */
   certificate?(): CertificateValidity | undefined;
   /** Binds a listener, or returns the error message on the left. */
-  listen(at: HostAndPort): Promise<Either<string, Listener>>;
+  listen(at: Binding): Promise<Either<string, Listener>>;
   /** Releases resources other than sockets. */
   close(): void;
 }
@@ -156,4 +156,10 @@ export function dialFirst(
     if (winner !== undefined) return winner;
     throw errors.find((error) => error instanceof HandshakeFailure) ?? new AggregateError(errors);
   }
+}
+
+/** Where and how to listen. */
+export interface Binding extends HostAndPort {
+  /** Whether a worker of `node:cluster` binds the port itself, instead of through its primary. */
+  readonly exclusive?: boolean;
 }

@@ -65,10 +65,19 @@ export function tcpTransport(options: TcpTransportOptions): Transport {
   return { open: (local, handler) => open(options, local, handler) };
 }
 
+/**
+ * A transport whose port `node:cluster` does not manage. Otherwise a worker's `disconnect` waits forever for the peers to
+ * hang up. It is not the default, because a reloaded worker may rely on sharing its predecessor's port.
+ */
+export function exclusiveTcpTransport(options: TcpTransportOptions): Transport {
+  return { open: (local, handler) => open(options, local, handler, true) };
+}
+
 function open(
   options: TcpTransportOptions,
   local: LocalNode,
   handler: TransportHandler,
+  exclusive = false,
 ): Promise<Either<TransportError, OpenTransport>> {
   const context = newContext(local, handler, { ...defaultLimitsFor(handler), ...options.limits });
   return pipe(
@@ -76,7 +85,11 @@ function open(
     E.apSW("address", listenAddress(options, local.address)),
     E.bindW(
       "network",
-      () => pipe(makeNetwork(options, context), E.map((network) => resolving(network, local.clock, context.log))),
+      () =>
+        pipe(
+          makeNetwork(options, context),
+          E.map((network) => resolving(network, local.clock, context.log, exclusive)),
+        ),
     ),
     TE.fromEither,
     TE.flatMap(({ address, network }) =>
@@ -120,12 +133,12 @@ function formerAddress(
   );
 }
 
-function resolving(network: Network, clock: Clock, log: Logger): Network {
+function resolving(network: Network, clock: Clock, log: Logger, exclusive: boolean): Network {
   return {
     dial: (address, id, signal) => network.dial(address, id, signal),
     resolve: resolver(clock, undefined, log),
     certificate: () => network.certificate?.(),
-    listen: (at) => network.listen(at),
+    listen: (at) => network.listen({ ...at, exclusive }),
     close: () => network.close(),
   };
 }

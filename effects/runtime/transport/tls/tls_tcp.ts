@@ -24,10 +24,10 @@ import { type Logger, silentLogger } from "../../logging/logger.ts";
 import { keepAccepting } from "../../platform/keep_accepting.ts";
 import { reasonOf } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
-import { type HostAndPort, isWildcard } from "../address.ts";
+import { isWildcard } from "../address.ts";
 import { TLS_FAILURE } from "../refusal.ts";
 import { connected, connectTcp, listening, StreamSocket } from "../tcp/node_tcp.ts";
-import { HandshakeFailure, type Listener, type Network, type Socket } from "../tcp/socket.ts";
+import { type Binding, HandshakeFailure, type Listener, type Network, type Socket } from "../tcp/socket.ts";
 import type { CertificateValidity } from "../transport.ts";
 import { certificateName, certifies, chainsTo, checkPeer, missingUsages } from "./certificate.ts";
 
@@ -115,7 +115,7 @@ class TlsNetwork implements Network {
     throw new HandshakeFailure(TLS_FAILURE + checked.left);
   }
 
-  async listen(at: HostAndPort): Promise<Either<string, Listener>> {
+  async listen(at: Binding): Promise<Either<string, Listener>> {
     const failure = await this.#checkOwnCertificate(at.hostname);
     if (failure !== undefined) {
       return E.left(
@@ -128,7 +128,7 @@ class TlsNetwork implements Network {
     return listener;
   }
 
-  async #bind(at: HostAndPort, options: TlsListenerOptions): Promise<Either<string, TlsListener>> {
+  async #bind(at: Binding, options: TlsListenerOptions): Promise<Either<string, TlsListener>> {
     const server = createServer({
       ...this.#secureContext,
       requestCert: true,
@@ -237,7 +237,7 @@ class TlsListener implements Listener {
     });
   }
 
-  async bind(at: HostAndPort): Promise<Either<string, TlsListener>> {
+  async bind(at: Binding): Promise<Either<string, TlsListener>> {
     const address = await listening(this.server, at);
     if (E.isLeft(address)) return address;
     this.address = address.right;
