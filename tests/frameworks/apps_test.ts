@@ -75,6 +75,18 @@ Deno.test("PM2 in cluster mode", light, async (t) => {
   if (isFullRun) await operate(t, app, ["cluster"]);
 });
 
+Deno.test("Fastify under node:cluster", heavy, async (t) => {
+  const app = { directory: await install("fastify"), threads: 2, command: () => ["node", "main.js"] };
+  await t.step("disconnected workers pass the job on", async () => {
+    await using fleet = new Fleet(app, "local");
+    await fleet.start(0);
+    const report = await fleet.nextReport();
+    fleet.signal(0, "SIGHUP");
+    await fleet.nextReport(report);
+  });
+  await operate(t, app);
+});
+
 Deno.test("deno serve --parallel", light, async (t) => {
   const serve = [Deno.execPath(), "serve", "-A", "--parallel", "--host=127.0.0.1"];
   const command = (port: string): string[] => [...serve, `--port=${port}`, "main.js"];

@@ -10,7 +10,7 @@ export interface App {
   readonly directory: string;
   /** The command that runs one instance in the foreground. */
   command(port: string): readonly string[];
-  /** How many threads of an instance print "loaded". `deno serve` loses a signal that arrives before the last has. */
+  /** How many workers of an instance print "loaded". `deno serve` loses a signal that arrives before the last has. */
   readonly threads?: number;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -79,10 +79,14 @@ export class Fleet {
     await this.untilServing(instance);
   }
 
-  async stop(instance: number, signal: Deno.Signal = "SIGTERM"): Promise<void> {
+  signal(instance: number, signal: Deno.Signal): void {
     const running = this.#running.get(instance);
     assertNotEquals(running, undefined, `Instance ${instance} has crashed.\n${this.output}`);
     running?.kill(signal);
+  }
+
+  async stop(instance: number, signal: Deno.Signal = "SIGTERM"): Promise<void> {
+    this.signal(instance, signal);
     await this.#until(`instance ${instance} to end`, () => !this.#running.has(instance));
   }
 

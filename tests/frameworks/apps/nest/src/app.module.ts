@@ -1,6 +1,5 @@
 import { Controller, Get, Module } from "@nestjs/common";
 import { ScheduleModule } from "@nestjs/schedule";
-import { AppService } from "./app.service";
 import { Reports } from "./reports";
 
 @Controller()
@@ -11,5 +10,5 @@ class AppController {
   }
 }
 
-@Module({ imports: [ScheduleModule.forRoot()], controllers: [AppController], providers: [AppService, Reports] })
+@Module({ imports: [ScheduleModule.forRoot()], controllers: [AppController], providers: [Reports] })
 export class AppModule {}

@@ -3,7 +3,6 @@ import { Test } from "@nestjs/testing";
 import { type JobHandle, startJob } from "@raftfold/raftfold";
 import pino from "pino";
 import { AppModule } from "./app.module";
-import { AppService } from "./app.service";
 import { fromNest, fromPino } from "./loggers";
 import { Reports } from "./reports";
 
@@ -14,14 +13,14 @@ async function createApp() {
 
 // Like many existing tests, this one never closes the application. Jest must still exit.
 test("an existing test does not start the job", async () => {
-  expect((await createApp()).get(AppService)["job"]).toBeUndefined();
+  expect((await createApp()).get(Reports)["job"]).toBeUndefined();
 });
 
 test("a test can start the job, and closing the application ends it", async () => {
   const app = await createApp();
   const signal = await new Promise<AbortSignal>((resolve) => {
     app.get(Reports).run = (signal) => Promise.resolve(resolve(signal));
-    app.get(AppService).start();
+    app.get(Reports).start();
   });
   expect(signal.aborted).toBe(false);
   await app.close();

@@ -1,11 +1,11 @@
 import { NestFactory } from "@nestjs/core";
 import { AppModule } from "./app.module";
-import { AppService } from "./app.service";
+import { Reports } from "./reports";
 
 async function bootstrap() {
   const app = await NestFactory.create(AppModule);
   await app.listen(Number(process.env.PORT), "127.0.0.1");
   app.enableShutdownHooks();
-  app.get(AppService).start();
+  app.get(Reports).start();
 }
 void bootstrap();

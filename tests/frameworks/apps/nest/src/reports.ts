@@ -1,10 +1,17 @@
 import { once } from "node:events";
 import { Injectable } from "@nestjs/common";
 import { Cron, SchedulerRegistry } from "@nestjs/schedule";
+import { type JobHandle, startJob } from "@raftfold/raftfold";
 import { sendReport } from "../report.cjs";
 
 @Injectable()
 export class Reports {
+  private job?: JobHandle;
+  start() {
+    this.job = startJob({ local: "reports" }, (signal, fence) => this.run(signal, fence));
+  }
+  onModuleDestroy = () => this.job?.close();
+
   private fence = 0;
   constructor(private readonly scheduler: SchedulerRegistry) {}
 
