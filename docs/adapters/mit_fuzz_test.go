@@ -28,6 +28,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -248,18 +249,18 @@ func (n *fuzzNode) call(to int, request reflect.Value) {
 func (n *fuzzNode) receive(event fuzzEvent) {
 	message := event.Message
 	n.mu.Lock()
-	encoded, response := fuzzWire[message.Wire], n.calls[message.RpcId]
+	request, encodedReply, response := fuzzWire[message.RpcId], fuzzWire[message.Wire], n.calls[message.RpcId]
 	n.mu.Unlock()
-	if isReply := message.Wire != message.RpcId; isReply {
+	if isReply := message.Wire != 0; isReply {
 		select {
-		case response <- encoded:
+		case response <- encodedReply:
 		default: // the call has already returned
 		}
 		return
 	}
 	handler := n.raft.MethodByName(message.Rpc)
 	reply := reflect.New(handler.Type().In(1).Elem()).Interface()
-	fuzzInvoke(handler, n.decodeArgs(message.Rpc, encoded), reply)
+	fuzzInvoke(handler, n.decodeArgs(message.Rpc, request), reply)
 	var buffer bytes.Buffer
 	gob.NewEncoder(&buffer).Encode(reply) // labrpc ignores this error too
 	n.mu.Lock()
@@ -281,7 +282,12 @@ func (n *fuzzNode) decodeArgs(method string, encoded []byte) interface{} {
 func (n *fuzzNode) send(to int, rpc string, id int, content interface{}, encoded []byte) {
 	fields, err := json.Marshal(content)
 	fuzzCheck(err)
-	message := fmt.Sprintf(`{"rpc":%q,%s,"rpcId":%d,"wire":%d}`, rpc, fields[1:len(fields)-1], id, len(fuzzWire))
+	// A request of part A has no log position, and is recognized only if it has no unknown field.
+	wire := ""
+	if isReply := id != len(fuzzWire); isReply {
+		wire = fmt.Sprintf(`,"wire":%d`, len(fuzzWire))
+	}
+	message := fmt.Sprintf(`{"rpc":%q,%s,"rpcId":%d%s}`, rpc, fields[1:len(fields)-1], id, wire)
 	message = strings.Replace(message, `",,"`, `","`, 1) // a struct without fields
 	fuzzWire = append(fuzzWire, encoded)
 	n.answer.Send = append(n.answer.Send, fuzzObject{"to": to, "message": json.RawMessage(message)})
@@ -325,22 +331,32 @@ func fuzzBuild(t *testing.T) {
 	}
 }
 
-type fuzzMutex struct{ sync.RWMutex }
+type fuzzMutex struct {
+	sync.RWMutex
+	holder atomic.Uintptr // where it was last locked
+}
 
-func (m *fuzzMutex) Lock()  { fuzzAcquire(m.TryLock) }
-func (m *fuzzMutex) RLock() { fuzzAcquire(m.TryRLock) }
+func (m *fuzzMutex) Lock()  { m.fuzzAcquire(m.TryLock) }
+func (m *fuzzMutex) RLock() { m.fuzzAcquire(m.TryRLock) }
 
-func fuzzAcquire(try func() bool) {
-	// Most holders release the lock as soon as they run.
-	for waitedMs := -100; !try(); waitedMs++ {
-		if waitedMs < 0 {
-			runtime.Gosched()
-		} else if waitedMs < 20000 {
-			time.Sleep(time.Millisecond)
+func (m *fuzzMutex) fuzzAcquire(try func() bool) {
+	for tries, waited := 0, time.Duration(0); !try(); tries++ {
+		if tries < 100 {
+			runtime.Gosched() // most holders release the lock as soon as they run
+		} else if waited < 20*time.Second {
+			// Hundreds of goroutines pile up in a deadlock, so they poll less often after a second.
+			pause := time.Millisecond + waited.Truncate(time.Second)/20
+			time.Sleep(pause)
+			waited += pause
 		} else {
-			panic("deadlock: a mutex was held for 20 s. Look for a missing Unlock, a second Lock, or a channel or RPC under the lock.")
+			holder, _ := runtime.CallersFrames([]uintptr{m.holder.Load()}).Next()
+			panic(fmt.Sprintf("deadlock: the mutex locked at %s:%d was held for 20 s. "+
+				"Look for a missing Unlock, a second Lock, or a channel or RPC under the lock.", holder.File, holder.Line))
 		}
 	}
+	var caller [1]uintptr
+	runtime.Callers(3, caller[:])
+	m.holder.Store(caller[0])
 }
 
 func fuzzIgnore(...interface{}) {}

@@ -1,6 +1,7 @@
 /** The adapters for the courses are formatted, and pass `go vet` beside declarations of what they use. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { dirname } from "node:path";
+import { MessageReader } from "../../../effects/testing/fuzz/messages.ts";
 import { ROOT } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { longDefinition, runsLongTests } from "../../support/long.ts";
@@ -18,6 +19,14 @@ const DECLARATIONS: Readonly<Record<string, string>> = {
   // The courses state old versions, which limit the language.
   "go.mod": `module ${MODULE}\ngo 1.13`,
   "mit/raft.go": "package raft; type Raft struct{}; func Make() {}",
+  "mit/lock_test.go": `package raft; import ("fmt"; "testing"; "testing/synctest")
+    func leak(mu *fuzzMutex) { mu.Lock() }
+    func TestHeartbeat(*testing.T) {
+      var n fuzzNode
+      n.send(2, "AppendEntries", 0, struct{ Term, LeaderId int }{7, 0}, nil)
+      fmt.Printf("%s\\n", n.answer.Send[0]["message"])
+    }
+    func TestLock(t *testing.T) { synctest.Test(t, func(*testing.T) { var mu fuzzMutex; leak(&mu); mu.Lock() }) }`,
   "proto/pkg/eraftpb/types.go": `package eraftpb
     const MessageType_MsgPropose, MessageType_MsgSnapshot = 2, 7
     type HardState struct{}
@@ -62,6 +71,18 @@ async function checkAdapters(): Promise<void> {
     const { code, stderr, stdout } = await runProcess(program, args, { cwd, env: { CGO_ENABLED: "0" } });
     assertEquals([stdout + stderr, code], ["", 0]);
   }
+  const { stdout } = await runProcess("go", ["test", "-run", "Heartbeat|Lock", "./mit"], {
+    cwd,
+    env: { CGO_ENABLED: "0" },
+  });
+  assertEquals(new MessageReader().leaderTermIn(`{"from":1,"to":2,"body":${stdout.split("\n")[0]}}`), 7);
+  assertMatch(stdout, /deadlock: the mutex locked at .*lock_test\.go:2 /);
 }
 
-Deno.test({ ...longDefinition("the Go adapters are formatted and vetted", checkAdapters), ignore: !hasGo });
+Deno.test({
+  ...longDefinition(
+    "the Go adapters are formatted and vetted, show bare heartbeats and locate a deadlock",
+    checkAdapters,
+  ),
+  ignore: !hasGo,
+});
