@@ -1,4 +1,5 @@
 // State Machine Safety (§5.4.3) from the lines `raftfold: applied`, with the messages that led to a violation.
+import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import { digestOf } from "../checks/safety/evidence.ts";
 import { describePosition } from "../checks/safety/leader_logs.ts";
@@ -17,6 +18,8 @@ const CAUSES = {
     "A node applies entries that are not committed, or at the wrong index, or a committed entry was overwritten.",
   unverified:
     "A follower may raise its commit index only to the last entry of an append that it accepts: min(leaderCommit, index of last new entry). Its later entries may be another leader's.",
+  heartbeat:
+    "This heartbeat has no consistency check, so the leader must limit its commit index to the follower's match index: min(Match, committed). If it does, Match is too high: it survives an election, or the follower acknowledges entries that it has not compared.",
   unchecked:
     "A follower must reject an append unless its entry at prevLogIndex has prevLogTerm. Heartbeats need that check too.",
   kept:
@@ -128,6 +131,8 @@ function selfContradiction(
 function historyOf(events: Events, { at, index, node }: Pick<Application, "at" | "index" | "node">): History {
   const history: History = { node, hadLed: false, copies: [], commit: null };
   let latestTerm = 0;
+  // An append without a response on its line counts as accepted, until a later rejection puts that in doubt.
+  let rejectedAt = -1;
   // A handler that applies entries prints them before its own line, so the node's next request may belong here too.
   for (let i = 0; i < events.length && (i < at || history.commit === null); i++) {
     const event = events.get(i);
@@ -136,6 +141,7 @@ function historyOf(events: Events, { at, index, node }: Pick<Application, "at" |
     const isVotedFor = message?.type === "RequestVoteResponse" && message.granted && message.to === node;
     const isLeading = message !== null && "commit" in message && message.from === node;
     history.hadLed ||= history.copies.length === 0 && (isVotedFor || isLeading);
+    if (message?.type === "AppendResponse" && message.from === node && O.isSome(message.hint)) rejectedAt = i;
     if (message === null || !("commit" in message) || (message.from !== node && message.to !== node)) continue;
     const { commit, from, term } = message;
     if (i > at && commit < index) break;
@@ -149,7 +155,8 @@ function historyOf(events: Events, { at, index, node }: Pick<Application, "at" |
     }
     const isVerified = from === node ||
       (isTaken && message.type === "Append" && message.prev.index + message.entries.length >= index);
-    if (commit >= index && !history.commit?.isVerified) history.commit = { at: i, line, from, term, isVerified };
+    const isOpen = !history.commit?.isVerified || (message.type === "Heartbeat" && rejectedAt > history.commit.at);
+    if (commit >= index && isOpen) history.commit = { at: i, line, from, term, isVerified };
   }
   return history;
 }
@@ -178,7 +185,13 @@ function diagnose(
     ) continue;
     const what =
       `node ${node} learns that index ${index} is committed, but has not accepted the leader's entry of term ${wanted.term}`;
-    return at(commit.line, what, commit.isVerified ? CAUSES.unchecked : CAUSES.unverified);
+    if (commit.isVerified) return at(commit.line, what, CAUSES.unchecked);
+    const isHeartbeat = peerMessageOf(events.get(commit.at))?.type === "Heartbeat";
+    return at(
+      commit.line,
+      what,
+      isHeartbeat ? `${CAUSES.heartbeat} Otherwise: ${CAUSES.unverified}` : CAUSES.unverified,
+    );
   }
   const [a, b] = histories.map(({ copies }) => copies.at(-1));
   if (a === undefined || b === undefined) return { cause: CAUSES.unknown };

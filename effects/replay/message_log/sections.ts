@@ -54,7 +54,13 @@ export function fillSections(
     });
   }
   const stated = Object.assign({}, ...files.map(({ output }) => output.statedBase));
-  const { runs, ...rest } = resolveRpcs([...parts.values()].map(({ events }) => events), stated, files[0].output.isGo);
+  const isDriven = [...parts.values()].map(({ driven }) => !isMerged && driven?.isComplete === true);
+  const { runs, ...rest } = resolveRpcs(
+    [...parts.values()].map(({ events }) => events),
+    stated,
+    files[0].output.isGo,
+    isDriven,
+  );
   const streamsOf = (events: Events): readonly Events[] =>
     files.map(({ offset }, i) =>
       events.filter(({ line }) => line > offset && line <= (files[i + 1]?.offset ?? Infinity))

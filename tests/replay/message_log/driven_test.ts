@@ -98,3 +98,40 @@ Deno.test("a vote that names its request does not count in a later term", () => 
   };
   assertEquals([rules(1), rules(2)], [["leader-without-majority"], []]);
 });
+
+Deno.test("a conflict that a heartbeat commits is blamed on the leader's commit index", () => {
+  const lines = [message("Heartbeat", 1, 2, 2, { commit: 1 }), "raftfold: applied 2 1 old"];
+  assertMatch(findings(START, lines), /min\(Match, committed\)/);
+  const rejected = [
+    message("Append", 1, 2, 2, { index: 3, log_term: 2, commit: 1 }),
+    message("AppendResponse", 2, 1, 2, { index: 3, reject: true }),
+  ];
+  assertMatch(findings(START, [...rejected, ...lines]), /min\(Match, committed\)/);
+});
+
+Deno.test("a follower is not blamed for rejecting an append that its snapshot covers", () => {
+  const call = (fields: object, success?: boolean): string =>
+    JSON.stringify({ to: 2, request: { term: 1, leaderId: 1, ...fields }, response: { term: 1, success } });
+  const start = { prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 };
+  const isBlamed = (...between: string[]): boolean =>
+    right(checkLog([call(start, true), ...between, call(start, false), call(start, false)])).hints
+      .some(({ kind }) => kind === "match-rejected");
+  assertEquals([isBlamed(), isBlamed(call({ lastIncludedIndex: 5, lastIncludedTerm: 1 }))], [true, false]);
+});
+
+Deno.test("after a crash, a vote for a longer but older log is blamed on the comparison first", () => {
+  const vote = (index: number): string =>
+    findings(START, [append(2), ACK, CRASH, message("RequestVote", 3, 2, 3, { index, log_term: 1 }), VOTES_LATER[1]]);
+  assertMatch(vote(5), /indexes before terms.*Otherwise: Node 2 crashes/);
+  assertMatch(vote(1), /Node 2 crashes.*Otherwise: The up-to-date check/);
+});
+
+Deno.test("in a log of fuzz, votes are counted although no message has a log position", () => {
+  const lines = [
+    { from: 1, to: 2, msgId: "m1", body: { rpc: "RequestVote", term: 1, candidateId: 1 } },
+    { from: 2, to: 1, msgId: "m2", inReplyTo: "m1", body: { term: 1, voteGranted: false } },
+    { from: 1, to: 3, msgId: "m3", body: { rpc: "AppendEntries", term: 1, leaderId: 1 } },
+  ].map((line) => JSON.stringify(line));
+  const { violations } = right(checkLog(["raftfold: test seed 1", "raftfold: voters 1 2 3", START, ...lines]));
+  assertEquals(violations.map(({ rule }) => rule), ["leader-without-majority"]);
+});

@@ -1,6 +1,7 @@
 // Applies the facts of a run of `fuzz` to the safety rules.
 import type { NodeId } from "../../../../core/entry.ts";
 import { type SafetyViolation, violation } from "../../checks/safety/rules.ts";
+import { endOf } from "../foreign/pair_responses.ts";
 import { type Events, peerMessageOf } from "../log_event.ts";
 import { ApplyOrder } from "./apply_order.ts";
 import type { DrivenRun } from "./driven_run.ts";
@@ -21,7 +22,7 @@ export function checkOrder(events: Events, run: DrivenRun, indexOffset: number):
   );
 }
 
-/** Adds what happened to a node between a promise and the message that breaks it, which is the likelier cause. */
+/** Adds what happened to a node between a promise and the message that breaks it, which is often the cause. */
 export function withLossExplained(
   found: SafetyViolation,
   node: NodeId,
@@ -36,7 +37,11 @@ export function withLossExplained(
   const snapshot = events.findLast((event) => isBetween(event) && peerMessageOf(event)?.type === "InstallSnapshot");
   const state = rule === "two-votes" ? "vote" : "log";
   const suspects = [
-    { line: latest("crash"), note: "crashes", advice: `its ${state} must be persisted before it answers` },
+    {
+      line: latest("crash"),
+      note: "crashes",
+      advice: `its ${state} must be persisted before it sends or answers, and read after a restart`,
+    },
     ...state === "vote" ? [] : [{
       line: snapshot?.line,
       note: "gets a snapshot",
@@ -44,11 +49,26 @@ export function withLossExplained(
     }, {
       line: latest("compaction"),
       note: "compacts its log",
-      advice: "it must keep the later entries, and the snapshot's index and term",
+      advice:
+        "it must keep the later entries, and use the snapshot's index and term as its last ones if no entry remains",
     }],
   ].flatMap((one) => one.line === undefined ? [] : [{ ...one, line: one.line }]);
   if (suspects.length === 0) return found;
   const proof = suspects.map(({ line, note }) => ({ line, note: `node ${node} ${note}` }));
   const causes = suspects.map(({ advice, note }) => `Node ${node} ${note} in between: ${advice}.`);
-  return violation(rule, line, message, [...evidence, ...proof], `${causes.join(" ")} Otherwise: ${cause}`);
+  const ordered = prefersLongerLog(found, events) ? [cause, causes.join(" ")] : [causes.join(" "), cause];
+  return violation(rule, line, message, [...evidence, ...proof], ordered.join(" Otherwise: "));
+}
+
+/** Whether a wrong vote went to an older log that is at least as long, which points at the comparison and not a loss. */
+function prefersLongerLog({ evidence, rule }: SafetyViolation, events: Events): boolean {
+  if (rule !== "vote-for-stale-log") return false;
+  let [candidateIndex, voterIndex] = [0, Infinity];
+  for (const event of events) {
+    const message = evidence.some(({ line }) => line === event.line) ? peerMessageOf(event) : null;
+    if (message?.type === "RequestVote") candidateIndex = message.last.index;
+    if (message?.type === "Append") voterIndex = endOf(message);
+    if (message?.type === "AppendResponse") voterIndex = message.index;
+  }
+  return candidateIndex >= voterIndex;
 }

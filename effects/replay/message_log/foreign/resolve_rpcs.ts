@@ -50,8 +50,13 @@ export function messagesIn({ request, response }: LoggedRpc): number {
   return Number(request !== null) + Number(response !== null);
 }
 
-/** `runs` has the events of each test, one file after the other. */
-export function resolveRpcs(runs: readonly Events[], stated: StatedBase = {}, isGo = false): ResolvedRpcs {
+/** `runs` has the events of each test, one file after the other. `isDriven` marks the complete logs of `fuzz`. */
+export function resolveRpcs(
+  runs: readonly Events[],
+  stated: StatedBase = {},
+  isGo = false,
+  isDriven: readonly boolean[] = [],
+): ResolvedRpcs {
   const all = rpcsIn(runs);
   if (all.length === 0) {
     return {
@@ -67,8 +72,8 @@ export function resolveRpcs(runs: readonly Events[], stated: StatedBase = {}, is
   const showsPrev = kinds.some(({ omitsPrev, request }) => request?.type === "Append" && !omitsPrev);
   const hasOmissions = kinds.some(({ gap, omitsPrev }) => omitsPrev || gap === GAPS.noLastEntry);
   const leftOvers = new LeftOvers(isGo);
-  const kept = runs.map(withoutDebugLines).map((events) => {
-    const own = hasOmissions ? resolveOmissions(events, showsPrev) : events;
+  const kept = runs.map(withoutDebugLines).map((events, i) => {
+    const own = hasOmissions ? resolveOmissions(events, showsPrev, isDriven[i] ?? false) : events;
     return own.length >= MIN_CONCATENATED_EVENTS && isGroupedByNode(own) ? own : leftOvers.remove(own);
   });
   const rpcs = kept.map((events) => rpcsIn([events]));
@@ -118,9 +123,9 @@ function kindsOf(rpcs: Rpcs): readonly LoggedRpc[] {
  * An append starts at the first index if other appends show theirs. A candidate's log is empty if the test starts with
  * empty logs, and no append of an earlier term involves the candidate.
  */
-function resolveOmissions(events: Events, showsPrev: boolean): Events {
+function resolveOmissions(events: Events, showsPrev: boolean, isDriven: boolean): Events {
   const appends = events.map((event) => rpcOf(event)?.request).filter((request) => request?.type === "Append");
-  const startsEmpty = showsPrev && appends.at(0)?.prev.term === 0;
+  const startsEmpty = appends.length === 0 ? isDriven : showsPrev && appends.at(0)?.prev.term === 0;
   const firstTerms = new Map<number, number>();
   for (const { entries, from, prev, term, to } of appends) {
     const holders = entries.length > 0 ? [from, to] : prev.term > 0 ? [from] : [];

@@ -190,6 +190,7 @@ function checkAppends(
   const held: number[] = [];
   let overlap: { readonly line: number; readonly index: number; readonly isConflict: boolean } | null = null;
   for (const { line, reply, request } of calls) {
+    if (request.type === "InstallSnapshot") commit = Math.max(commit, request.snapshot.index);
     if (request.type !== "Append") continue;
     const [{ prev }, end] = [request, request.prev.index + request.entries.length];
     if (request.term < term || reply.term > request.term) continue;
