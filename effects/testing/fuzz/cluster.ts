@@ -53,8 +53,10 @@ export class Cluster {
   readonly lines: readonly string[];
   /** The proposals and faults so far, in words. */
   readonly story: string[] = [];
-  /** The first error of a node. It ends the run. */
-  thrown: { readonly node: number; readonly error: unknown } | null = null;
+  /** The first error of a node. It ends the run. `input` is the line of the message that it was handling. */
+  thrown: { readonly node: number; readonly error: unknown; readonly input: string | null } | null = null;
+  /** The nodes that have crashed at least once. */
+  readonly crashed: Set<number> = new Set();
   /** The latest error of `propose` on each node. */
   readonly refusals: Map<number, unknown> = new Map();
   proposed = 0;
@@ -129,7 +131,8 @@ export class Cluster {
 
   crash(id: number): void {
     if (this.#instances.delete(id)) this.#transcript.addFact("crash", id);
-    this.machines.applied.delete(id);
+    this.crashed.add(id);
+    this.machines.reset(id);
   }
 
   /** Asks a node, in a step of its own, to replace its log up to an index that it has applied. */
@@ -179,7 +182,8 @@ export class Cluster {
   }
 
   #fail({ id }: RaftHost, error: unknown): void {
-    if (!(error instanceof LostCall)) this.thrown ??= { node: id, error };
+    if (error instanceof LostCall) return;
+    this.thrown ??= { node: id, error, input: this.#delivery?.envelope.to === id ? lineOf(this.#delivery) : null };
   }
 
   #hostOf(id: number): RaftHost {

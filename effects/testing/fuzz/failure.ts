@@ -94,11 +94,15 @@ export async function investigate(
     const verdict = check(run);
     best = verdict.rule === null ? original : { ...best, run, verdict };
   }
-  if (best.run.cluster.machines.compactions > 0 && !TERM_RULES.includes(best.verdict.rule)) {
+  // If the same schedule can pass by chance, a pass without compaction shows nothing.
+  const failsAgain = check(again).rule === original.verdict.rule;
+  if (failsAgain && best.run.cluster.machines.compactions > 0 && !TERM_RULES.includes(best.verdict.rule)) {
     const uncompacted = best.schedule.filter(({ type }) => type !== "snapshots");
     if (check(await runSchedule(settings, uncompacted, failsBy(check))).rule === null) remarks.push(NEEDS_COMPACTION);
   }
-  const shrunk = `The schedule was shrunk from ${schedule.length} events to ${best.schedule.length}.`;
+  const shrunk = best.schedule.length === schedule.length
+    ? "The schedule could not be shrunk, so most of its faults may be irrelevant."
+    : `The schedule was shrunk from ${schedule.length} events to ${best.schedule.length}.`;
   return failureOf(settings.seed, best.run, best.verdict, [shrunk, ...remarks]);
 }
 

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import { ForeignReader } from "../../replay/message_log/foreign/foreign_reader.ts";
-import type { LogEvent } from "../../replay/message_log/log_event.ts";
+import { isUnreadable, type LogEvent } from "../../replay/message_log/log_event.ts";
 import type { RpcResponse } from "../../replay/message_log/logged_rpc.ts";
 import type { Moment } from "./schedule.ts";
 
@@ -19,12 +19,16 @@ export class MessageReader {
   }
 
   recognizes(line: string): boolean {
-    return this.#read(line) !== undefined;
+    return !this.#reader.take(line).every(isUnreadable);
+  }
+
+  messageIn(line: string): Message | null {
+    return messageOf(this.#read(line));
   }
 
   /** The term of the line's message, if only a leader sends it. */
   leaderTermIn(line: string): number | null {
-    const message = messageOf(this.#read(line));
+    const message = this.messageIn(line);
     return message?.type === "Append" || message?.type === "Heartbeat" ? message.term : null;
   }
 

@@ -1,4 +1,5 @@
 // Names the usual cause of a run without progress, by what the nodes were still sending at its end.
+import { nodesInWords } from "../../runtime/words.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Stall } from "./run.ts";
 
@@ -9,8 +10,12 @@ const CAUSES = {
     "No election succeeds, the commit index does not advance, or the adapter does not report each applied command with the text that was proposed.",
   noLeader:
     "A timer is not restarted after a change of role or a failed election, a vote is not cleared in a new term, or a leader sends no heartbeats.",
+  hiddenLeader:
+    "There may be a leader whose heartbeats are not recognized. Give them the fields term, leaderId, prevLogIndex and prevLogTerm; the last two may be 0.",
+  passive:
+    "A restart must start the election timer and restore the peers (in TinyKV, from the storage's ConfState if Config.peers is empty).",
   endlessSnapshots:
-    "The leader sends snapshots again and again. It does not advance nextIndex and matchIndex after one, or the follower does not install it, answer it, or take its index and term as the start of its log.",
+    "The leader sends snapshots again and again. It does not advance nextIndex and matchIndex after one, or the follower does not install it, answer it, or take its index and term as the start of its log. It must discard its log if its entry at that index has another term.",
   endlessRetries:
     "The leader retries, but the follower keeps rejecting its appends. nextIndex does not move back far enough, the conflict hint is wrong, or the follower has lost or misplaced entries.",
   unapplied:
@@ -29,16 +34,31 @@ const MIN_REPEATS = 3;
 export function stallCause(cluster: Cluster, { behind, since }: Stall, commits: boolean): string {
   const { lines, machines, network, reader, settings } = cluster;
   if (network.sent === 0) return CAUSES.silent;
-  if (settings.electionsOnly) return CAUSES.noLeader;
+  if (settings.electionsOnly) {
+    const mayHideLeader = lines.slice(-MAX_LINES).some((line) => line.startsWith("{") && !reader.recognizes(line)) &&
+      lines.every((line) => reader.leaderTermIn(line) === null);
+    return mayHideLeader ? `${CAUSES.hiddenLeader} Otherwise: ${CAUSES.noLeader}` : CAUSES.noLeader;
+  }
   if (!commits) return CAUSES.neverApplied;
-  // The first half of the wait may still hold the messages of the faults.
-  const recent = lines.slice(Math.max(lines.length - MAX_LINES, (since + lines.length) / 2));
+  // The first half of the wait may still hold the messages of the faults. Forwarded proposals would hide a silence.
+  const recent = lines.slice(Math.max(lines.length - MAX_LINES, (since + lines.length) / 2))
+    .filter((line) => reader.messageIn(line)?.type !== "Propose");
   const involvesBehind = new RegExp(`^\\{(?:"from":\\d,)?"(?:from|to)":[${behind.join("")}],`);
   const kinds = recent.filter((line) => involvesBehind.test(line)).map((line) => reader.kindOf(line));
   const repeats = (kind: typeof kinds[number]): boolean => kinds.filter((one) => one === kind).length >= MIN_REPEATS;
   if (repeats("snapshot")) return CAUSES.endlessSnapshots;
   const hasLeader = recent.some((line) => reader.leaderTermIn(line) !== null);
-  if (!hasLeader && (repeats("campaign") || kinds.length === 0)) return CAUSES.noLeader;
+  if (!hasLeader && (repeats("campaign") || kinds.length === 0)) return noLeaderCause(cluster, recent);
   const cause = repeats("rejection") ? CAUSES.endlessRetries : repeats("ack") ? CAUSES.unapplied : CAUSES.unanswered;
   return machines.compactions > 0 ? `${COMPACTED} Otherwise: ${cause}` : cause;
+}
+
+/** Blames the restart only if all the nodes that no longer campaign have had one. */
+function noLeaderCause({ crashed, ids, reader }: Cluster, recent: readonly string[]): string {
+  const campaigns = recent.filter((line) => "last" in (reader.messageIn(line) ?? {}));
+  const passive = ids.filter((id) => !campaigns.some((line) => line.startsWith(`{"from":${id},`)));
+  if (passive.length === 0 || !passive.every((id) => crashed.has(id))) return CAUSES.noLeader;
+  return `After a restart, ${
+    nodesInWords(passive)
+  } stopped campaigning. ${CAUSES.passive} Otherwise: ${CAUSES.noLeader}`;
 }

@@ -19,6 +19,7 @@ export class StateMachines {
   onApply: (node: number, index: number, uncompacted: number) => void = () => {};
   onInstall: (node: number) => void = () => {};
   readonly #snapshotIndexes = new Map<number, number>();
+  readonly #appliedIndexes = new Map<number, number>();
   #commit = -1;
 
   constructor(readonly transcript: Transcript, readonly hasSnapshots: boolean) {
@@ -29,6 +30,18 @@ export class StateMachines {
     return [...this.applied.values()].some((number) => number > 0);
   }
 
+  /** The index of the node's latest snapshot, and the highest one that its state has reached. */
+  indexesOf(node: number): { readonly snapshot: number; readonly applied: number } {
+    const snapshot = this.#snapshotIndexes.get(node) ?? 0;
+    return { snapshot, applied: Math.max(snapshot, this.#appliedIndexes.get(node) ?? 0) };
+  }
+
+  /** Only the snapshot survives a crash. */
+  reset(node: number): void {
+    this.applied.delete(node);
+    this.#appliedIndexes.delete(node);
+  }
+
   apply(node: number, index: number, command: unknown): void {
     if (this.hasSnapshots && typeof command === "object" && command !== null && "snapshot" in command) {
       return this.#restore(node, index, command.snapshot);
@@ -37,6 +50,7 @@ export class StateMachines {
     this.transcript.lines.push(`raftfold: applied ${node} ${index} ${text}`);
     const number = Number(/cmd(\d+)/.exec(text)?.[1] ?? 0);
     this.applied.set(node, Math.max(number, this.applied.get(node) ?? 0));
+    this.#appliedIndexes.set(node, index);
     this.onApply(node, index, index - (this.#snapshotIndexes.get(node) ?? 0));
     if (index <= this.#commit) return;
     this.#commit = index;

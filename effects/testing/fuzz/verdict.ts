@@ -41,7 +41,9 @@ export function verdictOn({ churn, cluster, followsTrials, stall }: Run, trustsR
   // A violation comes first, because it may be what made a node throw or stall.
   const rule = report?.violations.at(0)?.rule;
   if (rule !== undefined) return { rule, gap, explanation: [...findings, ...thrown] };
-  if (thrown.length > 0) return { rule: "exception", gap, explanation: [...thrown, ...findings] };
+  if (thrown.length > 0) {
+    return { rule: "exception", gap, explanation: [...thrown, ...errorCause(cluster), ...findings] };
+  }
   if (churn !== undefined) {
     return { rule: "unstable-leader", gap, explanation: [`Unstable leader: ${churn}.`, `Usual cause: ${CHURN_CAUSE}`] };
   }
@@ -80,6 +82,26 @@ function gapIn({ lines, reader }: Cluster, report: LogReport | null, trustsRespo
 /** An error such as `new NotLeader()` has only its class. */
 function textOf(error: unknown): string {
   return isInstance(error, Error) ? reasonOf(error) || error.constructor.name : reasonOf(error);
+}
+
+/** A stack shows where a node failed, but not that its input was older than its state. */
+function errorCause({ machines, reader, thrown }: Cluster): readonly string[] {
+  if (!thrown?.input) return [];
+  const message = reader.messageIn(thrown.input);
+  const { applied, snapshot } = machines.indexesOf(thrown.node);
+  if (message?.type === "InstallSnapshot" && message.snapshot.index < applied) {
+    return [
+      `Usual cause: This snapshot ends at index ${message.snapshot.index}, but the node has reached index ${applied}. ` +
+      "Ignore a late or duplicated snapshot, whose index is not above the commit index.",
+    ];
+  }
+  if (message?.type === "Append" && snapshot > 0 && message.prev.index < snapshot) {
+    return [
+      `Usual cause: This append follows index ${message.prev.index}, but the node has compacted its log up to index ${snapshot}. ` +
+      "Answer such an append without reading the compacted entries.",
+    ];
+  }
+  return [];
 }
 
 function describeError(node: number, error: unknown): readonly string[] {

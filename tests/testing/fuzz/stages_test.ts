@@ -1,7 +1,7 @@
 /** `fuzzRaft` tests a Raft from its elections to its snapshots, and does not blame harmless habits. */
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, fail } from "@std/assert";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
-import type { CompactingNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
+import type { CompactingNode, FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { withSimulatedDate } from "../../../effects/testing/sim/host/simulated_date.ts";
 import { FuzzFailure, fuzzRaft } from "../../../effects/testing/sim/mod.ts";
 import { right } from "../../support/either.ts";
@@ -44,6 +44,51 @@ for (const [bug, cause] of Object.entries(SNAPSHOT_BUGS).filter((_, i) => isFull
     assertEquals(right(checkLog(log)).violations.at(0)?.rule ?? "no-progress", rule);
   });
 }
+
+/** Calls `action` if a message has an index in `field` that the node has compacted. */
+function onCompactedIndex(field: string, action: () => void): Create {
+  return (host) => {
+    const node = withCalls()(host);
+    const receive: CompactingNode["receive"] = (message, from) => {
+      if (message[field] < (host.store.get<{ base: number }>("state")?.base ?? 0)) action();
+      return node.receive(message, from);
+    };
+    return { ...node, receive };
+  };
+}
+
+const STALE_INPUTS = {
+  lastIncludedIndex: /late or duplicated snapshot/,
+  prevLogIndex: /without reading the compacted/,
+};
+
+for (const [field, cause] of Object.entries(STALE_INPUTS)) {
+  longTest(`an exception on a compacted ${field} is explained`, async () => {
+    const create = onCompactedIndex(field, () => fail("out of range"));
+    assertMatch((await failureOf(fuzzRaft(create, { exerciseSnapshots: true }))).message, cause);
+  });
+}
+
+longTest("a failure that does not repeat is not blamed on compaction", async () => {
+  let count = 0;
+  const create = onCompactedIndex("lastIncludedIndex", () => count++ === 0 && fail("only once"));
+  const { message } = await failureOf(fuzzRaft(create, { exerciseSnapshots: true }));
+  assertEquals(message.includes("passes without compaction"), false);
+  assertMatch(message, /could not be shrunk/);
+});
+
+longTest("nodes that lose their peers in a restart are pointed at the restart", async () => {
+  const create: Create = (host) => withCalls()({ ...host, peers: host.store.get("state") ? [] : host.peers });
+  assertMatch((await failureOf(fuzzRaft(create))).message, /stopped campaigning.*restore the peers/);
+});
+
+longTest("with electionsOnly, a heartbeat that is not recognized is explained", async () => {
+  const create = ({ clock, id, send }: RaftHost): FuzzedNode => {
+    if (id === 1) clock.setInterval(() => send(2, { type: "AppendEntries", term: 1, chief: 1 }), 10_000);
+    return { receive() {}, propose() {} };
+  };
+  assertMatch((await failureOf(fuzzRaft(create, { electionsOnly: true }))).message, /heartbeats are not recognized/);
+});
 
 longTest("a Raft that compacts on its own is neither asked to, nor blamed for the gaps", async () => {
   let restores = 0;
