@@ -99,6 +99,7 @@ import "../runtime/node/trace_test.ts";
 import "../runtime/node/work_budget_test.ts";
 import "../runtime/options/strings_test.ts";
 import "../runtime/platform/cgroup_test.ts";
+import "../runtime/platform/lock_poller_test.ts";
 import "../runtime/platform/platform_test.ts";
 import "../runtime/problem_test.ts";
 import "../runtime/realm_test.ts";
