@@ -240,7 +240,9 @@ async function check(files: Record<string, string>): Promise<Checked> {
   const { lint } = JSON.parse(await Deno.readTextFile(new URL("../../deno.json", import.meta.url)));
   await write(`${folder}/deno.json`, JSON.stringify({ importMap: "./import_map.json", lint }));
   await Deno.copyFile(new URL("../../import_map.json", import.meta.url), `${folder}/import_map.json`);
-  for (const name of ["assertions.ts", "check.ts", "core.deno.json", "cycles.ts", "plugin.ts", "layers.ts"]) {
+  for (
+    const name of ["assertions.ts", "check.ts", "core.deno.json", "cycles.ts", "plugin.ts", "layers.ts", "realms.ts"]
+  ) {
     await write(
       `${folder}/tests/structure/${name}`,
       await Deno.readTextFile(new URL(`./${name}`, import.meta.url)),
