@@ -131,7 +131,7 @@ longTest("the reload recipe keeps its store, and runs the new reducer and work",
       Deno.writeTextFileSync("edited.ts", source.replace("+ add", "+ 10 * add").replace("working", "edited"));
       await import(import.meta.resolve("./edited.ts"));
     }`;
-  await using program = await example("A store", (source) => source + reload);
+  await using program = await example("A module that is reloaded", (source) => source + reload);
   const process = program.start(1);
   await eventually(() => /sum 11.*edited/s.test(process.output));
   assertEquals(process.errors, "");
