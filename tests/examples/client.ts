@@ -20,7 +20,7 @@ export const codec = { command: number, reply: number, query: jsonCodec(t.null),
 
 const { document, process }: Surroundings = globalThis;
 const nodes = document === undefined
-  ? process?.argv.slice(2) ?? []
+  ? process?.argv.slice(2).filter((arg) => !arg.startsWith("--")) ?? []
   : new URLSearchParams(document.location.search).getAll("node");
 
 if (nodes.length > 0) {
