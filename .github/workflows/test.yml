@@ -100,6 +100,11 @@ jobs:
         with:
           fetch-depth: 0 # tests run earlier releases, and the mutants are selected by a diff
           persist-credentials: false
+      - if: matrix.step == 'long' # it vets the adapters for `fuzz`
+        uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          cache: false
       - name: Prepare the container
         run: |
           git config --global --add safe.directory '*'
