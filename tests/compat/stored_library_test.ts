@@ -210,6 +210,8 @@ for (const name of JOBS) {
             const [newFence, firstState] = await started.promise;
             assertGreater(newFence, fence);
             assertEquals(firstState, state);
+            // A restored cluster commits its new id beside the first run, not before it.
+            await waitFor("the cluster id", () => members[0].node.status().clusterId);
             for (const { node } of members) {
               right(await node.barrier());
               assertEquals(node.status().clusterId, clusterId ?? members[0].node.status().clusterId);
