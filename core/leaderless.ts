@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { shortTicks } from "./blocking.ts";
 import { stepCampaign } from "./campaign.ts";
 import { isVoter } from "./configuration.ts";
-import { isWatching } from "./early_election.ts";
+import { connectionTo, isWatching } from "./early_election.ts";
 import { type Handled, noEffects } from "./handled.ts";
 import { asksForShortPromises } from "./lease.ts";
 import type { Node, PreCandidate } from "./node.ts";
@@ -33,7 +33,13 @@ function mayCampaign(node: Node): boolean {
 /** Each failed election doubles the interval, because votes may need longer on slow disks or from blocked voters. */
 function intervalTicks(node: Node, timeout: number): number {
   const failedElections = Math.max(0, node.term - node.log.last.term - 1);
-  return Math.max(MIN_INTERVAL_TICKS, shortTicks(node, 2 ** failedElections * timeout));
+  return Math.max(MIN_INTERVAL_TICKS, shortTicks(node, 2 ** failedElections * timeout)) + splitVoteTicks(node);
+}
+
+/** Long ticks round the randomness of the interval away, so the candidates of a split vote retry in the order of their ids. */
+function splitVoteTicks(node: Node): number {
+  if (node.role !== "candidate") return 0;
+  return node.configuration.voters.filter((id) => id < node.id && connectionTo(node, id) === "open").length;
 }
 
 /** Keeps the pre-votes granted so far, because voters that block in turn may never answer within the same interval. */

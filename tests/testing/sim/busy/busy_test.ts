@@ -115,3 +115,7 @@ Deno.test("a long timeout does not hide a slow network", async () => {
     assertStringIncludes(fleet.problems().join(" "), "have been slow");
   });
 });
+
+Deno.test("two processes that restart together do not keep splitting the vote", async () => {
+  assertEquals((await runBusy(262)).failure?.sentence, undefined);
+});
