@@ -1,5 +1,5 @@
 // Busy programs with a long election timeout, on the real TCP transport with simulated sockets and time.
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { readinessCheck } from "../../../../effects/runtime/http/readiness.ts";
 import { longTest } from "../../../support/long.ts";
 import { times } from "../../../support/times.ts";
@@ -94,7 +94,7 @@ Deno.test("a preferred process waits five long timeouts", async () => {
     const [preferred] = fleet.followers;
     preferred.node?.setLeaderPriority(1);
     await fleet.world.sleep(20_000);
-    assertEquals(fleet.runner === preferred, false);
+    assertNotEquals(fleet.runner?.name, preferred.name);
     await fleet.until("The job moves", 35_000, () => fleet.runner === preferred);
   });
 });
