@@ -11,7 +11,8 @@ export type Usage = Readonly<Record<Resource, number>>;
 /** The number of rounds that are compared. All earlier ones are the warm-up. */
 export const MEASURED_ROUNDS = 3;
 
-export const MAX_ROUNDS = 20;
+/** A healthy run can need over a dozen, because a log grows in most rounds and shrinks only at a compaction. */
+export const MAX_ROUNDS = 40;
 
 /** The noise of one round. It does not depend on the round's length, so longer rounds find smaller leaks. */
 const TOLERANCE: Usage = { heap: 24_000, resident: 2_000_000, disk: 4_096, descriptors: 0, timers: 0, listeners: 0 };
