@@ -20,7 +20,7 @@ import { ClientSession } from "./requests/client_session.ts";
 import { supports } from "./state/cluster_record.ts";
 import { deadlineOf, extendTimeout, leaderOf } from "./state/engine.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
-import { Respite } from "./leadership/respite.ts";
+import { Respite } from "./respite.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 import type { PlannedReason } from "../../../core/leadership/reasons.ts";
 import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";

@@ -3,12 +3,12 @@
 // A job that blocks again as soon as its step has committed leaves the node one round trip for each step. A handshake
 // needs several, and times out during the next block, so no process could join or reconnect. Even the answer to the
 // heartbeat that renews the lease may arrive just after the commit.
-import { isLongTimeout, respiteMs } from "../../../../core/blocking.ts";
-import { wait } from "../../clock/clock.ts";
-import type { NodeForming } from "../forming/node_forming.ts";
-import type { RequestOptions } from "../contract/raft_node.ts";
-import type { NodeContext } from "../state/engine.ts";
-import type { PauseDetector } from "../state/ticker.ts";
+import { isLongTimeout, respiteMs } from "../../../core/blocking.ts";
+import { wait } from "../clock/clock.ts";
+import type { NodeForming } from "./forming/node_forming.ts";
+import type { RequestOptions } from "./contract/raft_node.ts";
+import type { NodeContext } from "./state/engine.ts";
+import type { PauseDetector } from "./state/ticker.ts";
 
 interface RespiteParts extends Pick<NodeContext, "clock" | "engine" | "settings"> {
   readonly forming: Pick<NodeForming, "isUnsettledSince">;
