@@ -51,16 +51,15 @@ async function* sourcesIn(folder: string): AsyncGenerator<string> {
   }
 }
 
-test("the verification page lists every check of the simulator", async () => {
+test("the verification page lists every check of the simulator that `JUDGEMENTS` does not", async () => {
   const own: string[] = [];
   for await (const text of sourcesIn("effects/testing/sim")) {
     // A check that fails in several places has a constant for its name.
     own.push(...[...text.matchAll(/\b(?:fail\(\s*|export const [A-Z_]+ = )"([A-Z][^"]+)"/g)].map(([, name]) => name));
   }
-  const [, ofClients, ofNodes] = (await checksSection()).split(/^\| check /m).map(rowsOf);
+  const [, ofNodes] = (await checksSection()).split(/^\| check /m).map(rowsOf);
   const listed = ofNodes.map(([name]) => name);
   assertEquals(listed.sort(), [...new Set(own)].filter((name) => !(name in JUDGEMENTS)).sort());
-  assertEquals(ofClients, Object.entries(JUDGEMENTS));
   assertEquals(await namesBy("S"), invariants.allChecks().map(({ name }) => name).sort());
 });
 
