@@ -47,7 +47,7 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
   readonly sawCluster: boolean;
   /**
    * The index of the last snapshot that the node took from a peer, or 0 if its state has been confirmed since (see
-   * `integrity.ts`). Undefined if an older release has run, which did not record that.
+   * `replica_check.ts`). Undefined if an older release has run, which did not record that.
    */
   readonly copiedAt?: number;
   /** How often the node has started. */

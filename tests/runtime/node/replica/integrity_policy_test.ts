@@ -1,13 +1,12 @@
 import { assertEquals, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { replyDigest } from "../../../../effects/runtime/node/replica/digest.ts";
+import { checkPeriodMs, findDivergence } from "../../../../effects/runtime/node/replica/replica_check.ts";
 import {
-  checkPeriodMs,
   decodeDigests,
   decodeRequest,
   encodeDigests,
-  findDivergence,
-} from "../../../../effects/runtime/node/replica/integrity.ts";
+} from "../../../../effects/runtime/node/replica/integrity_requests.ts";
 
 /** Each string is a node, each character its digest at that index, and a space is no digest. Nodes 1 to 3 vote. Capitals mark a copy. */
 function compare(...nodes: readonly string[]) {

@@ -89,7 +89,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "corrupt-state-never-repaired",
     area: "shell",
-    file: "effects/runtime/node/replica/integrity.ts",
+    file: "effects/runtime/node/replica/state_repair.ts",
     find: "|| donors.length === 0",
     replace: "|| donors.length >= 0",
     description: "A node with corrupt state never asks a peer for a snapshot.",
@@ -99,7 +99,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "copy-counts-as-a-witness",
     area: "shell",
-    file: "effects/runtime/node/replica/integrity.ts",
+    file: "effects/runtime/node/replica/replica_check.ts",
     find: " && !copies.includes(id);",
     replace: ";",
     description: "A node that copied a diverged leader's snapshot helps it to outvote the only correct replica.",

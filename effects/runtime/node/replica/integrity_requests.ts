@@ -1,0 +1,108 @@
+// Peer requests for integrity checks and repairs. They start with a zero byte, which no leader request does.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
+import { readEntryId, writeEntryId } from "../../wire/entry.ts";
+import { decode } from "../../wire/reader.ts";
+import { encode } from "../../wire/writer.ts";
+import type { ClusterGuard } from "../peers/admission.ts";
+import { supports } from "../state/cluster_record.ts";
+import type { NodeContext } from "../state/engine.ts";
+import type { PeerNetwork } from "../peers/peer_network.ts";
+
+export type IntegrityRequest =
+  | { readonly type: "Digests" }
+  /** Asks for a snapshot that includes `index`. The response is one `DONOR` byte, and the file is sent separately. */
+  | { readonly type: "Snapshot"; readonly index: number }
+  /** Asks for log entries. The response is a list of entries that starts with `first`, or is empty. */
+  | { readonly type: "Entries"; readonly first: EntryId };
+
+/** What a node tells its peers about its replica. */
+export interface Report {
+  /** The recent digests by log index. */
+  readonly digests: ReadonlyMap<number, string>;
+  /** Whether the state came from a peer and has not matched every voter since. */
+  readonly isCopy: boolean;
+}
+
+/** The responses to a snapshot request. */
+export const DONOR = { refused: 0, started: 1, sending: 2 } as const;
+
+/** Marks a repair snapshot. No leader has this term, so the sender can never be mistaken for one. */
+export const REPAIR_TERM = 0;
+
+export interface PeerParts extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly network: PeerNetwork;
+}
+
+/** The delay before a repair asks again. */
+export const RETRY_MS = 500;
+
+/** The other members that understand integrity requests. */
+export function peersOf({ cluster, engine: { node } }: PeerParts): readonly NodeId[] {
+  return node.configuration.members.filter((id) =>
+    id !== node.id && supports(cluster.versionOf(id), "integrityChecks")
+  );
+}
+
+const TIMEOUT_MS = 3000;
+
+/** Sends a request to a peer. Resolves with null if there is no response in time. */
+export async function ask(
+  { clock, network }: PeerParts,
+  peer: NodeId,
+  request: IntegrityRequest,
+): Promise<Bytes | null> {
+  const timeout = new AbortController();
+  const cancel = clock.after(TIMEOUT_MS, () => timeout.abort());
+  const response = await network.transport?.request(peer, encodeRequest(request), timeout.signal);
+  cancel();
+  return O.toNullable(response ?? O.none);
+}
+
+/** Indexed by wire code. */
+const REQUEST_TYPES = ["Digests", "Snapshot", "Entries"] as const;
+
+export function encodeRequest(request: IntegrityRequest): Bytes {
+  return encode(request, (writer) => {
+    writer.u8(0);
+    writer.u8(REQUEST_TYPES.indexOf(request.type));
+    if (request.type === "Snapshot") writer.varint(request.index);
+    if (request.type === "Entries") writeEntryId(writer, request.first);
+  });
+}
+
+/** Returns null if `payload` is not a well-formed integrity request. */
+export function decodeRequest(payload: Bytes): IntegrityRequest | null {
+  const type = payload[0] === 0 ? REQUEST_TYPES[payload[1]] : undefined;
+  if (type === undefined) return null;
+  const decoded = decode(payload.subarray(2), (reader): IntegrityRequest => {
+    if (type === "Digests") return { type };
+    return type === "Snapshot" ? { type, index: reader.varint() } : { type, first: readEntryId(reader) };
+  });
+  return E.isRight(decoded) ? decoded.right : null;
+}
+
+/** `scheme` identifies how the digests were computed. Digests of different schemes are not comparable. */
+export function encodeDigests(scheme: string, { digests, isCopy }: Report): Bytes {
+  return encode(digests, (writer) => {
+    writer.string(scheme);
+    writer.varint(digests.size);
+    for (const [index, digest] of digests) {
+      writer.varint(index);
+      writer.string(digest);
+    }
+    writer.u8(Number(isCopy));
+  });
+}
+
+/** Returns null if the response is malformed or has another scheme. */
+export function decodeDigests(scheme: string, payload: Bytes): Report | null {
+  const decoded = decode(payload, (reader) => {
+    if (reader.string() !== scheme) return null;
+    const digests = new Map(Array.from({ length: reader.count() }, () => [reader.varint(), reader.string()] as const));
+    return { digests, isCopy: reader.u8() !== 0 };
+  });
+  return E.isRight(decoded) ? decoded.right : null;
+}

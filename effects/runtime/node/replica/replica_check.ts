@@ -1,0 +1,236 @@
+// Periodically verifies this replica's stored state and compares its digests with those of its peers.
+//
+// A state that came from a peer's snapshot shares that peer's faults, so it is not a second witness. It counts again once
+// it has matched every voter: any later difference has arisen after the copy.
+import type { Bytes, NodeId } from "../../../../core/entry.ts";
+import { reasonOf } from "../../problem.ts";
+import type { Applier } from "./apply.ts";
+import type { ApplyBatch } from "./apply_batch.ts";
+import { SUPPORTED_VERSION, supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { replyDigest } from "./digest.ts";
+import type { MachineSnapshots } from "./snapshots.ts";
+import type { StateMachine } from "../contract/state_machine.ts";
+import { ask, decodeDigests, encodeDigests, type PeerParts, peersOf, type Report } from "./integrity_requests.ts";
+
+const MAX_DIGESTS = 32;
+const MAX_REPLY_SAMPLES_PER_SECOND = 4;
+
+/** Comparing is cheap, so it runs several times per check period to pick up the peers' results promptly. */
+const POLLS_PER_PERIOD = 12;
+
+export interface ReplicaCheckParts extends PeerParts {
+  readonly machine: Pick<StateMachine<never, never>, "digest">;
+  readonly applier: Pick<
+    Applier<never, never, never, never>,
+    "corruption" | "dequeued" | "index" | "isRestoring" | "suspendIfCorrupt" | "whenAtRest"
+  >;
+  readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "scrub">;
+}
+
+export class ReplicaCheck {
+  /** The result of the last comparison. */
+  divergence: Divergence | null = null;
+  readonly #parts: ReplicaCheckParts;
+  /** Replaced on restore, which lets work in flight detect that its result is obsolete. */
+  #digests = new Map<number, string>();
+  #periodMs: number;
+  #checkedAt = -Infinity;
+  #isChecking = false;
+  #poll: { readonly at: number; readonly index: number };
+  #sampling = { second: 0, count: 0 };
+
+  constructor(parts: ReplicaCheckParts) {
+    this.#parts = parts;
+    this.#periodMs = parts.settings.integrityCheckMs;
+    this.#poll = { at: parts.clock.now(), index: parts.applier.index };
+  }
+
+  /** Only nodes that run the same software versions compare digests. A tie-breaker follows its cluster's. */
+  get #scheme(): string {
+    const { cluster, machine, settings } = this.#parts;
+    const { appVersion } = settings.appVersion === TIE_BREAKER_APP_VERSION ? cluster.local.metadata : settings;
+    return `${machine.digest === undefined ? "replies" : "state"} ${SUPPORTED_VERSION}/${appVersion}`;
+  }
+
+  /** The response to a peer's `Digests` request. */
+  report(): Bytes {
+    return encodeDigests(this.#scheme, { digests: this.#digests, isCopy: this.#copiedAt > 0 });
+  }
+
+  /** Call before a peer's snapshot can replace the state. Resolves when a restart can no longer hide the copy. */
+  async copying(index: number): Promise<void> {
+    const { cluster: { local }, signal, storage } = this.#parts;
+    local.save({ ...local.metadata, copiedAt: Math.max(index, this.#copiedAt) });
+    this.#digests = new Map();
+    if (!signal.aborted) await storage.sync();
+  }
+
+  /** See `NodeMetadata.copiedAt`. Without a record, the state may be a copy. */
+  get #copiedAt(): number {
+    return this.#parts.cluster.local.metadata.copiedAt ?? 1;
+  }
+
+  timeAdvancing(from: number, to: number): void {
+    // Replaying a long log crosses many periods at once, so the local clock limits the rate too.
+    if (from > 0 && this.#isDue(1 / 4) && crossesPeriod(from, to, this.#periodMs)) void this.#check();
+  }
+
+  /** Samples only a batch's last reply: an earlier one may refer to state that later commands have changed. */
+  batchApplied(batch: Pick<ApplyBatch<never, never>, "time" | "lastReply">): void {
+    if (this.#parts.machine.digest !== undefined || this.#periodMs === 0) return;
+    const second = Math.floor(batch.time / 1000);
+    if (second !== this.#sampling.second) this.#sampling = { second, count: 0 };
+    const reply = this.#sampling.count < MAX_REPLY_SAMPLES_PER_SECOND ? batch.lastReply() : null;
+    if (reply === null) return;
+    this.#sampling.count++;
+    this.#record(reply.index, replyDigest(reply.bytes));
+  }
+
+  /** Call when a snapshot has replaced the state. */
+  restored(): void {
+    this.#digests = new Map();
+    this.divergence = null;
+  }
+
+  tick(): void {
+    const { applier, clock, settings: { integrityCheckMs: checkMs } } = this.#parts;
+    if (checkMs === 0 || clock.now() - this.#poll.at < checkMs / POLLS_PER_PERIOD) return;
+    const isIdle = applier.index === this.#poll.index && applier.index === applier.dequeued;
+    this.#poll = { at: clock.now(), index: applier.index };
+    // Log time does not advance in an idle cluster, but then all replicas are at the same index anyway.
+    if (isIdle && this.#isDue(1)) applier.whenAtRest(() => void (this.#isDue(1) && this.#check()));
+    if (this.#digests.size > 0) void this.#compare();
+  }
+
+  #isDue(periods: number): boolean {
+    const { applier, clock, signal } = this.#parts;
+    if (this.#periodMs === 0 || this.#isChecking || applier.corruption !== null || signal.aborted) return false;
+    return clock.now() - this.#checkedAt >= periods * this.#periodMs;
+  }
+
+  /** Must be called between batches. */
+  async #check(): Promise<void> {
+    const { applier, clock, logger, machine, settings: { integrityCheckMs: checkMs }, signal, snapshots, system } =
+      this.#parts;
+    const [digests, index] = [this.#digests, applier.index];
+    const wasComparable = supports(system.cluster.version, "integrityChecks");
+    this.#isChecking = true;
+    this.#checkedAt = clock.now();
+    try {
+      const digest = await machine.digest?.();
+      if (digest !== undefined && wasComparable && digests === this.#digests) this.#record(index, String(digest));
+    } catch (error) {
+      if (digests === this.#digests && !signal.aborted && !applier.suspendIfCorrupt(error)) {
+        logger.log("warn", "The state machine's digest failed", { error: reasonOf(error) });
+      }
+    }
+    await snapshots.scrub().catch((error) => snapshots.failed(error));
+    this.#periodMs = checkPeriodMs(checkMs, clock.now() - this.#checkedAt);
+    this.#isChecking = false;
+  }
+
+  #record(index: number, digest: string): void {
+    this.#digests.set(index, digest);
+    if (this.#digests.size > MAX_DIGESTS) this.#digests.delete(Math.min(...this.#digests.keys()));
+  }
+
+  async #compare(): Promise<void> {
+    const { applier, cluster: { local }, engine, machine } = this.#parts;
+    const own = this.#digests;
+    const reports = new Map<NodeId, Report>([[engine.node.id, { digests: own, isCopy: this.#copiedAt > 0 }]]);
+    await Promise.all(
+      peersOf(this.#parts).map(async (peer) => {
+        const response = await ask(this.#parts, peer, { type: "Digests" });
+        const report = response === null ? null : decodeDigests(this.#scheme, response);
+        if (report !== null) reports.set(peer, report);
+      }),
+    );
+    if (own !== this.#digests || this.#parts.signal.aborted) return;
+    const { voters, votersOutgoing } = engine.node.configuration;
+    const agreedAt = lastAgreement(reports, [engine.node.id, ...voters, ...votersOutgoing]);
+    if (this.#copiedAt > 0 && agreedAt >= this.#copiedAt && applier.corruption === null && !applier.isRestoring) {
+      for (const index of own.keys()) if (index < agreedAt) own.delete(index);
+      local.save({ ...local.metadata, copiedAt: 0 });
+    }
+    // Equal states settle earlier differences. Equal replies do not.
+    const found = findDivergence(reports, voters, machine.digest === undefined ? -1 : agreedAt);
+    // Keep the first index while the same nodes differ, so that the alert stays one ongoing problem.
+    const sidesOf = (divergence: Divergence | null) => `${divergence?.differing}/${divergence?.majority}`;
+    if (sidesOf(found) !== sidesOf(this.divergence)) this.divergence = found;
+  }
+}
+
+export interface Divergence {
+  readonly index: number;
+  /** The digest of each node that has one at `index`. */
+  readonly digests: ReadonlyMap<NodeId, string>;
+  /** The nodes that agree and include a majority of the voters, not counting copies. Empty if there is no such group. */
+  readonly majority: readonly NodeId[];
+  /** All other nodes that have a digest at `index`. */
+  readonly differing: readonly NodeId[];
+  readonly copies: readonly NodeId[];
+}
+
+/** Checks may take at most this share of the time. */
+const MAX_DUTY = 0.01;
+
+/**
+ * Stretches the check period for a large state. It is a power-of-two multiple of `baseMs`, so that nodes with different
+ * periods still check at common log times.
+ */
+export function checkPeriodMs(baseMs: number, lastDurationMs: number): number {
+  return baseMs * 2 ** Math.max(0, Math.ceil(Math.log2(lastDurationMs / MAX_DUTY / baseMs)));
+}
+
+/** Whether log time enters a new period. That happens at the same index on every node, without any coordination. */
+export function crossesPeriod(from: number, to: number, periodMs: number): boolean {
+  return Math.floor(from / periodMs) !== Math.floor(to / periodMs);
+}
+
+/** Finds the latest index after `settledAt` at which replicas differ, preferring one at which a majority agrees. */
+export function findDivergence(
+  reports: ReadonlyMap<NodeId, Report>,
+  voters: readonly NodeId[],
+  settledAt: number,
+): Divergence | null {
+  const copies = [...reports].filter(([, { isCopy }]) => isCopy).map(([id]) => id);
+  const isWitness = (id: NodeId): boolean => voters.includes(id) && !copies.includes(id);
+  let undecided: Divergence | null = null;
+  for (const [index, digests] of byIndex(reports)) {
+    const groups = groupsOf(digests);
+    if (groups.length === 1 || index <= settledAt) continue;
+    const majority = groups.find((group) => 2 * group.filter(isWitness).length > voters.length) ?? [];
+    const found = {
+      index,
+      digests,
+      majority,
+      copies,
+      differing: [...digests.keys()].filter((id) => !majority.includes(id)),
+    };
+    if (majority.length > 0) return found;
+    undecided ??= found;
+  }
+  return undecided;
+}
+
+/** The latest index at which all of `required` have a digest and no node has a different one, or -1. */
+function lastAgreement(reports: ReadonlyMap<NodeId, Report>, required: readonly NodeId[]): number {
+  const agreed = byIndex(reports).find(([, digests]) =>
+    required.every((id) => digests.has(id)) && groupsOf(digests).length === 1
+  );
+  return agreed?.[0] ?? -1;
+}
+
+/** The nodes' digests at each index, latest first. */
+function byIndex(reports: ReadonlyMap<NodeId, Report>): readonly (readonly [number, ReadonlyMap<NodeId, string>])[] {
+  const all = new Map<number, Map<NodeId, string>>();
+  for (const [id, { digests }] of [...reports].sort(([a], [b]) => a - b)) {
+    for (const [index, digest] of digests) all.set(index, (all.get(index) ?? new Map()).set(id, digest));
+  }
+  return [...all].sort(([a], [b]) => b - a);
+}
+
+/** Groups the nodes that have the same digest. */
+export function groupsOf(digests: ReadonlyMap<NodeId, string>): readonly (readonly NodeId[])[] {
+  return [...new Set(digests.values())].map((digest) => [...digests.keys()].filter((id) => digests.get(id) === digest));
+}

@@ -1,0 +1,139 @@
+// Replaces corrupt or diverged state with a peer's snapshot while the node keeps running. Its log is intact, so it
+// continues to vote and to acknowledge entries.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Snapshot } from "../../../../core/snapshot.ts";
+import type { Applier } from "./apply.ts";
+import type { MachineSnapshots } from "./snapshots.ts";
+import { StateCorruption } from "../contract/state_machine.ts";
+import { ask, DONOR, type PeerParts, REPAIR_TERM, RETRY_MS } from "./integrity_requests.ts";
+
+const ATTEMPTS_PER_DONOR = 3;
+const KEEP_RETRY_MS = 10_000;
+
+/** The node stops if no peer has worked on a snapshot for this long. */
+const GIVE_UP_MS = 5 * 60_000;
+
+export interface StateRepairParts extends PeerParts {
+  readonly applier: Pick<
+    Applier<never, never, never, never>,
+    "corruption" | "dequeued" | "index" | "isRestoring" | "repair" | "suspendIfCorrupt"
+  >;
+  readonly snapshots: Pick<
+    MachineSnapshots<never, never, never, never>,
+    "failed" | "fileWith" | "isMaking" | "keepState"
+  >;
+}
+
+/** Both sides of a repair: the node that needs a snapshot, and the donor that sends one. */
+export class StateRepair {
+  readonly #parts: StateRepairParts;
+  /** The peers to which this node is sending a snapshot. */
+  readonly #recipients = new Set<NodeId>();
+  #progressAt: number | null = null;
+  #askAt = 0;
+  #attempts = 0;
+  /** The only peers whose state may replace this one. Null if the state has failed its own checksums. */
+  #donors: readonly NodeId[] | null = null;
+  /** Whether a readable state still has to be saved before it is replaced. */
+  #isUnsaved = false;
+
+  constructor(parts: StateRepairParts) {
+    this.#parts = parts;
+  }
+
+  /** Suspends a state that is readable but wrong, until it is replaced with that of one of `donors`. */
+  replace(reason: string, donors: readonly NodeId[]): void {
+    const { applier } = this.#parts;
+    this.#isUnsaved ||= applier.corruption === null;
+    this.#donors = donors;
+    applier.suspendIfCorrupt(new StateCorruption(reason));
+  }
+
+  /** Call on every tick while the state is corrupt. `peers` are those that are not known to have diverged. */
+  tick(peers: readonly NodeId[]): void {
+    const { applier, clock, engine, snapshots } = this.#parts;
+    const donors = this.#donors ?? peers;
+    // A snapshot of the bad state that is still being written could overwrite the donor's.
+    if (applier.isRestoring || snapshots.isMaking) return;
+    this.#progressAt ??= clock.now();
+    const isAlone = engine.node.configuration.members.every((id) => id === engine.node.id);
+    if (isAlone || clock.now() - this.#progressAt > GIVE_UP_MS) {
+      const advice = isAlone
+        ? "There is no other node to repair it from. Restore a backup."
+        : this.#isUnsaved
+        ? "The state could not be saved before the repair. See the log for the cause, and restart this node."
+        : "No peer has supplied a snapshot. Restart this node when a healthy peer is reachable, or restore a backup.";
+      return engine.stop({
+        type: "StateMachineFailed",
+        message: `${applier.corruption} ${advice} No file was deleted.`,
+      });
+    }
+    if (clock.now() < this.#askAt || donors.length === 0) return;
+    if (this.#isUnsaved) return void this.#save();
+    void this.#ask(donors[Math.floor(this.#attempts / ATTEMPTS_PER_DONOR) % donors.length]);
+  }
+
+  /** Returns null if a donor's snapshot is usable, which requires that this node has committed and synced its last entry. */
+  whyUnusable(from: NodeId, { index, term }: Snapshot): string | null {
+    const { applier, engine: { node } } = this.#parts;
+    if (
+      applier.corruption === null || applier.isRestoring || this.#isUnsaved || this.#donors?.includes(from) === false
+    ) {
+      return `This node needs no repair snapshot from node ${from}.`;
+    }
+    const isUsable = index >= applier.dequeued && index <= Math.min(node.commit, node.stable) &&
+      node.log.matches(index, term);
+    return isUsable ? null : `This node cannot use a snapshot at index ${index} now.`;
+  }
+
+  received(snapshot: Snapshot): void {
+    this.#parts.applier.repair(snapshot);
+  }
+
+  /** Call when a snapshot has replaced the state. */
+  restored(): void {
+    this.#progressAt = this.#donors = null;
+    this.#isUnsaved = false;
+  }
+
+  /** Handles a peer's request for a snapshot that includes `index`. Returns a `DONOR` value. */
+  donate(to: NodeId, index: number): number {
+    const { applier, snapshots } = this.#parts;
+    if (this.#recipients.has(to)) return DONOR.sending;
+    if (applier.corruption !== null || applier.index < index) return DONOR.refused;
+    this.#recipients.add(to);
+    this.#send(to, index).catch((error) => snapshots.failed(error)).finally(() => this.#recipients.delete(to));
+    return DONOR.started;
+  }
+
+  async #save(): Promise<void> {
+    if (await this.#parts.snapshots.keepState()) this.#isUnsaved = false;
+    else this.#askAt = this.#parts.clock.now() + KEEP_RETRY_MS;
+  }
+
+  async #ask(donor: NodeId): Promise<void> {
+    const { applier, clock } = this.#parts;
+    this.#askAt = Infinity;
+    const [status] = await ask(this.#parts, donor, { type: "Snapshot", index: applier.dequeued }) ?? [];
+    this.#askAt = clock.now() + RETRY_MS;
+    if (status === DONOR.sending) this.#progressAt = null;
+    else this.#attempts += status === DONOR.started ? 1 : ATTEMPTS_PER_DONOR;
+  }
+
+  async #send(to: NodeId, index: number): Promise<void> {
+    const { engine, network, signal, snapshots } = this.#parts;
+    const file = O.toNullable(await snapshots.fileWith(index));
+    if (file === null) return;
+    try {
+      const header = { from: engine.node.id, to, term: REPAIR_TERM };
+      await network.transport?.sendSnapshot(
+        { type: "InstallSnapshot", ...header, snapshot: file.snapshot },
+        file,
+        signal,
+      );
+    } finally {
+      file.close();
+    }
+  }
+}
