@@ -122,7 +122,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "compacts-what-is-not-durable",
     area: "shell",
-    file: "effects/runtime/node/replica/snapshots.ts",
+    file: "effects/runtime/node/replica/compaction.ts",
     find: "return this.#compactDurable(machine.durability.durable());",
     replace: "return this.#compactDurable(applier.index);",
     description:

@@ -157,7 +157,7 @@ export const RUNTIME: readonly Mutant[] = [
     find: 'if (fits("data") || ',
     replace: 'if (fits("nothing") || ',
     also: [{
-      file: "effects/runtime/node/replica/snapshots.ts",
+      file: "effects/runtime/node/replica/compaction.ts",
       find: "if (isAmple(this.#parts.disk.own) || ",
       replace: "if (true || ",
     }, {
