@@ -27,7 +27,9 @@ import { Journal } from "../diagnosis/journal.ts";
 import { logObservation } from "../diagnosis/log_observation.ts";
 import type { Identity, OpenStorage } from "../storage/storage.ts";
 import type { OpenTransport } from "../transport/transport.ts";
-import { ClusterGuard, type Start } from "./peers/admission.ts";
+import { ClusterGuard } from "./peers/admission.ts";
+import type { Start } from "./peers/local_state.ts";
+import { RecordUpdates } from "./peers/record_updates.ts";
 import { Applier, type ApplyObserver } from "./replica/apply.ts";
 import type { ApplyBatch, EntryOutcome } from "./replica/apply_batch.ts";
 import { ChangeHistory } from "./requests/change_history.ts";
@@ -113,6 +115,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly history: ChangeHistory<Command, Reply>;
   readonly applier: Applier<Command, Reply, Query, Answer>;
   readonly cluster: ClusterGuard;
+  readonly #recordUpdates: RecordUpdates;
   readonly probes: PeerProbes;
   readonly disk: DiskWatch;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
@@ -190,15 +193,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       { ...context, machine, meters, skip, slowMs: tickMs, observer: this },
       applied,
     );
-    const cluster = this.cluster = new ClusterGuard({
-      ...context,
-      applier,
-      commands,
-      network,
-      persistence,
-      rpc,
-      start,
-    });
+    const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
+    const recordUpdates = this.#recordUpdates = new RecordUpdates({ ...context, cluster, commands });
     const isLeaving = (id: NodeId): boolean => this.forming.isLeaving(id);
     const probes = this.probes = new PeerProbes({ ...context, cluster, isLeaving, network, pauses, rpc });
     const disk = this.disk = new DiskWatch({ ...context, machine, persistence, probes });
@@ -246,7 +242,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const membership = this.membership = new Membership<Reply>({ ...context, cluster, probes, queue, requests });
     this.addressChanges = new AddressChanges({ ...context, membership, network, rpc });
     this.forming = new NodeForming(
-      { ...context, cluster, commands, connections, membership, network, persistence },
+      { ...context, cluster, commands, connections, membership, network, persistence, recordUpdates },
       recovered.forming,
     );
     const selfWatch = this.selfWatch = new SelfWatch({
@@ -465,7 +461,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.selfWatch.roleChanged(changed);
     this.context.events.emit(changed);
     this.clients.reportLeader();
-    this.cluster.updateRecord();
+    this.#recordUpdates.proposeIfDue();
     if (to === "leader") this.forming.observe({ type: "Tick", elapsedMs: 0 });
     this.writes.requeueRetries();
     this.wake(); // submits requests that were waiting for a leader
@@ -551,7 +547,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         this.clients.tick();
         void this.addressChanges.replicate();
         this.membership.tick(now);
-        this.cluster.tick();
+        this.#recordUpdates.proposeIfDue();
+        this.cluster.sendProfiles();
       }
       this.forming.tick(awakeMs, isActive);
 

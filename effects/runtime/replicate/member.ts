@@ -23,7 +23,7 @@ import { describeStop, StartFailure } from "../node/contract/failures.ts";
 import type { RaftNode, Status } from "../node/contract/raft_node.ts";
 import { moveAside, startUntilPlaced } from "../node/forming/start_over.ts";
 import type { NodeSettings } from "../node/contract/settings.ts";
-import type { StateReader } from "../node/peers/admission.ts";
+import type { StateReader } from "../node/peers/record_updates.ts";
 import { isInstance } from "../realm.ts";
 import { loadMonitor, mayWait, startDecodedNode } from "../start_node.ts";
 import type { StateMachine } from "../node/contract/state_machine.ts";

@@ -22,6 +22,7 @@ import type { Address } from "../../storage/storage.ts";
 import type { Status } from "../contract/raft_node.ts";
 import type { Connections } from "../leadership/connections.ts";
 import type { HandshakeObserver } from "../peers/admission.ts";
+import type { RecordUpdates } from "../peers/record_updates.ts";
 import type { ClusterRecord } from "../state/cluster_record.ts";
 import { withStored } from "../state/metadata.ts";
 import { answerProbe, Prober } from "./discovery_probe.ts";
@@ -33,6 +34,7 @@ import { describeObjection, describeOwnStop } from "./wording.ts";
 interface NodeFormingParts extends NodeViewParts {
   readonly connections: Connections;
   readonly membership: Pick<Membership<unknown>, "addDiscovered" | "change" | "isPromotable" | "reconfigure">;
+  readonly recordUpdates: Pick<RecordUpdates, "noteJoiner">;
 }
 
 type ActionOf<Type> = Extract<Action, { type: Type }>;
@@ -264,7 +266,7 @@ export class NodeForming implements HandshakeObserver {
           this.observe({ type: "Verified", request: action.request, results });
         });
       case "HoldVersions":
-        return cluster.noteJoiner(action.request);
+        return this.#parts.recordUpdates.noteJoiner(action.request);
       case "Reconfigure":
         return this.#once("reconfigure", () => this.#reconfigure(action));
       case "Add":

@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { isLongTimeout } from "../../../../core/blocking.ts";
 import { isPromisedBeyondRestart } from "../../../../core/lease.ts";
 import type { HeartbeatResponse } from "../../../../core/message.ts";
-import type { LocalState } from "../peers/admission.ts";
+import type { LocalState } from "../peers/local_state.ts";
 import type { Connections } from "./connections.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { NodeMetadata } from "../state/metadata.ts";

@@ -3,7 +3,7 @@
 import { leaseMs } from "../../../../core/lease.ts";
 import type { Cancel } from "../../clock/clock.ts";
 import { DateJumps } from "../../clock/date_jumps.ts";
-import type { LocalState } from "../peers/admission.ts";
+import type { LocalState } from "../peers/local_state.ts";
 import type { Engine, NodeContext } from "../state/engine.ts";
 
 /** The share of a lease in which `whileLeader` work runs. The rest lets aborted work finish, and absorbs late timers. */

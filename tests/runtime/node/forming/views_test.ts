@@ -8,7 +8,7 @@ import { Log } from "../../../../core/log.ts";
 import { seededRandom, SimulatedClock, StartFailure } from "../../../../effects/mod.ts";
 import { NodeView, type NodeViewParts } from "../../../../effects/runtime/node/forming/node_view.ts";
 import { reportOpened } from "../../../../effects/runtime/node/forming/start_over.ts";
-import { LocalState } from "../../../../effects/runtime/node/peers/admission.ts";
+import { LocalState } from "../../../../effects/runtime/node/peers/local_state.ts";
 import {
   EMPTY_RECORD,
   FEATURE_VERSIONS,

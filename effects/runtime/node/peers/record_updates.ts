@@ -1,0 +1,101 @@
+// Keeps the cluster record (`cluster_record.ts`) current: the leader proposes the versions and data directories that the
+// members have declared in their handshakes.
+import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
+import { isJoint } from "../../../../core/configuration.ts";
+import { randomName } from "../../random/random.ts";
+import {
+  isRedeclared,
+  memberChange,
+  planUpdate,
+  raisesVersion,
+  SUPPORTED_VERSION,
+  supports,
+} from "../state/cluster_record.ts";
+import type { NodeContext } from "../state/engine.ts";
+import type { ClusterGuard } from "./admission.ts";
+
+/** How long a request to join holds back higher versions. It spans several rounds of probes. */
+const JOINER_HOLD_MS = 10_000;
+
+export interface StateReader {
+  /** Whether this release can read the applied state. Unless the leader's can, the previous release stays admitted. */
+  readonly canReadState?: () => boolean;
+}
+
+interface RecordUpdatesParts extends NodeContext {
+  readonly cluster: ClusterGuard;
+  readonly commands: StateReader;
+}
+
+export class RecordUpdates {
+  readonly #parts: RecordUpdatesParts;
+  /** Until when each cluster version and each `appVersion` is in use by a node that is about to join. */
+  readonly #joiners = { version: new Map<number, number>(), appVersion: new Map<number, number>() };
+  /** The last term in which this node proposed an update of the record. */
+  #updatedTerm = 0;
+
+  constructor(parts: RecordUpdatesParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Notes that an empty node with these versions asks to join. If it replaces the last member of such a version, the
+   * rollout must not complete between the removal and the addition. Followers note it too, since they may lead by then.
+   */
+  noteJoiner(joiner: { readonly version?: number; readonly appVersion?: number }): void {
+    const { clock, cluster } = this.#parts;
+    const now = clock.now();
+    // A node that states no version is of an earlier release. A new cluster does not wait for it (see `planUpdate`).
+    const { appVersion, version = supports(cluster.version, "record") ? cluster.version : undefined } = joiner;
+    for (const [held, value] of [[this.#joiners.version, version], [this.#joiners.appVersion, appVersion]] as const) {
+      for (const [one, until] of held) if (until <= now) held.delete(one);
+      if (value !== undefined) held.set(value, now + JOINER_HOLD_MS);
+    }
+  }
+
+  #joining(kind: "version" | "appVersion"): readonly number[] {
+    const now = this.#parts.clock.now();
+    return [...this.#joiners[kind]].flatMap(([version, until]) => until > now ? version : []);
+  }
+
+  /**
+   * On a leader, proposes any update that is due. Call on every tick, and on election so that the record precedes the
+   * first command.
+   */
+  proposeIfDue(): void {
+    const { cluster, commands, engine, settings: { random }, system } = this.#parts;
+    const { node } = engine;
+    cluster.isVersionDue = false;
+    if (node.role !== "leader" || this.#isRecordComplete() || isJoint(node.configuration)) return;
+    const { origin } = cluster.local.metadata.lineage;
+    const newLineage = () => ({ id: randomName(random), origin, epoch: origin === "" ? 0 : node.term });
+    const maxVersion = Math.min(...this.#joining("version"));
+    const members = cluster.seenMembers().map((member) => ({
+      ...member,
+      version: Math.min(member.version, maxVersion),
+    }));
+    if (node.own.pendingConfIndex > node.applied) {
+      cluster.isVersionDue = this.#updatedTerm < node.term && raisesVersion(system.cluster, members);
+      return;
+    }
+    const { appVersion } = system.cluster;
+    const isHeld = members.every((one) => one.appVersion > appVersion) &&
+      commands.canReadState?.() === false;
+    const update = planUpdate(system.cluster, members, newLineage, isHeld ? [appVersion] : this.#joining("appVersion"));
+    if (update === null) return;
+    this.#updatedTerm = node.term;
+    const version = update.version ?? system.cluster.version;
+    cluster.local.require(version, update.appVersion);
+    engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update, version))]);
+  }
+
+  /** Whether no peer could make an update due. A version never rises above that of the leader, if it is a member. */
+  #isRecordComplete(): boolean {
+    const { engine: { node: { configuration: { members }, id } }, settings, system: { cluster } } = this.#parts;
+    return cluster.version >= SUPPORTED_VERSION && cluster.appVersion >= settings.appVersion &&
+      cluster.lineage.id !== null && members.includes(id) &&
+      members.every((member) =>
+        cluster.incarnations.has(member) && !isRedeclared(cluster, member, this.#parts.cluster.expectOf(member))
+      );
+  }
+}
