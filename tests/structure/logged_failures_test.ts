@@ -22,7 +22,9 @@ const OMITTED: Readonly<Record<string, string>> = {
 const UNWATCHED: Readonly<Record<string, string>> = {
   "runtime/client/client_watch.ts": "a client has no node",
   "runtime/node/forming/discovery.ts": "runs before the node; the waiting page shows its reason",
-  "runtime/replicate/member.ts": "logs each outage once, which the headline shows, and the end of the process",
+  "runtime/replicate/member.ts": "logs only the end of the process",
+  "runtime/replicate/outage_watch.ts": "logs each outage once, which the headline shows",
+  "runtime/replicate/predecessor.ts": "runs before the node",
   "runtime/replicate/start_job.ts": "logs only the end of a node, or a start that has failed",
   "runtime/replicate/rejoining.ts": "runs between two nodes",
   "runtime/replicate/inherited_options.ts": "checks the options once, before the start",

@@ -6,7 +6,7 @@ import { type Clock, wait } from "../clock/clock.ts";
 import { supports } from "../node/state/cluster_record.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { Codec, StateMachine } from "../node/contract/state_machine.ts";
-import { formatOf } from "./member.ts";
+import { formatOf } from "./store_machine.ts";
 
 /** Where a cluster keeps the base of its fences. */
 export interface FenceBase {

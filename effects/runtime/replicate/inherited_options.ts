@@ -6,7 +6,7 @@ import { logDirectory } from "../backup/restored_directory.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { adaptStorage } from "../node/contract/later_members.ts";
 import type { Storage } from "../storage/storage.ts";
-import { defaultDirectory, type DiscoveringMemberOptions, type MemberOptions, membersById } from "./member.ts";
+import { defaultDirectory, type DiscoveringMemberOptions, type MemberOptions, membersById } from "./member_options.ts";
 import { decodeNodeOptions, MEMBER_OPTIONS } from "../node/contract/option_table.ts";
 import { CALLBACK } from "../options/common_rows.ts";
 import type { OptionTable } from "../options/decode.ts";

@@ -9,7 +9,7 @@ import { errorLogger } from "../logging/writers.ts";
 import type { NodeHandle } from "../node/api.ts";
 import type { JobRecord } from "../node/leadership/job_record.ts";
 import { type FenceBase, fenceFor } from "./fence.ts";
-import type { MemberOptions } from "./member.ts";
+import type { MemberOptions } from "./member_options.ts";
 import { SaveWindow } from "./save_window.ts";
 import { isRolloutTimeout } from "./store_request.ts";
 

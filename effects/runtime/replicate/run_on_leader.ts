@@ -3,15 +3,8 @@ import type { LeaseOptions } from "../node/contract/settings.ts";
 import { FenceMachine } from "./fence.ts";
 import { jobOptions } from "./inherited_options.ts";
 import { JobRunner, LatestRun } from "./job.ts";
-import {
-  type ClusterMember,
-  type DiscoveringMemberOptions,
-  invalidSetting,
-  Member,
-  type MemberOptions,
-  type Start,
-  startMember,
-} from "./member.ts";
+import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
+import { type DiscoveringMemberOptions, invalidSetting, type MemberOptions } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 
 /**

@@ -15,7 +15,7 @@ import {
   entryOf,
   invalidSetting,
   type MemberOptions,
-} from "./member.ts";
+} from "./member_options.ts";
 import { decodeNodeOptions, START_JOB_OPTIONS } from "../node/contract/option_table.ts";
 
 /**

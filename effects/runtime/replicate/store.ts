@@ -23,9 +23,10 @@ import { isInstance } from "../realm.ts";
 import { retentionOf, SESSION_LIMITS } from "../session/sessions.ts";
 import { copyOf, NotJson, type Patch, sizeOf, toJson } from "./frozen_json.ts";
 import { LegacyActions } from "./legacy_actions.ts";
-import { type DiscoveringMemberOptions, formatOf, type Member, type MemberOptions } from "./member.ts";
+import type { Member } from "./member.ts";
+import type { DiscoveringMemberOptions, MemberOptions } from "./member_options.ts";
 import { Migration } from "./migration.ts";
-import { FENCE_WRITER, type KeyRecord, type Part, StoreMachine, type StoreNode } from "./store_machine.ts";
+import { FENCE_WRITER, formatOf, type KeyRecord, type Part, StoreMachine, type StoreNode } from "./store_machine.ts";
 import {
   checkTimeout,
   isPermanent,

@@ -10,9 +10,9 @@ import * as t from "io-ts";
 import { createHash } from "node:crypto";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { type Clock, TimeSlice } from "../clock/clock.ts";
-import { FEATURE_VERSIONS } from "../node/state/cluster_record.ts";
+import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import { jsonCodec } from "../node/contract/json_codec.ts";
-import type { RaftNode } from "../node/contract/raft_node.ts";
+import type { RaftNode, Status } from "../node/contract/raft_node.ts";
 import type { Batch, Codec, StateMachine } from "../node/contract/state_machine.ts";
 import { FrozenJson, type Patch, serialize } from "./frozen_json.ts";
 import { reducerError, type StoreError } from "./store_request.ts";
@@ -26,6 +26,17 @@ export const ENTRIES_PER_SNAPSHOT = 2_000;
  * keep every writer's last token too, so a store can gain a job while they still run.
  */
 export const FENCE_WRITER = 0;
+
+/**
+ * Which commands may be proposed. It is `legacy` while a member may run a release without cluster version 4, and
+ * `pending` while the leader is about to raise the version.
+ */
+export function formatOf({ clusterVersion = 0, members }: Status): "current" | "legacy" | "pending" {
+  if (supports(clusterVersion, "storeChanges")) return "current";
+  // A new cluster does not wait for the members that have never connected.
+  const assumed = supports(clusterVersion, "record") ? 0 : FEATURE_VERSIONS.storeChanges;
+  return members.some(({ version = assumed }) => !supports(version, "storeChanges")) ? "legacy" : "pending";
+}
 
 /** The changes of one batch of actions. */
 export interface Commit {

@@ -9,14 +9,8 @@ import { type Clock, systemClock } from "../clock/clock.ts";
 import { TIE_BREAKER_APP_VERSION } from "../node/state/cluster_record.ts";
 import type { Batch, StateMachine } from "../node/contract/state_machine.ts";
 import { FenceMachine, isFenceSnapshot } from "./fence.ts";
-import {
-  type ClusterMember,
-  type DiscoveringMemberOptions,
-  Member,
-  type MemberOptions,
-  type Start,
-  startMember,
-} from "./member.ts";
+import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
+import type { DiscoveringMemberOptions, MemberOptions } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 import {
   ENTRIES_PER_SNAPSHOT,
