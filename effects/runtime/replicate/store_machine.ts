@@ -14,7 +14,8 @@ import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import { jsonCodec } from "../node/contract/json_codec.ts";
 import type { RaftNode, Status } from "../node/contract/raft_node.ts";
 import type { Batch, Codec, StateMachine } from "../node/contract/state_machine.ts";
-import { FrozenJson, type Patch, serialize } from "./frozen_json.ts";
+import { FrozenJson, serialize } from "./frozen_json.ts";
+import type { Patch } from "./json_patch.ts";
 import { reducerError, type StoreError } from "./store_request.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 
