@@ -4,6 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { toleratedDelayMs } from "../../../../core/blocking.ts";
 import { positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
+import { newestExpect } from "../../../../core/forming/wanted_voters.ts";
 import type { Leader } from "../../../../core/node.ts";
 import type { RoleChanged } from "../../../../core/outbox.ts";
 import type { Instant } from "../../clock/clock.ts";
@@ -17,7 +18,6 @@ import type { WriteQueue } from "../requests/write_queue.ts";
 import { hiddenBlockMs, type PauseDetector } from "../state/ticker.ts";
 import type { Delays } from "./delays.ts";
 import type { Moves } from "./moves.ts";
-import { SizeWatch } from "./size_watch.ts";
 
 interface SelfWatchParts extends LinkWatchParts {
   readonly applier: ApplyProgress;
@@ -32,6 +32,9 @@ const START_MS = 10_000;
 
 /** Longer than a restart usually takes. */
 const DEAD_AFTER_MS = 10_000;
+
+/** A deploy may stop a process this long before its replacement joins. */
+const REPLACEMENT_MS = 30_000;
 
 const MIN_APPEND_WAIT_MS = 2_000;
 
@@ -54,7 +57,8 @@ export class SelfWatch {
   /** The end of the last process pause. */
   #awakeSince: number;
   readonly #links: LinkWatch;
-  readonly #size: SizeWatch;
+  /** When the cluster last had as many members as its `expect`. */
+  #completeAt: number;
   #tickAt: number;
   /** When the applied index last advanced, or no proposal was pending. */
   #progress: { readonly applied: number; readonly at: number };
@@ -75,7 +79,8 @@ export class SelfWatch {
     this.#parts = parts;
     parts.network.track(this.#memberSince, this.#sessions, this.#heard, this.#probedAt);
     this.#links = new LinkWatch(parts);
-    this.#size = new SizeWatch(parts);
+    this.#completeAt = parts.clock.now();
+    parts.journal.pollNotes(() => this.#sizeNotes());
     this.#began =
       this.#listensSince =
       this.#awakeSince =
@@ -157,7 +162,7 @@ export class SelfWatch {
     this.#secondAt = now;
     this.#checkClocks(instant);
     this.#sampleMatches(now);
-    this.#size.sample(now);
+    if (this.#unmetExpect() === null) this.#completeAt = now;
     const lagSeconds = Math.ceil((THRESHOLDS.lagMs + this.#toleratedMs) / 1_000);
     this.#commitPerSecond = node.role === "leader" ? [...this.#commitPerSecond, node.commit].slice(-lagSeconds) : [];
     if (node.role === "leader" && this.#commitPerSecond.length === lagSeconds) this.#checkLaggards(node, now);
@@ -273,6 +278,29 @@ export class SelfWatch {
     if (spareOf(voters.length) !== 0 || spareOf(live) <= 0 || O.isNone(leaderOf(node))) return;
     const what = "it is unreachable but still a voter, so the cluster loses its quorum if one more voter stops";
     for (const peer of dead) journal.raise({ type: "Alert", peer, code: "DeadVoter", what });
+  }
+
+  #unmetExpect(): number | null {
+    const { engine: { node: { configuration: { members } } }, system: { cluster: { ephemeral } } } = this.#parts;
+    const expect = newestExpect(members.map((id) => ({ id, ephemeralExpect: ephemeral?.get(id) ?? 0 })));
+    return expect < Infinity && members.length < expect ? expect : null;
+  }
+
+  /**
+   * Notes that a cluster of ephemeral members stays smaller than its `expect`. Evicted members leave just as those of a
+   * deliberate scale-down do, so this affects neither the health nor an exit code.
+   */
+  #sizeNotes(): readonly string[] {
+    const { clock, engine: { node } } = this.#parts;
+    const expect = this.#unmetExpect();
+    // Without a leader, the list of members may be outdated.
+    if (expect === null || O.isNone(leaderOf(node)) || clock.now() - this.#completeAt < REPLACEMENT_MS) return [];
+    const { members } = node.configuration;
+    return [
+      `The cluster has ${members.length} of the ${expect} expected members. ` +
+      (members.length === 1 ? `Node ${members[0]} holds the only copy of the state. ` : "") +
+      "Start more processes, or lower `expect` if this size is intended.",
+    ];
   }
 
   #checkStall(now: number): void {
