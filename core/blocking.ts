@@ -20,6 +20,14 @@ export function toleratedDelayMs(electionMs: number): number {
   return isLongTimeout(electionMs) ? electionMs / 2 + MEASURING_MARGIN_MS : 0;
 }
 
+/** This much of each tolerated block counts as awake, so that time passes even in a process that always blocks. */
+const AWAKE_PER_BLOCK_MS = 100;
+
+/** The part of this process's own tolerated block that counts toward no wait, such as that for a silent member. */
+export function pausedPartMs(blockMs: number): number {
+  return blockMs - AWAKE_PER_BLOCK_MS;
+}
+
 /** The timeout of a wait that need not allow for a blocked process. */
 export function shortTimeoutMs(electionMs: number): number {
   return isLongTimeout(electionMs) ? DEFAULT_ELECTION_MS : electionMs;
@@ -29,6 +37,18 @@ export function shortTimeoutMs(electionMs: number): number {
 export function shortTicks({ election: { status }, options: { promiseMs = 0 } }: Node, ticks: number): number {
   const isLong = status.hasLongTimeout === true && promiseMs > DEFAULT_ELECTION_MS;
   return isLong ? Math.round(ticks * DEFAULT_ELECTION_MS / promiseMs) : ticks;
+}
+
+/** A process reports an outage after this many election timeouts without a leader, and at least ten seconds. */
+const OUTAGE_TIMEOUTS = 10;
+
+/** With a long timeout, this many suffice, because an election starts within two. */
+const LONG_OUTAGE_TIMEOUTS = 3;
+
+/** How long a process is without a leader before it reports an outage, or stops because it was excluded. */
+export function outageMs(electionMs: number): number {
+  const timeouts = isLongTimeout(electionMs) ? LONG_OUTAGE_TIMEOUTS : OUTAGE_TIMEOUTS;
+  return timeouts * Math.max(DEFAULT_ELECTION_MS, electionMs);
 }
 
 /** Enough for a redial, a handshake and a change of members. */

@@ -1,6 +1,6 @@
 // Explains why a member has no leader: logs each outage once, with its cause and remedy, and then its end.
 import * as O from "fp-ts/lib/Option.js";
-import { isLongTimeout } from "../../../core/blocking.ts";
+import { outageMs } from "../../../core/blocking.ts";
 import type { Exclusion } from "../../../core/forming/action.ts";
 import { LOST_MAJORITY } from "../findings/lost_majority.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
@@ -12,12 +12,6 @@ import { decodeRefusal } from "../transport/refusal.ts";
 import { type MemberOptions, membersById } from "./member_options.ts";
 
 const CHECK_INTERVAL_MS = 1_000;
-
-/** A process reports an outage after this many election timeouts without a leader, and at least ten seconds. */
-const OUTAGE_TIMEOUTS = 10;
-
-/** With a long timeout, this many suffice, because an election starts within two. */
-const LONG_OUTAGE_TIMEOUTS = 3;
 
 export type WatchedNode = Pick<
   NodeHandle<never, unknown, never, unknown>,
@@ -41,8 +35,7 @@ export class OutageWatch {
     this.#node = node;
     this.#clock = clock;
     this.#logger = logger;
-    const timeouts = isLongTimeout(electionMs) ? LONG_OUTAGE_TIMEOUTS : OUTAGE_TIMEOUTS;
-    this.#limitMs = timeouts * Math.max(1_000, electionMs);
+    this.#limitMs = outageMs(electionMs);
     this.#isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
     this.#hasOwnId = "id" in options && options.id !== undefined;
     const listed = [...membersById(options.cluster).values()];

@@ -4,7 +4,7 @@
 // count against an election timer that the message has just reset. The ticks of a long pause are dropped. A follower
 // must get the chance to hear from a live leader before it campaigns, and a leader must not reset its followers'
 // election timers with a burst of heartbeats just before stepping down.
-import { isLongTimeout, toleratedDelayMs } from "../../../../core/blocking.ts";
+import { isLongTimeout, pausedPartMs, toleratedDelayMs } from "../../../../core/blocking.ts";
 import { type Pause, recentPauses } from "../../../../core/leadership/links.ts";
 import type { Tick } from "../../../../core/message.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
@@ -79,9 +79,6 @@ export class Ticker {
 // Detects process pauses (SIGSTOP, a suspended VM, a blocked thread), so that they are logged and not blamed on the
 // disk. A block that a long election timeout tolerates is not logged.
 
-/** This much of each tolerated block counts as awake, so that time passes even in a process that always blocks. */
-const AWAKE_PER_BLOCK_MS = 100;
-
 /** The longest tolerated block that can fall between two ticks unnoticed. So short a delay proves nothing about its cause. */
 export function hiddenBlockMs({ electionMs, tickMs }: NodeContext["settings"]): number {
   return isLongTimeout(electionMs) ? tickMs + THRESHOLDS.lateTickMs : 0;
@@ -109,7 +106,7 @@ export class PauseDetector {
     const ms = now - this.#lastSampleAt;
     this.#lastSampleAt = now;
     if (ms >= tickMs + THRESHOLDS.lateTickMs && ms <= tickMs + toleratedDelayMs(electionMs)) {
-      this.#pausedMs += ms - AWAKE_PER_BLOCK_MS;
+      this.#pausedMs += pausedPartMs(ms);
       this.endedAt = now;
     } else if (ms > Math.max(electionMs / 2, 2 * tickMs)) {
       this.#pausedMs += ms;
