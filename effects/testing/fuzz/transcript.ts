@@ -26,13 +26,16 @@ export interface Delivery {
   response?: Envelope;
 }
 
+type Kind = "request" | "vote" | "otherResponse";
+
 export class Transcript {
   readonly reader: MessageReader = new MessageReader();
   readonly lines: string[];
   readonly #deliveries: Delivery[] = [];
-  /** Whether a message is a response, by its text without numbers. */
-  readonly #shapes = new Map<string, boolean>();
-  #answersAtOnce = true;
+  /** The kind of each message, by its text without numbers. */
+  readonly #shapes = new Map<string, Kind>();
+  /** The kinds of response that were seen to leave in a later step than their request. */
+  readonly #queued = new Set<Kind>();
 
   constructor(readonly clock: Clock, seed: number, voters: readonly number[]) {
     this.lines = [`raftfold: test seed ${seed}`, `raftfold: voters ${voters.join(" ")}`];
@@ -45,17 +48,20 @@ export class Transcript {
 
   /**
    * The paper's responses do not name their requests, so the log names the request in whose step a response was sent.
-   * One response at another time shows that the nodes queue them, and withdraws all such guesses.
+   * One response at another time shows that the nodes queue them, and withdraws all such guesses. A late vote
+   * withdraws only those for votes, because it may just have waited for its write.
    */
   addSend(envelope: Envelope): void {
     const { cause, isCall } = envelope;
     if (cause !== null && !isCall) cause.replies++;
-    if (isCall || !this.#answersAtOnce || !this.#isResponse(envelope)) return;
-    if (cause !== null && cause.response === undefined && !this.#isResponse(cause.envelope)) {
+    if (isCall) return;
+    const kind = this.#kindOf(envelope);
+    if (kind === "request" || this.#queued.has(kind)) return;
+    if (cause !== null && cause.response === undefined && this.#kindOf(cause.envelope) === "request") {
       cause.response = envelope;
       return;
     }
-    this.#answersAtOnce = false;
+    this.#queued.add(kind).add("vote");
     for (const delivery of this.#deliveries) this.#write(delivery);
   }
 
@@ -68,18 +74,24 @@ export class Transcript {
 
   #write(delivery: Delivery): void {
     const { envelope, isDuplicate, line } = delivery;
-    const hasIds = envelope.isCall || this.#answersAtOnce;
-    const isAmbiguous = isDuplicate && !(hasIds && requestOf(envelope) !== null) && this.#isResponse(envelope);
+    const hasIds = envelope.isCall || !this.#queued.has("otherResponse");
+    const isQueued = !envelope.isCall && this.#queued.size > 0 && this.#queued.has(this.#kindOf(envelope));
+    const request = isQueued ? null : requestOf(envelope);
+    const isAmbiguous = isDuplicate && request === null && this.#kindOf(envelope) !== "request";
     this.lines[line - 1] = isAmbiguous
       ? `# node ${envelope.to} gets a duplicate of an answer from node ${envelope.from}`
       : hasIds
-      ? lineOf(delivery)
+      ? lineOf(delivery, request)
       : format(envelope, "");
   }
 
-  #isResponse(envelope: Envelope): boolean {
+  #kindOf(envelope: Envelope): Kind {
     const shape = envelope.body.replace(/\d+/g, "");
-    return entryOf(this.#shapes, shape, () => this.reader.responseIn(format(envelope, "")) !== null);
+    return entryOf(this.#shapes, shape, (): Kind => {
+      const response = this.reader.responseIn(format(envelope, ""));
+      if (response === null) return "request";
+      return response.answers === "vote" || response.answers === "preVote" ? "vote" : "otherResponse";
+    });
   }
 }
 
@@ -89,8 +101,7 @@ function requestOf(envelope: Envelope): Delivery | null {
 }
 
 /** The line of a delivery, with its id and that of its request. */
-export function lineOf({ envelope, line }: Delivery): string {
-  const request = requestOf(envelope);
+export function lineOf({ envelope, line }: Delivery, request: Delivery | null = requestOf(envelope)): string {
   return format(envelope, `"msgId":"m${line}",${request === null ? "" : `"inReplyTo":"m${request.line}",`}`);
 }
 

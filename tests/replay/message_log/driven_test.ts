@@ -135,3 +135,33 @@ Deno.test("in a log of fuzz, votes are counted although no message has a log pos
   const { violations } = right(checkLog(["raftfold: test seed 1", "raftfold: voters 1 2 3", START, ...lines]));
   assertEquals(violations.map(({ rule }) => rule), ["leader-without-majority"]);
 });
+
+Deno.test("a leader is not blamed for votes whose form is unknown", () => {
+  for (const vote of [true, [1, true], { t: 1, yes: true }, "AAEC"]) {
+    const lines = [
+      { from: 1, to: 2, body: { term: 1, candidateId: 1, lastLogIndex: 0, lastLogTerm: 0 } },
+      { from: 2, to: 1, body: vote },
+      { from: 1, to: 2, body: { term: 1, leaderId: 1, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 } },
+    ].map((line) => JSON.stringify(line));
+    const { skippedRules, violations } = right(checkLog(["raftfold: voters 1 2 3", START, ...lines]));
+    assertEquals([violations, skippedRules.length], [[], 1]);
+  }
+});
+
+Deno.test("a forwarded command in an unknown form disables no rule", () => {
+  const forwarded = '{"from":2,"to":1,"body":{"forward":"cmd4"}}';
+  assertMatch(findings(START, [forwarded, ...FOLLOWS, CRASH, message("RequestVote", 2, 3, 1)]), /not persisted/);
+});
+
+Deno.test("a snapshot covers its commands although the adapter counts one higher than the messages", () => {
+  const entries = [1, 2, 3].map((index) => ({ term: 1, command: `cmd${index + 1}` }));
+  const violationsAfter = (lastIncludedIndex: number): number => {
+    const lines = [
+      { from: 1, to: 3, body: { term: 1, leaderId: 1, prevLogIndex: 0, prevLogTerm: 0, entries, leaderCommit: 0 } },
+      { from: 1, to: 2, body: { term: 1, leaderId: 1, lastIncludedIndex, lastIncludedTerm: 1 } },
+    ].map((line) => JSON.stringify(line));
+    const { violations } = right(checkLog([START, ...lines, ...applies(1, 2, 3, 4), ...applies(2, 4)]));
+    return violations.filter(({ rule }) => rule === "invariant").length;
+  };
+  assertEquals([violationsAfter(2), violationsAfter(1)], [0, 1]);
+});

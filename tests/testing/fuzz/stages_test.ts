@@ -116,6 +116,15 @@ longTest("a response that leaves in a later step is not paired with the request 
   assertEquals([rule, log.includes("inReplyTo")], ["two-votes", false]);
 });
 
+longTest("a Raft that delays only its votes is checked in full", async () => {
+  const create: Create = (host) => {
+    const send: RaftHost["send"] = (to, message) =>
+      Object(message).voteGranted ? host.clock.setTimeout(() => host.send(to, message), 2) : host.send(to, message);
+    return withMessages()({ ...host, send });
+  };
+  assertEquals((await fuzzRaft(create, { seeds: 2 })).unchecked, []);
+});
+
 longTest("a leader that retries without end is not told that it does not retry", async () => {
   const { message } = await failureOf(fuzzRaft(withCalls({ bug: "never goes back" })));
   assertMatch(message, /cause of no progress: The leader retries/);

@@ -3,7 +3,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { type ProofLine, type SafetyViolation, violation } from "../../checks/safety/rules.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../log_event.ts";
-import type { Fact } from "./driven_run.ts";
+import { COMMAND, type Fact } from "./driven_run.ts";
+import { CommandTexts } from "../command_text.ts";
 
 /** The usual cause of a wrong index, by what last happened to the state machine. */
 const CAUSES = {
@@ -26,9 +27,6 @@ const SNAPSHOT_CAUSES = {
     "The node installs a snapshot in its log, but does not pass it to the state machine before the entries that follow it.",
 } as const;
 
-/** A node may omit any other entry, such as a leader's empty one. */
-const COMMAND = /cmd\d/;
-
 interface Machine {
   /** The index that it has reached since its start, or -1. */
   index: number;
@@ -44,8 +42,9 @@ export class ApplyOrder {
   /** By index, the first application of each command anywhere in the log. */
   readonly #commands = new Map<number, ProofLine>();
   #reportsSnapshots = false;
+  #adapterOffset: number | undefined;
 
-  constructor(events: Events, readonly indexOffset: number) {
+  constructor(readonly events: Events, readonly indexOffset: number) {
     for (const { happened, line } of events) {
       if (!("applied" in happened) || !COMMAND.test(happened.applied.text)) continue;
       const { index, node } = happened.applied;
@@ -90,7 +89,10 @@ export class ApplyOrder {
   takeEvent(event: LogEvent): SafetyViolation | null {
     const { happened, line } = event;
     const message = peerMessageOf(event);
-    if (message?.type === "InstallSnapshot") this.#offer(this.#machineOf(message.to), message.snapshot.index);
+    if (message?.type === "InstallSnapshot") {
+      this.#adapterOffset ??= adapterOffsetOf(this.events, this.indexOffset);
+      this.#offer(this.#machineOf(message.to), message.snapshot.index + this.#adapterOffset);
+    }
     if (!("applied" in happened)) return null;
     const { node, text } = happened.applied;
     const index = happened.applied.index + this.indexOffset;
@@ -134,6 +136,17 @@ export class ApplyOrder {
     const latest = { kind: "apply", line: 0, note: "" } as const;
     return entryOf(this.#machines, node, (): Machine => ({ index: -1, mayHold: -1, offered: -1, latest }));
   }
+}
+
+/** 1 if the adapter reports each command one index above its entry, as a count of applied entries may. Otherwise 0. */
+function adapterOffsetOf(events: Events, indexOffset: number): number {
+  const texts = new CommandTexts(events, String);
+  for (const { happened } of events) {
+    if (!("applied" in happened) || !COMMAND.test(happened.applied.text)) continue;
+    const { index, text } = happened.applied;
+    return Number(texts.isEntry(index + indexOffset - 1, text) && !texts.isEntry(index + indexOffset, text));
+  }
+  return 0;
 }
 
 function broken(line: number, message: string, proof: readonly ProofLine[], cause: string): SafetyViolation {

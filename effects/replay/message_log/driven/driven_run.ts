@@ -28,13 +28,16 @@ export interface Fact {
 
 export interface DrivenRun {
   readonly facts: Fact[];
-  /** Whether every message with a term was recognized. */
+  /** Whether every message was recognized, apart from forwarded commands. */
   isComplete: boolean;
   /** For a library's messages: whether each positive response names its request, and has at least that term. */
   hasExactTerms: boolean;
   /** The term of each such message, by its id. */
   readonly terms: Map<string, number>;
 }
+
+/** What `fuzz` proposes. A node need not report any other entry, such as a leader's empty one. */
+export const COMMAND: RegExp = /cmd\d/;
 
 const PATTERNS = Object.entries(WORDING).map(([kind, text]) =>
   [kind as FactKind, new RegExp(`^# [\\d.]{1,30} ms: ${text.replace(/\$(\w+)/g, "(?<$1>\\d{1,15})")}$`)] as const
@@ -71,7 +74,8 @@ export function withLine(
   }
   const isUnknown = events.every(isUnreadable);
   const isAppend = events.some(({ happened }) => "rpc" in happened && "commit" in (happened.rpc.request ?? {}));
-  if (isUnknown && /term/i.test(text)) run.isComplete = false;
+  // Even a bare `true` may be a vote or an acknowledgement.
+  if (isUnknown && (/term/i.test(text) || !COMMAND.test(text))) run.isComplete = false;
   if (isUnknown || (isAppend && SNAPSHOT_FIELD.test(text))) {
     run.facts.push({ kind: "possibleSnapshot", line, node: Number(receiver), index: 0 });
   }
