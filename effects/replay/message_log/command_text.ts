@@ -1,7 +1,7 @@
 // Decides whether two printed commands are the same. The entries in the messages overrule any guess about the text.
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import { entryOf } from "../common/entry_of.ts";
-import { type AppliedCommand, type Events, peerMessageOf } from "./log_event.ts";
+import { type AppliedCommand, type Events, type LogEvent, peerMessageOf } from "./log_event.ts";
 import { trailingFields, withoutFields } from "./statements.ts";
 import { digestOf } from "../checks/safety/evidence.ts";
 
@@ -34,12 +34,12 @@ export class CommandTexts {
     return this.#facts ??= factsOf(this.#events);
   }
 
-  /** Whether a message has `text` as the entry at `index`, apart from punctuation and the names of a struct's fields. */
-  isEntry(index: number, text: string): boolean {
+  /** Whether a message has `text` as the entry at `index`, apart from punctuation and a struct's field names. */
+  isEntry(index: number, text: string, { needsNames = false } = {}): boolean {
     const words = wordsOf(text);
     return words !== "" && (this.#known.entries.get(index) ?? []).some(({ data }) => {
       const payload = UTF_8.decode(data);
-      return wordsOf(payload) === words || wordsOf(payload.replace(/\w{1,64}:/g, "")) === words;
+      return wordsOf(payload) === words || (!needsNames && wordsOf(payload.replace(/\w{1,64}:/g, "")) === words);
     });
   }
 
@@ -52,10 +52,14 @@ export class CommandTexts {
   /** The text without a logger's fields and without memory addresses. */
   commandOf({ index, loggerKeys, text }: AppliedCommand): string {
     if (loggerKeys === undefined) return text;
+    const isLoggerKey = (key: string): boolean => loggerKeys.has(key) || this.#known.loggerKeys.has(key);
+    // The second field with a logger's key may be the command's own, unless the entry ends before it.
     const command = withoutFields(
       ` ${text}`,
       ({ before, field, key }) =>
-        (loggerKeys.has(key) || this.#known.loggerKeys.has(key)) && !this.isEntry(index, before + field),
+        isLoggerKey(key)
+          ? !this.isEntry(index, before + field, { needsNames: true })
+          : isLoggerKey(key.replace(/'+$/, "")) && this.isEntry(index, before),
     ).text.trim();
     const masked = command.replace(ADDRESS, "…");
     return masked === command || this.isEntry(index, command) ? command : masked;
@@ -92,14 +96,19 @@ interface Facts {
   readonly loggerKeys: ReadonlySet<string>;
 }
 
+/** The entries of an append, also if its RPC is not resolved yet. */
+export function entriesIn(event: LogEvent): readonly Entry[] {
+  const message = "rpc" in event.happened ? event.happened.rpc.request : peerMessageOf(event);
+  return message?.type === "Append" ? message.entries : [];
+}
+
 function factsOf(events: Events): Facts {
   const entries = new Map<number, Entry[]>();
   const loggerKeys = new Set<string>();
   for (const event of events) {
     const { happened } = event;
     if ("applied" in happened) happened.applied.loggerKeys?.forEach((key) => loggerKeys.add(key));
-    const message = "rpc" in happened ? happened.rpc.request : peerMessageOf(event);
-    for (const entry of message?.type === "Append" ? message.entries : []) {
+    for (const entry of entriesIn(event)) {
       const copies = entryOf(entries, entry.index, () => []);
       if (!copies.some(({ term }) => term === entry.term)) copies.push(entry);
     }

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { pushTo } from "../common/push_to.ts";
-import { CommandTexts } from "./command_text.ts";
+import { CommandTexts, entriesIn } from "./command_text.ts";
 import { namedNodesOf } from "./groups.ts";
 import type { AppliedCommand, Events } from "./log_event.ts";
 
@@ -13,11 +13,18 @@ const MAX_SAMPLES = 1_000;
 const ASSUMED_NODES = 5;
 /** If a log names no node, more than this many different numbers are indexes. */
 const MAX_UNNAMED_NODES = 9;
+/** Each test costs a pass over the log. */
+const MAX_TESTS_SEARCHED = 10;
+
+interface Sample {
+  readonly applied: AppliedCommand;
+  readonly line: number;
+}
 
 /** Diverged replicas can print the same pattern as a swap, so the pattern alone is only a suspicion. */
 export type Swap = "none" | "suspected" | "confirmed";
 
-/** `evidence` has the messages and the voters. `testLines` has the first line of each test, in order, after a 0. */
+/** `evidence` has the messages and the voters. `testLines` has the line after which each test starts, and a leading 0. */
 export function findSwap(
   events: Events,
   evidence: Events,
@@ -25,7 +32,7 @@ export function findSwap(
   nameOf: (id: NodeId) => string,
 ): Swap {
   const texts = new CommandTexts(evidence, nameOf);
-  const samples: { readonly applied: AppliedCommand; readonly line: number }[] = [];
+  const samples: Sample[] = [];
   for (const { happened, line } of events) {
     if (!("applied" in happened)) continue;
     if (!/^\d+$/.test(nameOf(happened.applied.node))) return "none";
@@ -38,15 +45,14 @@ export function findSwap(
     for (const id of namedNodesOf(event)) names.add(nameOf(id));
   }
   if (names.size > 0 && !samples.every(({ applied }) => names.has(String(applied.index)))) return "none";
+  const testOf = (line: number): number => lastUpTo(testLines.length, (i) => testLines[i], line - 1);
   const tests = new Map<number, AppliedCommand[]>();
   for (const { applied, line } of samples) {
-    pushTo(tests, lastUpTo(testLines.length, (i) => testLines[i], line), {
-      ...applied,
-      text: texts.commandOf(applied),
-    });
+    pushTo(tests, testOf(line), { ...applied, text: texts.commandOf(applied) });
   }
   const maxNodes = hasVoters ? names.size : Math.max(names.size, ASSUMED_NODES);
-  if (![...tests.values()].some((test) => showsSwap(test, maxNodes))) return "none";
+  const suspects = [...tests].filter(([, commands]) => showsSwap(commands, maxNodes));
+  if (suspects.length === 0) return "none";
 
   const commands = [...tests.values()].flat();
   const fitAsWritten = commands.filter(({ index, text }) => texts.isEntry(index, text));
@@ -59,7 +65,29 @@ export function findSwap(
     (hasUnknownNumber && isEncoding(commands.map(({ node, text }) => [text, texts.digestAt(Number(nameOf(node)))])));
   const hasTooManyNodes =
     new Set(commands.map(({ node }) => node)).size > (names.size > 0 ? maxNodes : MAX_UNNAMED_NODES);
-  return matchesEntries || hasTooManyNodes ? "confirmed" : "suspected";
+  const isConfirmed = matchesEntries || hasTooManyNodes ||
+    suspects.slice(0, MAX_TESTS_SEARCHED).some(([test]) =>
+      orderShowsSwap(events.filter(({ line }) => testOf(line) === test), nameOf)
+    );
+  return isConfirmed ? "confirmed" : "suspected";
+}
+
+/** Whether the nodes of one test apply an entry before it was sent, unless the numbers are swapped. */
+function orderShowsSwap(events: Events, nameOf: (id: NodeId) => string): boolean {
+  const texts = new CommandTexts(events, nameOf);
+  const sent = new Set<number>();
+  const pairs: [text: string, payload: number | null][] = [];
+  let isEarlyAsWritten = false;
+  for (const event of events) {
+    for (const { index } of entriesIn(event)) sent.add(index);
+    if (!("applied" in event.happened)) continue;
+    const { applied } = event.happened;
+    const swappedIndex = Number(nameOf(applied.node));
+    if (!sent.has(swappedIndex)) return false;
+    isEarlyAsWritten ||= !sent.has(applied.index);
+    pairs.push([texts.commandOf(applied), texts.digestAt(swappedIndex)]);
+  }
+  return isEarlyAsWritten && (pairs.every(([, payload]) => payload === null) || isEncoding(pairs));
 }
 
 /** Whether each text has a payload, and two texts are equal exactly if their payloads are. */

@@ -54,6 +54,16 @@ describe("a trailing field", () => {
     assertEquals(await rulesIn(log("blue")), ["invariant"]);
   });
 
+  it("of a logger is dropped although it equals a value in the entry, or repeats with another value", async () => {
+    for (const [entry, fields] of [[{ op: "red", seq: 1 }, "[#]"], ["red", "[7#0] [#]"]] as const) {
+      const log = (last: string): Lines => [
+        ...committed([entry]).map((line) => `${line} [1]`),
+        ...NODES.map((id) => applied(id, 1, id === 3 ? last : "red", fields.replaceAll("#", String(id * id)))),
+      ];
+      assertEquals([await rulesIn(log("red")), await rulesIn(log("blue"))], [[], ["invariant"]], fields);
+    }
+  });
+
   const run = (entry: unknown, text: string): Lines => [
     ...committed([entry]),
     ...NODES.map((id) => applied(id, 1, text.replaceAll("#", String(id)))),
@@ -100,6 +110,26 @@ describe("statements that look swapped", () => {
     }
     const files = NODES.map((id) => [...committed([..."abcdef"], [id]), ...swapped("abcdef", [id])]);
     assertEquals(await rulesIn(...files), []);
+  });
+
+  it("are refused if an index would be applied before it was sent, whatever an earlier test sent", async () => {
+    for (const encode of [btoa, () => undefined]) {
+      const log = (statement: (node: number, index: number) => string): Lines => [
+        ...[
+          "raftfold: test first",
+          ...committed([..."xxx"]),
+          applied(1, 1, "own"),
+          "raftfold: test second",
+          ask(1, 2, 1),
+        ],
+        ...[1, 2, 3].flatMap((index) => [
+          send(1, 2, 1, [index - 1, Math.sign(index - 1)], [{ command: encode(`c${index}`) }]),
+          ...NODES.map((node) => statement(node, index)),
+        ]),
+      ];
+      assertEquals(await rulesIn(log((node, index) => applied(index, node, `c${index}`))), []);
+      assertEquals(await rulesIn(log((node, index) => applied(node, index, `c${node}`))), ["invariant"]);
+    }
   });
 
   it("otherwise keep their violation, with a note", async () => {
