@@ -104,6 +104,7 @@ export class Monitor {
     const { readToken, tls, token, validity } = this.#security;
     const { handle } = nodeHandler({
       ...{ listen, node, origins, readToken, tls, token },
+      blockingElectionMs: node.journal.timing?.electionMs,
       clock: this.#clock,
       hosts: allowedHosts(listen, advertise, hosts),
       limits: REQUEST_LIMITS,

@@ -35,6 +35,8 @@ export interface NodeServerOptions<Node, Limits> extends Partial<Omit<AccessRule
   readonly tls?: ServerCertificate | (() => ServerCertificate);
   /** Whether a new watch may be opened. Default: always. */
   readonly hasRoom?: () => boolean;
+  /** The election timeout, if the members run a program that may block. RaftKV runs none, so its `/ready` stays strict. */
+  readonly blockingElectionMs?: number | undefined;
 }
 
 export interface Routes<Service> {
@@ -89,8 +91,7 @@ function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(
   const service: NodeService<Node, Limits> = {
     node,
     dataDir,
-    // A program's own wrapper of a node may lack the journal.
-    isCaughtUp: singleFlight(readinessCheck(node, clock, node.journal?.timing?.electionMs)),
+    isCaughtUp: singleFlight(readinessCheck(node, clock, options.blockingElectionMs)),
     overview: singleFlight(() => collectOverview(service, token?.() ?? O.none, tls && currentOf(tls))),
     limits,
     admission,

@@ -1,7 +1,10 @@
 import { assertEquals, assertMatch } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { assertProblem, serverTest } from "./client.ts";
+import { assertProblem, serverTest, withServer } from "./client.ts";
 import { STATUS } from "../fake_node.ts";
+import { testsThatNeed } from "../../support/permissions.ts";
+import { FakeNode } from "../fake_node.ts";
 
 serverTest("/status returns the node's status, with null for absent values", async ({ ask, node }) => {
   assertEquals(await (await ask("GET", "/status")).json(), {
@@ -88,4 +91,17 @@ serverTest("/health and /ready are 503 while the disk hangs", async ({ ask, node
   for (const path of ["/health", "/ready"]) {
     assertMatch((await assertProblem(await ask("GET", path), 503, "Unhealthy")).message, /disk/);
   }
+});
+
+testsThatNeed("net")("/ready allows a read 0.8 s, also with a long election timeout", async () => {
+  const timeouts: unknown[] = [];
+  const node = Object.assign(new FakeNode(STATUS), {
+    barrier({ timeoutMs }: { readonly timeoutMs?: number } = {}) {
+      timeouts.push(timeoutMs);
+      return Promise.resolve(E.right(0));
+    },
+  });
+  node.journal.timing = { electionMs: 30_000, heartbeatMs: 100 };
+  await withServer({ node }, async ({ ask }) => void await (await ask("GET", "/ready")).text());
+  assertEquals(timeouts, [800]);
 });
