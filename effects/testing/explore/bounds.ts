@@ -66,14 +66,19 @@ export interface Bounds {
   readonly optionsOf?: Readonly<Record<NodeId, Partial<Options>>>;
 }
 
-/** A bound that only presets have. */
+/** Bounds that only presets and tests have. */
 export interface Disconnects {
   /**
    * Hosts report `leaseEndsOnDisconnect` until they restart. Each of the `unreachable` reports either switches it on a
    * leader, or resets the connections between a leader and a follower. The value says whether the leader sees a reset.
-   * With a `promiseMs` of 10,000 or more, hosts also report `hasLongTimeout`. A restart is then a reset that is unseen.
    */
   readonly disconnects?: "seen" | "unseen";
+  /** With `disconnects`, whether hosts also report `hasLongTimeout`. A restart is then a reset that is unseen. */
+  readonly reportsLongTimeout?: boolean;
+}
+
+export function hasLongTimeout(limits: Limits & Disconnects): boolean {
+  return hasDisconnects(limits) && limits.reportsLongTimeout === true;
 }
 
 /** Any other value is a program's own field of that name. */

@@ -31,6 +31,8 @@ export interface HostRules extends Reducer {
   readonly delayedApplies: boolean;
   /** Whether hosts report `leaseEndsOnDisconnect` at first. */
   readonly hasShortPromises?: boolean;
+  /** Whether hosts report `hasLongTimeout`. */
+  readonly hasLongTimeout?: boolean;
   /** Keeps tick counters instead of normalizing them. Used for traces, where states are not compared. */
   readonly keepsCounters?: boolean;
 }

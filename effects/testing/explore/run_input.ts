@@ -1,7 +1,6 @@
 // Applies one input to a host from `runtime/host/`, checking invariants after each reducer step.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { isLongTimeout } from "../../../core/blocking.ts";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import { isPromised, isPromisedBeyondRestart, makesPromises } from "../../../core/lease.ts";
@@ -67,11 +66,6 @@ const SLOWEST_RATE = 0.9;
 
 function lostIn({ lost }: ElectionState): readonly EntryId[] {
   return O.isSome(lost) ? [lost.value] : [];
-}
-
-/** Hosts with short promises report a long timeout if their options have one. */
-function hasLongTimeout({ options: { promiseMs = 0 } }: Node, { hasShortPromises = false }: HostRules): boolean {
-  return hasShortPromises && isLongTimeout(promiseMs);
 }
 
 /** Per-step checks do not inspect other nodes. */
@@ -184,7 +178,7 @@ class InputRun {
     for (const check of STEP_CHECKS) check.stepped?.(stepped, EMPTY_CLUSTER);
     assertDurableLog(before, after, disk);
     if (this.rules.hasShortPromises) assertFullPromiseIsKept(before, message, after);
-    if (hasLongTimeout(after, this.rules)) {
+    if (this.rules.hasLongTimeout) {
       assertCampaignIsDue(before, message, after);
       assertLeaseStaysRevoked(before, message, after);
     }
@@ -223,7 +217,7 @@ class InputRun {
     const isVoteRequest = message.type === "RequestVote" || message.type === "RequestPreVote";
     const { election: { early }, lead, options } = this.#host.node;
     // Such a node has forgotten its leader already, and ticks would end its early election or start a campaign.
-    const mayCampaign = O.isNone(lead) && (early !== undefined || hasLongTimeout(this.#host.node, this.rules));
+    const mayCampaign = O.isNone(lead) && (early !== undefined || this.rules.hasLongTimeout);
     if (isVoteRequest && makesPromises(options) && !mayCampaign) this.#idle();
     this.#step(message);
   }
@@ -248,7 +242,7 @@ class InputRun {
     const { configuration: { members }, election: { status }, id } = this.#host.node;
     for (const peer of members) if (peer !== id) this.#reportPromiseOf(peer);
     this.#step({ type: "OwnStatus", ...status, leaseEndsOnDisconnect: !status.leaseEndsOnDisconnect });
-    if (hasLongTimeout(this.#host.node, this.rules)) this.#reportLongTimeout();
+    if (this.rules.hasLongTimeout) this.#reportLongTimeout();
   }
 
   #reportLongTimeout(): void {
@@ -336,7 +330,7 @@ class InputRun {
     this.restarted?.(host.node, outbox);
     this.#route(runEffects(host, outbox));
     for (const last of lost) this.#step({ type: "EntriesLost", last });
-    if (hasLongTimeout(crashed, this.rules)) this.#inheritPromise(crashed);
+    if (this.rules.hasLongTimeout) this.#inheritPromise(crashed);
     this.settle();
   }
 

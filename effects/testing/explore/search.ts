@@ -14,7 +14,7 @@ import { WHOLE_LOGS_MATCH } from "../../replay/checks/invariants/whole_logs.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import { decodeAction, encodeWithInput, type Input, type Mode } from "./input.ts";
 import { ApplyGraph } from "./apply_graph.ts";
-import { hasDisconnects, type Limits } from "./bounds.ts";
+import { hasDisconnects, hasLongTimeout, type Limits } from "./bounds.ts";
 import { describeAction } from "./describe_action.ts";
 import type { Counterexample, Exploration, ExploreOptions, ReachedGoal, RecordedRun, Trace } from "./exploration.ts";
 import { Fingerprints, IntList } from "./tables.ts";
@@ -71,6 +71,7 @@ export class Search {
       start: options.start ?? PRODUCTION_REDUCER.start,
       ...{ nodes, settings, delayedWrites, delayedApplies },
       hasShortPromises: hasDisconnects(limits),
+      hasLongTimeout: hasLongTimeout(limits),
     };
     this.#transitions = new Transitions(
       this.#rules,

@@ -2,6 +2,8 @@ import { assertEquals } from "@std/assert";
 import { explore } from "../../../effects/testing/explore/explore.ts";
 import { longTest } from "../../support/long.ts";
 import { LONG_TIMEOUT } from "./long_timeout.ts";
+import { PRESETS } from "../../../effects/testing/explore/presets.ts";
+import { step } from "../../../core/mod.ts";
 
 for (const [name, bounds] of Object.entries(LONG_TIMEOUT)) {
   longTest(`${name} with a long timeout violate no invariant`, async () => {
@@ -9,3 +11,16 @@ for (const [name, bounds] of Object.entries(LONG_TIMEOUT)) {
     assertEquals([counterexample?.sentence, exhausted], [undefined, true]);
   });
 }
+
+Deno.test("a long promise alone does not change the hosts of a preset", async () => {
+  const { bounds } = PRESETS.resets;
+  const options = { ...bounds.options, promiseMs: 30_000 };
+  const { counterexample } = await explore({ ...bounds, nodes: 2, options }, {
+    maxStates: 50,
+    step(node, message) {
+      assertEquals("hasLongTimeout" in message, false);
+      return step(node, message);
+    },
+  });
+  assertEquals(counterexample?.sentence, undefined);
+});
