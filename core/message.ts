@@ -310,13 +310,6 @@ export interface OwnStatus extends Tagged<"OwnStatus"> {
    * soon as all other members are connected. Default: false.
    */
   readonly connected?: boolean;
-  /**
-   * Whether the election timeout is long so that hosts may block. A transfer then ends when its target closes its
-   * connection, and a voter with the job that its leader lacks takes over after five healthy seconds. With
-   * `leaseEndsOnDisconnect`, a node that has entries and no leader also asks for pre-votes every one to two seconds.
-   * Default: false.
-   */
-  readonly hasLongTimeout?: boolean;
   /** Why the current leader has replaced the previous one, if the host knows. It is only for recordings. */
   readonly moveReason?: string;
 }
@@ -418,7 +411,16 @@ export interface MessageIgnored extends Tagged<"MessageIgnored"> {
 export type Fact =
   | TimeElapsed
   | PromiseInherited
-  | OwnStatus
+  // Later fields stay outside the interface, so that values of `Required<OwnStatus>` still compile.
+  | OwnStatus & {
+    /**
+     * Whether the election timeout is long so that hosts may block. A transfer then ends when its target closes its
+     * connection, and a voter with the job that its leader lacks takes over after five healthy seconds. With
+     * `leaseEndsOnDisconnect`, a node that has entries and no leader also asks for pre-votes every one to two seconds.
+     * Default: false.
+     */
+    readonly hasLongTimeout?: boolean;
+  }
   | PeerStatus
   | EntriesLost
   | EntriesRecovered

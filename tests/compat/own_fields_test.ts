@@ -7,6 +7,7 @@ import { type ReleaseOptions, simulate } from "../../effects/testing/sim/mod.ts"
 import * as raft from "../../mod.ts";
 import { bytes } from "../support/bytes.ts";
 import { addressOf, counter, IDS, range, right, World } from "./manual/ec0f4964/world.ts";
+import type { OwnStatus } from "../../core/mod.ts";
 
 /**
  * The members of each interface that users implement: those of the first release, and the later ones that
@@ -211,3 +212,14 @@ Deno.test("a program's own field `disconnects` does not change what `explore` vi
 
 // A complete set of the released options must still compile.
 ({ faults: 6, seeds: 3 }) satisfies Required<ReleaseOptions>;
+({
+  type: "OwnStatus",
+  corrupt: false,
+  stalled: false,
+  priority: 0,
+  needsLease: false,
+  waivesLease: false,
+  leaseEndsOnDisconnect: false,
+  connected: true,
+  moveReason: "",
+}) satisfies Required<OwnStatus>;
