@@ -15,12 +15,13 @@ for (const [name, bounds] of Object.entries(LONG_TIMEOUT)) {
 Deno.test("a long promise alone does not change the hosts of a preset", async () => {
   const { bounds } = PRESETS.resets;
   const options = { ...bounds.options, promiseMs: 30_000 };
-  const { counterexample } = await explore({ ...bounds, nodes: 2, options }, {
+  const reported = new Set<boolean | undefined>();
+  await explore({ ...bounds, nodes: 2, options }, {
     maxStates: 50,
     step(node, message) {
-      assertEquals("hasLongTimeout" in message, false);
+      if (message.type === "OwnStatus") reported.add(message.hasLongTimeout);
       return step(node, message);
     },
   });
-  assertEquals(counterexample?.sentence, undefined);
+  assertEquals([...reported], [undefined]);
 });
