@@ -1,6 +1,6 @@
 // What the recent round trips of probes say about a link. Probes queue behind everything else that a node sends, so a
 // round trip reflects latency, bandwidth and the load of both processes.
-import { toleratedDelayMs } from "../blocking.ts";
+import { isLongTimeout, toleratedDelayMs } from "../blocking.ts";
 
 /** Members probe each other this often. */
 export const PROBE_INTERVAL_MS = 1_000;
@@ -21,6 +21,9 @@ const TRIP_MEMORY_MS = 6_500;
 /** A process pauses repeatedly if it has this many pauses within this time, as one with a CPU limit does. */
 const REPEATED_PAUSES = 3;
 const PAUSE_MEMORY_MS = 5_000;
+
+/** A link is evenly slow if this many round trips in a row differ by less than a probe interval. */
+const EVEN_TRIPS = 5;
 
 export interface Timing {
   readonly tickMs: number;
@@ -94,6 +97,17 @@ export function recentPauses(pauses: readonly Pause[], now: number): readonly Pa
 export function hasLateTrip(trips: readonly Trip[], now: number, { lateMs }: Timing): boolean {
   for (const { ms, sentAt } of trips) if ((ms ?? now - sentAt) > lateMs) return true;
   return false;
+}
+
+/**
+ * Whether a link is too slow for a lease, although a long timeout tolerates a block of that length. A block delays each
+ * probe differently, because they are all answered at its end.
+ */
+export function isEvenlyLate(trips: readonly Trip[], { electionMs, promiseMs }: Timing): boolean {
+  if (!isLongTimeout(electionMs)) return false;
+  const latest = trips.flatMap(({ ms }) => ms ?? []).slice(-EVEN_TRIPS);
+  const [min, max] = [Math.min(...latest), Math.max(...latest)];
+  return latest.length === EVEN_TRIPS && min > promiseMs / LATE_DIVISOR && max - min < PROBE_INTERVAL_MS;
 }
 
 /** Sums up the probes to a member. `trips` is undefined if the member has never been reached. */

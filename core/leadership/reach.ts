@@ -4,7 +4,15 @@ import { shortTimeoutMs } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";
 import { voteResult } from "../quorum.ts";
 import { STABLE_TIMEOUTS } from "../succession.ts";
-import { hasLateTrip, type Link, linkOf, type LinkReport, PROBE_INTERVAL_MS, type Timing } from "./links.ts";
+import {
+  hasLateTrip,
+  isEvenlyLate,
+  type Link,
+  linkOf,
+  type LinkReport,
+  PROBE_INTERVAL_MS,
+  type Timing,
+} from "./links.ts";
 import type { LeadershipView, Peer, Report } from "./view.ts";
 
 /** After this time, the answer to the next probe is overdue. */
@@ -63,7 +71,7 @@ export function isCalm(view: Reach): boolean {
   for (const [id, peer] of peers) {
     const { report, trips } = peer;
     if (isSettling(peer, now, timing)) return false;
-    if (hasLateTrip(trips, now, timing) || report?.work?.isFailing) troubled.push(id);
+    if (hasLateTrip(trips, now, timing) || isEvenlyLate(trips, timing) || report?.work?.isFailing) troubled.push(id);
     else for (const [to, { medianMs }] of report?.links ?? []) if (medianMs > timing.lateMs) troubled.push(to);
   }
   return troubled.length === 0 ||
