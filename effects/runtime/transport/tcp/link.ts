@@ -10,11 +10,12 @@ import { redialMs } from "../connection_watcher.ts";
 import type { Count, LinkState } from "../peer_state.ts";
 import { DISCOVERING } from "../refusal.ts";
 import type { WhyUnsent } from "../transport.ts";
-import { Backoff, DialedConnection, type DialFailure } from "./dialed_connection.ts";
-import { type Connection, type ConnectionService, SilenceTimeout } from "./connection.ts";
+import { Backoff, DialedConnection, type DialFailure, type DialTarget } from "./dialed_connection.ts";
+import type { Connection, ConnectionService } from "./connection.ts";
 import type { Introduction } from "./handshake.ts";
 import type { Outgoing } from "./outgoing.ts";
 import type { Packet } from "./packet.ts";
+import { SilenceWatch } from "./silence.ts";
 import type { Network } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
 
@@ -126,14 +127,11 @@ export class Link implements LinkState {
   #connect(): void {
     this.#cancelRetry();
     if (this.#isClosed) return;
-    const { id } = this;
-    const address = this.#target;
+    const target: DialTarget = { id: this.id, address: this.#target, kind: "messages", network: this.#network };
     const dial = new DialedConnection(
       this.#context,
-      { id, address, kind: "messages", network: this.#network },
-      (connection, peer) => {
-        return this.#opened(connection, peer);
-      },
+      target,
+      (connection, peer) => this.#opened(connection, peer, target),
     );
     this.#dial = O.some(dial);
     dial.answered.then((answer) => {
@@ -141,10 +139,11 @@ export class Link implements LinkState {
     });
   }
 
-  #opened(connection: Connection, peer: Introduction): MessageSender {
+  #opened(connection: Connection, peer: Introduction, target: DialTarget): MessageSender {
     const { id } = this;
     const context = this.#context;
     const service: MessageSender = new MessageSender(context, connection, {
+      target,
       session: peer.session,
       count: this.#count,
       drained: () => context.reachability.restored(id),
@@ -235,6 +234,7 @@ function settled(answer: Promise<unknown>, signal: AbortSignal): Promise<void> {
 
 /** The state and callbacks that a link passes to its sender. */
 export interface MessageSenderOptions {
+  readonly target: DialTarget;
   /** The session name of the peer's process. */
   readonly session: string;
   readonly count: Count;
@@ -252,7 +252,7 @@ class MessageSender implements ConnectionService {
   readonly session: string;
   readonly out: Outgoing;
   readonly #requests = new PendingPeerRequests();
-  readonly #silence: SilenceTimeout;
+  readonly #silence: SilenceWatch;
   #isFlushing = false;
 
   constructor(context: TransportContext, connection: Connection, options: MessageSenderOptions) {
@@ -261,9 +261,7 @@ class MessageSender implements ConnectionService {
     this.#options = options;
     this.session = options.session;
     this.out = connection.out;
-    this.#silence = new SilenceTimeout(context.local.clock, context.limits.silenceMs, () => {
-      connection.close("the peer stopped responding");
-    });
+    this.#silence = new SilenceWatch(context, options.target, () => connection.close("the peer stopped responding"));
   }
 
   /** Resolves with the response, or with none if the request cannot be sent or gets no response. */

@@ -5,10 +5,11 @@ import type { InstallSnapshot } from "../../../../core/message.ts";
 import { wait } from "../../clock/clock.ts";
 import { reasonOf } from "../../problem.ts";
 import type { SnapshotFile, SnapshotReceiver } from "../../storage/storage.ts";
-import { type Connection, type ConnectionService, Keepalive, SilenceTimeout } from "./connection.ts";
+import { type Connection, type ConnectionService, Keepalive } from "./connection.ts";
 import { Backoff, DialedConnection, type DialTarget } from "./dialed_connection.ts";
 import type { Chunk, Offer, Packet } from "./packet.ts";
 import type { TransportContext } from "./transport_context.ts";
+import { SilenceWatch } from "./silence.ts";
 
 // ---- Send snapshot ----
 // Sends a snapshot file on its own connection (§7, Figure 13), resuming if the connection breaks.
@@ -56,7 +57,7 @@ class Attempt implements ConnectionService {
   readonly #context: TransportContext;
   readonly #target: DialTarget;
   readonly #transfer: SnapshotToSend;
-  readonly #silence: SilenceTimeout;
+  readonly #silence: SilenceWatch;
   #connection: Connection | null = null;
   #outcome: AttemptOutcome | null = null;
   #offset = -1;
@@ -65,11 +66,7 @@ class Attempt implements ConnectionService {
     this.#context = context;
     this.#target = target;
     this.#transfer = transfer;
-    this.#silence = new SilenceTimeout(
-      context.local.clock,
-      context.limits.silenceMs,
-      () => this.#disconnect("the peer stopped responding"),
-    );
+    this.#silence = new SilenceWatch(context, target, () => this.#disconnect("the peer stopped responding"));
   }
 
   async run(signal: AbortSignal): Promise<AttemptOutcome> {

@@ -16,6 +16,10 @@ interface Port {
   /** The clock of the process, whose callbacks wait while it is blocked. */
   readonly clock: Clock;
   readonly ends: Pipe[];
+  /** Added to the latency of its connections. */
+  delayMs: number;
+  /** Connections that were opened before this time deliver nothing. */
+  severedAt: number;
   accept?: (socket: Socket) => void;
 }
 
@@ -30,7 +34,7 @@ export class Sockets {
   transport(address: Address): Transport {
     return {
       open: (local, handler) => {
-        const port: Port = { clock: local.clock, ends: [] };
+        const port: Port = { clock: local.clock, ends: [], delayMs: 0, severedAt: -Infinity };
         this.#ports.set(address, port);
         const listener: Listener = {
           address,
@@ -57,15 +61,27 @@ export class Sockets {
     this.#ports.delete(address);
   }
 
+  /** Loses all data on a process's connections, and on those of the next `ms`, as a firewall that forgets them does. */
+  sever(address: Address, ms = 0): void {
+    this.#ports.get(address)!.severedAt = this.world.clock.now() + ms;
+  }
+
+  slowDown(address: Address, delayMs: number): void {
+    this.#ports.get(address)!.delayMs = delayMs;
+  }
+
   #dial(from: Port, to: Port | undefined): Promise<Socket> {
     if (to?.accept === undefined) return Promise.reject(new Error("connection refused"));
     const [near, far] = Pipe.pair();
     const latencyMs = 0.2 + 2 * this.world.random.next();
-    const transitTo = ({ clock }: Port) => (arrive: () => void): void =>
-      void this.world.clock.after(
-        latencyMs + this.delayMs,
+    const openedAt = this.world.clock.now();
+    const transitTo = ({ clock }: Port) => (arrive: () => void): void => {
+      if (openedAt <= Math.max(from.severedAt, to.severedAt)) return;
+      this.world.clock.after(
+        latencyMs + this.delayMs + from.delayMs + to.delayMs,
         () => clock.soon(this.readsLast ? () => clock.soon(arrive) : arrive),
       );
+    };
     [near.transit, far.transit] = [transitTo(to), transitTo(from)];
     from.ends.push(near);
     to.ends.push(far);
