@@ -91,6 +91,17 @@ Deno.test("leaseReads serves reads under a lease only if its value reads as on",
   }
 });
 
+Deno.test("an ephemeral member logs and ignores an acceptJoins that reads as off, and refuses false", async () => {
+  const world = simulatedWorld(1);
+  const errors: string[] = [];
+  const logger = { log: (level: string, message: string) => level === "error" && errors.push(message) };
+  const ephemeral = { id: undefined, address: "n1:1", expect: 1, ephemeralMember: true, logger };
+  await assertRejects(() => ENTRY_POINTS.replicate(world, { ...ephemeral, acceptJoins: false }), StartFailure);
+  const store = await world.run(ENTRY_POINTS.replicate(world, { ...ephemeral, acceptJoins: "false" }));
+  assertStringIncludes(errors.join(), "`acceptJoins` is ignored");
+  await world.run(store.close());
+});
+
 Deno.test("clientHandler widens access only for values that say so", async () => {
   const world = simulatedWorld(1);
   const node = await world.run(ENTRY_POINTS.startNode(world, {}));

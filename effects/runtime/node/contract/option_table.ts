@@ -126,5 +126,13 @@ export function decodeNodeOptions<Options extends object>(given: Options, table:
   }
   const decoded = decodeOptions(options, table);
   if (E.isLeft(decoded)) throw new StartFailure({ type: "Settings", message: `Cannot start: ${decoded.left}` });
-  return decoded.right;
+  return "ephemeralMember" in table ? keepJoins(options, decoded.right) : decoded.right;
+}
+
+/** An ephemeral member is refused without joins, but programs have run with a string such as "false". */
+function keepJoins<Options extends object>(given: Options, decoded: Options): Options {
+  const wasConverted = Reflect.get(given, "acceptJoins") && !Reflect.get(decoded, "acceptJoins");
+  if (!wasConverted || !Reflect.get(decoded, "ephemeralMember")) return decoded;
+  loggerOf(decoded).log("error", "The option `acceptJoins` is ignored: `ephemeralMember` always accepts joins.");
+  return { ...decoded, acceptJoins: undefined };
 }
