@@ -8,10 +8,14 @@ import { isInstance } from "../realm.ts";
 /** Enough for new log segments, a snapshot that is written and one that is read, at two descriptors for each file. */
 const SPARE_COUNT = 16;
 
+/** Under a tight limit, the reserve takes only this share of the free descriptors, so that the program still starts. */
+const MAX_SHARE = 1 / 4;
+
 /** An open storage. The spare descriptors refer to its directory, which needs no further permission in Deno. */
 interface Holder {
   readonly directory: string;
   readonly spares: number[];
+  readonly count: number;
 }
 
 /** All storages of a thread share one reserve, which the oldest holds. */
@@ -27,7 +31,7 @@ const MAX_RETRIES = { outOfFiles: 6_000, sqlite: 200 };
 export function holdSpareFiles(directory: string): () => void {
   // Windows has no practical limit, and an open directory would block the renaming of its parents.
   if (process.platform === "win32") return () => {};
-  const holder: Holder = { directory, spares: [] };
+  const holder: Holder = { directory, spares: [], count: HOLDERS.at(0)?.count ?? affordableCount(directory) };
   HOLDERS.push(holder);
   refill();
   return () => {
@@ -37,10 +41,16 @@ export function holdSpareFiles(directory: string): () => void {
   };
 }
 
-function refill(): void {
-  const holder = HOLDERS.at(0);
+function affordableCount(directory: string): number {
+  const spares: number[] = [];
+  refill({ directory, spares, count: SPARE_COUNT / MAX_SHARE });
+  for (const spare of spares) closeSync(spare);
+  return Math.floor(spares.length * MAX_SHARE);
+}
+
+function refill(holder: Holder | undefined = HOLDERS.at(0)): void {
   try {
-    while (holder && holder.spares.length < SPARE_COUNT) holder.spares.push(openSync(holder.directory, "r"));
+    while (holder && holder.spares.length < holder.count) holder.spares.push(openSync(holder.directory, "r"));
   } catch {
     // No descriptor is free. The next file operation tries again.
   }

@@ -146,6 +146,23 @@ everyDisk("rejects operations on a closed file", (disk) => {
   assertEquals(assertThrows(() => file.size(), DiskError).kind, "Failed");
 });
 
+longTest("under a tight limit, the reserve leaves most descriptors to the program", async () => {
+  if (Deno.build.os === "windows") return;
+  const program = `
+    import fs from "node:fs";
+    import { holdSpareFiles } from "${import.meta.resolve("../../../effects/runtime/platform/spare_files.ts")}";
+    function takeAll() {
+      const files = [];
+      try { for (;;) files.push(fs.openSync(".", "r")); } catch { return files; }
+    }
+    for (const file of takeAll().slice(0, 16)) fs.closeSync(file);
+    holdSpareFiles(".");
+    console.log(String(takeAll().length));`;
+  const command = [Deno.execPath(), "eval", program];
+  const { stderr, stdout } = await runProcess("sh", ["-c", 'ulimit -n 200 && exec "$@"', "sh", ...command]);
+  assertEquals(stdout.trim(), "12", stderr);
+});
+
 longTest("systemDisk() reports a full disk", async () => {
   // Deno opens a device only with all permissions, hence the subprocess.
   const disk = new URL("../../../effects/runtime/disk/system_disk.ts", import.meta.url);
