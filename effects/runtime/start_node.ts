@@ -95,7 +95,7 @@ import { decodeNodeOptions, NODE_SETTINGS } from "./node/contract/option_table.t
 export function startNode<Command, Reply, Query, Answer>(
   settings: NodeSettings<Command, Reply, Query, Answer> & LeaseOptions,
 ): Promise<RaftNode<Command, Reply, Query, Answer>> {
-  return startNodeHandle(settings);
+  return startNodeHandle(settings, { hasProgramQuery: true });
 }
 
 /** What the layers of this package know about a node, besides its settings. */
@@ -104,6 +104,8 @@ export interface InternalSettings {
   readonly commands?: CommandReader;
   /** How the entry point differs from `startNode`. */
   readonly entry?: Partial<Config>;
+  /** Whether `query` is a program's code, which needs the async context of its `read`. Keeping that takes time. */
+  readonly hasProgramQuery?: boolean;
   /** The loaded `monitor` option. If the process starts over, the caller must pass it on or close it. */
   readonly monitor?: Monitor;
 }
@@ -143,7 +145,7 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   const storage = orThrow(await openStorage(complete)());
   // On a simulated clock, turns are microtasks. Each further `await` lets the node run on before its program can listen.
   const running = orThrow(await closedUnlessStarted(storage, () => startOn(storage, complete, options, internal)())());
-  const node = new NodeHandle(running);
+  const node = new NodeHandle(running, internal.hasProgramQuery);
   if (monitor === undefined) return node;
   // Liveness probes must pass while a process starts over.
   running.closeMonitor = () => running.forming.restarts ? Promise.resolve() : monitor.port.close();

@@ -8,6 +8,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { type NodeId, proposal } from "../../../core/entry.ts";
+import { bindContext } from "../async_context.ts";
 import { wait } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../problem.ts";
@@ -50,8 +51,10 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   readonly id: NodeId;
   readonly stopped: Promise<StopReason>;
   readonly #node: RunningNode<Command, Reply, Query, Answer>;
+  readonly #hasProgramQuery: boolean;
 
-  constructor(node: RunningNode<Command, Reply, Query, Answer>) {
+  constructor(node: RunningNode<Command, Reply, Query, Answer>, hasProgramQuery = false) {
+    this.#hasProgramQuery = hasProgramQuery;
     this.id = node.context.identity.id;
     this.stopped = node.stopped;
     this.#node = node;
@@ -123,10 +126,12 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   read(query: Query, options: ReadOptions = {}): Promise<Either<ReadError, Answer>> {
-    const { reads, requests } = this.#node;
+    const { applier, reads, requests, settings: { stateMachine } } = this.#node;
+    const ask = (): Answer | Promise<Answer> => stateMachine.query(query, { time: applier.time });
     try {
-      if (options?.consistency === "stale") return Promise.resolve(this.#query(query, options));
-      return reads.whenReady(this.#afterListening(options), () => this.#query(query, options));
+      if (options?.consistency === "stale") return Promise.resolve(this.#query(ask, options));
+      const askLater = this.#hasProgramQuery ? bindContext(ask) : ask;
+      return reads.whenReady(this.#afterListening(options), () => this.#query(askLater, options));
     } catch (error) {
       return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
     }
@@ -277,15 +282,15 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   /** Queries the state machine, without allocating a promise if it answers synchronously. */
-  #query(query: Query, options: ReadOptions): Either<ReadError, Answer> | Promise<Either<ReadError, Answer>> {
-    const { applier, requests, settings: { clock, requestTimeoutMs, stateMachine } } = this.#node;
+  #query(
+    ask: () => Answer | Promise<Answer>,
+    options: ReadOptions,
+  ): Either<ReadError, Answer> | Promise<Either<ReadError, Answer>> {
+    const { applier, requests, settings: { clock, requestTimeoutMs } } = this.#node;
     const failed = (error: unknown): Either<ReadError, never> =>
       E.left(error instanceof QueryTimeout ? { type: "Timeout" } : requests.rejected("QueryFailed", reasonOf(error)));
     try {
-      const answer = applier.isolated(
-        () => stateMachine.query(query, { time: applier.time }),
-        deadlineOf(clock, options, requestTimeoutMs),
-      );
+      const answer = applier.isolated(ask, deadlineOf(clock, options, requestTimeoutMs));
       return isInstance(answer, Promise) ? answer.then(E.right<ReadError, Answer>, failed) : E.right(answer);
     } catch (error) {
       return failed(error);

@@ -60,7 +60,7 @@ Deno.test("a reducer and `result` run in the context of their dispatch, and a su
   await run(store.close());
 });
 
-Deno.test("`apply` and `query` run in the context of the start", async () => {
+Deno.test("`apply` runs in the context of the start, and `query` in that of its `read`", async () => {
   const { asEachUser, note, options, run, seen, user } = setUp();
   const node = await run(user.run("start", () =>
     startNode<number, number, null, string | undefined>({
@@ -76,7 +76,7 @@ Deno.test("`apply` and `query` run in the context of the start", async () => {
     })));
   for (let round = 0; round < 3; round++) {
     await asEachUser(() => node.propose(1));
-    assertEquals(await asEachUser(() => node.read(null)), USERS.map(() => E.right("start")));
+    assertEquals(await asEachUser(() => node.read(null)), USERS.map((name) => E.right(name)));
   }
   assertEquals([...seen].sort(), ["apply: start", "logger: start", "onLeaderChange: start"]);
   await run(node.close());
