@@ -231,6 +231,7 @@ export class Inbound implements WatchingHandler {
       hasLeaderWork: this.#parts.leaderWork.hasHadWork,
       work: this.#parts.leadership.work,
       job: this.#parts.job.report(),
+      sinceBlockMs: this.#parts.probes.sinceBlockMs(),
     };
     // Only committed entries are claimed, since a later leader may truncate the others. A received snapshot
     // counts as stable before it is durable, and a crash would then look like a rollback.

@@ -1,7 +1,7 @@
 // Tells a silent link from a slow or lossy one, by the probes that all members exchange, followers included.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { toleratedDelayMs } from "../../../../core/blocking.ts";
+import { isLongTimeout } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { ClusterGuard } from "./admission.ts";
@@ -27,8 +27,8 @@ const MAX_ROUND_TRIP_MS = 30_000;
 /** A link is lossy if this many of its recent probes were lost. */
 const MIN_LOST_PROBES = 3;
 
-/** A link is evenly slow if this many round trips or more differ by less than a probe interval and by less than half. */
-const MIN_EVEN_TRIPS = 5;
+/** With a long timeout, a link is slow only after this many round trips during which neither end has blocked. */
+const MIN_UNBLOCKED_TRIPS = 5;
 
 /** What is known about the link to one member. */
 export interface LinkCondition {
@@ -79,17 +79,16 @@ export class LinkWatch {
     return { silentMs: 0, roundTripMs: link.slowTripMs };
   }
 
-  /** Whether tolerated blocks can explain slow round trips. They delay each probe differently, unlike a slow link. */
+  /** Whether tolerated blocks of this process or of the peer can explain slow round trips. */
   mayBeBlock(peer: NodeId, awakeSince: number): boolean {
-    const { probes, settings: { electionMs } } = this.#parts;
-    const toleratedMs = toleratedDelayMs(electionMs);
-    if (toleratedMs === 0) return false;
+    const { probes, settings } = this.#parts;
+    if (!isLongTimeout(settings.electionMs)) return false;
+    const link = this.#links.get(peer);
+    const peerAwakeSince = (link?.answeredAt ?? 0) - (link?.report.sinceBlockMs ?? Infinity);
     const trips = (probes.peers.get(peer)?.trips ?? []).flatMap(({ ms, sentAt }) =>
-      sentAt >= awakeSince && ms !== null && ms < Infinity ? ms : []
+      sentAt >= Math.max(awakeSince, peerAwakeSince) && ms !== null && ms < Infinity ? ms : []
     );
-    const [min, max] = [Math.min(...trips), Math.max(...trips)];
-    if (trips.length < MIN_EVEN_TRIPS || min <= hiddenBlockMs(this.#parts.settings)) return true;
-    return min <= toleratedMs && max - min >= Math.min(min, PROBE_INTERVAL_MS);
+    return trips.length < MIN_UNBLOCKED_TRIPS || Math.min(...trips) <= hiddenBlockMs(settings);
   }
 
   #recordLosses(peer: NodeId, now: number, awakeSince: number): void {

@@ -2,6 +2,7 @@
 // leader already has the answers.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { isLongTimeout } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import {
   linkOf,
@@ -29,7 +30,7 @@ interface PeerProbesParts extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly isLeaving: (id: NodeId) => boolean;
   readonly network: PeerNetwork;
-  readonly pauses: Pick<PauseDetector, "latest">;
+  readonly pauses: Pick<PauseDetector, "endedAt" | "latest">;
   readonly rpc: PeerClient;
 }
 
@@ -159,6 +160,12 @@ export class PeerProbes {
     const prober = { now: clock.now(), timing: this.timing, pauses: pauses.latest };
     const others = node.configuration.members.filter((id) => id !== node.id);
     return new Map(others.map((id) => [id, linkOf(this.#peers.get(id)?.trips, prober)]));
+  }
+
+  /** For this node's own report, so that its peers do not take a tolerated block for a slow link. */
+  sinceBlockMs(): ProbeReport["sinceBlockMs"] {
+    const { clock, pauses: { endedAt } } = this.#parts;
+    return endedAt > -Infinity && isLongTimeout(this.timing.electionMs) ? clock.now() - endedAt : undefined;
   }
 
   /** The length of a peer's promise, or 0 while it is unknown. */

@@ -508,6 +508,8 @@ export interface ProbeReport extends Report {
   readonly disk?: DiskSpace;
   /** The node's runs, if it has a job. It is sent only with `links`. Older releases skip it, so it needs no gate. */
   readonly job?: JobReport;
+  /** The time since the node last blocked, if it has a long timeout. It is sent and skipped like `job`. */
+  readonly sinceBlockMs?: number;
 }
 
 /** Indexed by wire code. */
@@ -528,7 +530,9 @@ function writeProbeReport(writer: Writer, report: ProbeReport): void {
   }
   writer.u8(Number(report.hasLeaderWork === true));
   writeOption(writer, O.fromNullable(report.work), writeWork);
-  if (report.job !== undefined) writer.string(JSON.stringify(report.job));
+  const { job, sinceBlockMs } = report;
+  if (job !== undefined || sinceBlockMs !== undefined) writer.string(JSON.stringify(job ?? null));
+  if (sinceBlockMs !== undefined) writer.varint(Math.round(sinceBlockMs));
 }
 
 function readProbeReport(reader: Reader): ProbeReport {
@@ -544,6 +548,7 @@ function readProbeReport(reader: Reader): ProbeReport {
   const linked = links !== null && { links, hasLeaderWork: reader.u8() === 1 };
   const work = reader.rest > 0 ? O.toUndefined(readOption(reader, readWork)) : undefined;
   const job = reader.rest > 0 ? readJobReport(reader) : undefined;
+  const blocked = reader.rest > 0 && { sinceBlockMs: reader.varint() };
   reader.remaining(); // later releases may append fields
   return {
     ...report,
@@ -551,6 +556,7 @@ function readProbeReport(reader: Reader): ProbeReport {
     ...linked,
     ...work && { work },
     ...job && { job },
+    ...blocked,
   };
 }
 

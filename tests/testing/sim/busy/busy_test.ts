@@ -108,12 +108,17 @@ longTest("a leader that lacks the job does not keep it waiting for five long tim
   assertEquals((await w.run(1, 15_000)).id, follower.node.id);
 });
 
-Deno.test("a long timeout does not hide a slow network", async () => {
+Deno.test("a long timeout does not hide a slow network, even after blocks", async () => {
   await assertPasses(new BusyFleet(1, { ...OPTIONS, electionMs: 10_000 }), async (fleet) => {
+    for (const pod of fleet.pods) await fleet.block(pod, 1_500);
     fleet.sockets.delayMs = 400;
     await fleet.world.sleep(20_000);
     assertStringIncludes(fleet.problems().join(" "), "have been slow");
   });
+});
+
+longTest("a leader that blocks without a pause is not taken for a slow network", async () => {
+  for (const seed of [523, 695, 772]) assertEquals((await runBusy(seed)).failure?.sentence, undefined);
 });
 
 Deno.test("two processes that restart together do not keep splitting the vote", async () => {
