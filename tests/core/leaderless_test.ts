@@ -4,7 +4,8 @@ import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { ofVoters } from "../../core/configuration.ts";
 import { Log, type Message, type Node, step } from "../../core/mod.ts";
-import { entry, follower, leader, peer } from "./nodes.ts";
+import { JOB_PRIORITY_BONUS } from "../../core/priority.ts";
+import { after, candidate, entry, follower, leader, peer } from "./nodes.ts";
 
 const options = { electionTick: 300, promiseMs: 29_900 };
 const status = { connected: true, hasLongTimeout: true, leaseEndsOnDisconnect: true };
@@ -16,9 +17,9 @@ function leaderless(changes: Parameters<typeof follower>[0] = {}): Node {
 /** Ticks until the node asks for pre-votes. */
 function nextRequests(node: Node, random = 0): { ticks: number; to: number[]; node: Node } {
   for (let ticks = 1; ticks <= 300; ticks++) {
-    const [after, outbox] = step(node, { type: "Tick", random });
+    const [next, outbox] = step(node, { type: "Tick", random });
     const to = outbox.flatMap((effect) => effect.type === "Send" ? effect.message.to : []);
-    node = after;
+    node = next;
     if (to.length > 0) return { ticks, to, node };
   }
   return { ticks: Infinity, to: [], node };
@@ -28,6 +29,12 @@ describe("A node with a long timeout and no leader", () => {
   it("campaigns after one to two seconds, and later after each failed election", () => {
     assertEquals([0, 0.999].map((random) => nextRequests(leaderless(), random).ticks), [10, 20]);
     assertEquals([3, 4, 5].map((term) => nextRequests(leaderless({ term })).ticks), [10, 20, 40]);
+  });
+
+  it("retries a split vote one tick after each connected voter with a lower ID", () => {
+    const ticksBeside = (id: number) =>
+      nextRequests(candidate({ options, status, election: { peers: [peer(id, { connected: true })] } })).ticks;
+    assertEquals([1, 3].map(ticksBeside), [11, 10]);
   });
 
   it("waits for its timer unless every condition holds", () => {
@@ -47,10 +54,9 @@ describe("A node with a long timeout and no leader", () => {
     const response = (from: number, granted: boolean): Message => (
       { type: "RequestPreVoteResponse", from, to: 2, term: granted ? 3 : 2, granted }
     );
-    const fold = (node: Node, ...messages: Message[]) => messages.reduce((node, one) => step(node, one)[0], node);
     const first = nextRequests(leaderless({ configuration: ofVoters(1, 2, 3, 4, 5) }));
-    const second = nextRequests(fold(first.node, response(2, true), response(1, true), response(3, false)));
-    assertEquals([second.ticks, second.to, fold(second.node, response(3, true)).role], [10, [3, 4, 5], "candidate"]);
+    const second = nextRequests(after(first.node, response(2, true), response(1, true), response(3, false)));
+    assertEquals([second.ticks, second.to, after(second.node, response(3, true)).role], [10, [3, 4, 5], "candidate"]);
   });
 });
 
@@ -63,4 +69,14 @@ Deno.test("a transfer ends when its target closes its connection, but only with 
   };
   assertEquals(effects(true, 1), [{ type: "Rejected", ticket: O.some(7), reason: "TransferTimedOut" }]);
   assertEquals([effects(true, 3), effects(false, 1)], [[], []]);
+});
+
+Deno.test("a voter with the job that its leader lacks takes over after five seconds, but a merely preferred one waits", () => {
+  const transfers = (priority: number, ticks: number) => {
+    const first = leader({ options, status, election: { peers: [peer(1, { priority })] } });
+    const node = after(first, ...Array<Message>(ticks).fill({ type: "Tick", random: 0 }));
+    return node.role === "leader" && O.isSome(node.own.transfer);
+  };
+  assertEquals([transfers(JOB_PRIORITY_BONUS, 45), transfers(JOB_PRIORITY_BONUS, 55)], [false, true]);
+  assertEquals(transfers(1, 250), false);
 });

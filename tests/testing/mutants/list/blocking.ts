@@ -6,6 +6,11 @@ import type { Mutant } from "../mutant.ts";
 const RESTARTS: Detector = { by: "model checker", bounds: LONG_TIMEOUT.restarts, limit: 200_000 };
 const TRANSFERS: Detector = { by: "model checker", bounds: LONG_TIMEOUT.transfers, limit: 200_000 };
 
+/** The model checker has no clock, so tests catch the mutants that only change how long a node waits. */
+function caughtByTest(filter: string, name: string = filter): Pick<Mutant, "detector" | "expected"> {
+  return { detector: { by: "tests", file: "tests/core/leaderless_test.ts", filter }, expected: [name] };
+}
+
 export const BLOCKING: readonly Mutant[] = [
   {
     name: "restart-ends-a-full-promise",
@@ -56,6 +61,33 @@ export const BLOCKING: readonly Mutant[] = [
     description: "A leader takes a closed connection for proof that the target of its transfer cannot be elected.",
     detector: TRANSFERS,
     expected: ["A transfer ends the leases of its term"],
+  },
+  {
+    name: "leaderless-campaigns-never-back-off",
+    area: "protocol",
+    file: "core/leaderless.ts",
+    find: "2 ** failedElections",
+    replace: "1 ** failedElections",
+    description: "A candidate starts over before slow voters can answer, again and again.",
+    ...caughtByTest("no leader", "campaigns after one to two seconds"),
+  },
+  {
+    name: "split-vote-repeats-in-step",
+    area: "protocol",
+    file: "core/leaderless.ts",
+    find: " + splitVoteTicks(node)",
+    replace: " + 0 * splitVoteTicks(node)",
+    description: "With long ticks, the candidates of a split vote retry at the same moment.",
+    ...caughtByTest("no leader", "retries a split vote"),
+  },
+  {
+    name: "any-priority-skips-a-long-timeout",
+    area: "protocol",
+    file: "core/succession.ts",
+    find: "priority >= JOB_PRIORITY_BONUS && ",
+    replace: "",
+    description: "A preferred voter takes over before it has been stable for five timeouts.",
+    ...caughtByTest("a voter with the job"),
   },
   {
     name: "reopening-forgets-the-others",
