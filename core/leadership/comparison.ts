@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
-import { isEvenlyLate, LATE_DIVISOR, type LinkReport } from "./links.ts";
+import { isLateWithoutBlock, LATE_DIVISOR, type LinkReport } from "./links.ts";
 import { MEMORY_MS } from "./memory.ts";
 import { currentReportOf, isCalm, isQuorum, linkBetween, linkTo, reportOf } from "./reach.ts";
 import type { Defect } from "./reasons.ts";
@@ -71,7 +71,9 @@ export function compare(view: LeadershipView, leader: NodeId, own: TrackRecord):
 function comparisonWith(view: LeadershipView, leader: NodeId): Comparison {
   const others = view.configuration.members.filter((id) => id !== view.id && id !== leader);
   const { peers, timing } = view;
-  const lateMs = isEvenlyLate(peers.get(leader)?.trips ?? [], timing) ? timing.promiseMs / LATE_DIVISOR : timing.lateMs;
+  const lateMs = isLateWithoutBlock(peers.get(leader)?.trips ?? [], timing)
+    ? timing.promiseMs / LATE_DIVISOR
+    : timing.lateMs;
   return {
     routes: others.map((id) => ({ id, link: linkBetween(view, leader, id), ownMs: linkTo(view, id).slowestMs })),
     lateMs: lateMs * (reportOf(view, leader)?.hasLeaderWork ? 1 : TOLERANCE_WITHOUT_LEASE),

@@ -22,8 +22,8 @@ const TRIP_MEMORY_MS = 6_500;
 const REPEATED_PAUSES = 3;
 const PAUSE_MEMORY_MS = 5_000;
 
-/** A link is evenly slow if this many round trips in a row differ by less than a probe interval. */
-const EVEN_TRIPS = 5;
+/** With a long timeout, it takes this many round trips in a row to tell a slow link from a block. */
+const UNBLOCKED_TRIPS = 5;
 
 export interface Timing {
   readonly tickMs: number;
@@ -50,6 +50,8 @@ export interface Trip {
   readonly ms: number | null;
   /** Whether the probe failed although other messages from the peer arrived meanwhile. */
   readonly isLost: boolean;
+  /** With a long timeout, whether the answer was slow although neither process has blocked meanwhile. */
+  readonly isSlowWithoutBlock?: boolean;
 }
 
 /** The process did not run for `ms`, until `at`. */
@@ -99,15 +101,16 @@ export function hasLateTrip(trips: readonly Trip[], now: number, { lateMs }: Tim
   return false;
 }
 
-/**
- * Whether a link is too slow for a lease, although a long timeout tolerates a block of that length. A block delays each
- * probe differently, because they are all answered at its end.
- */
-export function isEvenlyLate(trips: readonly Trip[], { electionMs, promiseMs }: Timing): boolean {
-  if (!isLongTimeout(electionMs)) return false;
-  const latest = trips.flatMap(({ ms }) => ms ?? []).slice(-EVEN_TRIPS);
-  const [min, max] = [Math.min(...latest), Math.max(...latest)];
-  return latest.length === EVEN_TRIPS && min > promiseMs / LATE_DIVISOR && max - min < PROBE_INTERVAL_MS;
+/** The quickest of the latest round trips under a long timeout, or 0 if a block can explain any of them. */
+export function unblockedTripMs(trips: readonly Trip[]): number {
+  const latest = trips.filter(({ ms }) => ms !== null).slice(-UNBLOCKED_TRIPS);
+  const slow = latest.flatMap(({ isSlowWithoutBlock, ms }) => isSlowWithoutBlock ? ms ?? [] : []);
+  return slow.length === UNBLOCKED_TRIPS ? Math.min(...slow) : 0;
+}
+
+/** Whether a link is too slow for a lease, although a long timeout tolerates a block of that length. */
+export function isLateWithoutBlock(trips: readonly Trip[], { electionMs, promiseMs }: Timing): boolean {
+  return isLongTimeout(electionMs) && unblockedTripMs(trips) > promiseMs / LATE_DIVISOR;
 }
 
 /** Sums up the probes to a member. `trips` is undefined if the member has never been reached. */

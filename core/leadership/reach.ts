@@ -6,7 +6,7 @@ import { voteResult } from "../quorum.ts";
 import { STABLE_TIMEOUTS } from "../succession.ts";
 import {
   hasLateTrip,
-  isEvenlyLate,
+  isLateWithoutBlock,
   type Link,
   linkOf,
   type LinkReport,
@@ -71,7 +71,8 @@ export function isCalm(view: Reach): boolean {
   for (const [id, peer] of peers) {
     const { report, trips } = peer;
     if (isSettling(peer, now, timing)) return false;
-    if (hasLateTrip(trips, now, timing) || isEvenlyLate(trips, timing) || report?.work?.isFailing) troubled.push(id);
+    const isLate = hasLateTrip(trips, now, timing) || isLateWithoutBlock(trips, timing);
+    if (isLate || report?.work?.isFailing) troubled.push(id);
     else for (const [to, { medianMs }] of report?.links ?? []) if (medianMs > timing.lateMs) troubled.push(to);
   }
   return troubled.length === 0 ||

@@ -248,7 +248,7 @@ export class SelfWatch {
       } else if (connected && (probes.lastContactMs(peer, now) ?? Infinity) <= 2 * this.#tickMs) {
         journal.recordOver({ type: "Unreachable", peer, connected });
       }
-      if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs && !this.#links.mayBeBlock(peer, this.#awakeSince)) {
+      if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs && !this.#links.mayBeBlock(peer)) {
         journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs }, roundTripMs);
       }
     }

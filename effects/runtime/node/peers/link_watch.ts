@@ -3,10 +3,9 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { isLongTimeout } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
+import { PROBE_INTERVAL_MS, unblockedTripMs } from "../../../../core/leadership/links.ts";
 import type { ClusterGuard } from "./admission.ts";
 import type { NodeContext } from "../state/engine.ts";
-import { hiddenBlockMs } from "../state/ticker.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerProbes } from "./peer_probes.ts";
 import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
@@ -26,9 +25,6 @@ const MAX_ROUND_TRIP_MS = 30_000;
 
 /** A link is lossy if this many of its recent probes were lost. */
 const MIN_LOST_PROBES = 3;
-
-/** With a long timeout, a link is slow only after this many round trips during which neither end has blocked. */
-const MIN_UNBLOCKED_TRIPS = 5;
 
 /** What is known about the link to one member. */
 export interface LinkCondition {
@@ -80,15 +76,9 @@ export class LinkWatch {
   }
 
   /** Whether tolerated blocks of this process or of the peer can explain slow round trips. */
-  mayBeBlock(peer: NodeId, awakeSince: number): boolean {
-    const { probes, settings } = this.#parts;
-    if (!isLongTimeout(settings.electionMs)) return false;
-    const link = this.#links.get(peer);
-    const peerAwakeSince = (link?.answeredAt ?? 0) - (link?.report.sinceBlockMs ?? Infinity);
-    const trips = (probes.peers.get(peer)?.trips ?? []).flatMap(({ ms, sentAt }) =>
-      sentAt >= Math.max(awakeSince, peerAwakeSince) && ms !== null && ms < Infinity ? ms : []
-    );
-    return trips.length < MIN_UNBLOCKED_TRIPS || Math.min(...trips) <= hiddenBlockMs(settings);
+  mayBeBlock(peer: NodeId): boolean {
+    const { probes, settings: { electionMs } } = this.#parts;
+    return isLongTimeout(electionMs) && unblockedTripMs(probes.peers.get(peer)?.trips ?? []) === 0;
   }
 
   #recordLosses(peer: NodeId, now: number, awakeSince: number): void {

@@ -24,13 +24,13 @@ import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
-import type { PauseDetector } from "../state/ticker.ts";
+import { hiddenBlockMs, type PauseDetector } from "../state/ticker.ts";
 
 interface PeerProbesParts extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly isLeaving: (id: NodeId) => boolean;
   readonly network: PeerNetwork;
-  readonly pauses: Pick<PauseDetector, "endedAt" | "latest">;
+  readonly pauses: Pick<PauseDetector, "latest" | "sinceLatestMs">;
   readonly rpc: PeerClient;
 }
 
@@ -164,8 +164,12 @@ export class PeerProbes {
 
   /** For this node's own report, so that its peers do not take a tolerated block for a slow link. */
   sinceBlockMs(): ProbeReport["sinceBlockMs"] {
-    const { clock, pauses: { endedAt } } = this.#parts;
-    return endedAt > -Infinity && isLongTimeout(this.timing.electionMs) ? clock.now() - endedAt : undefined;
+    return isLongTimeout(this.timing.electionMs) ? this.#parts.pauses.sinceLatestMs() : undefined;
+  }
+
+  #isSlowWithoutBlock(roundTripMs: number, report: ProbeReport | undefined): boolean {
+    return isLongTimeout(this.timing.electionMs) && roundTripMs > hiddenBlockMs(this.#parts.settings) &&
+      roundTripMs < Math.min(this.sinceBlockMs() ?? Infinity, report?.sinceBlockMs ?? Infinity);
   }
 
   /** The length of a peer's promise, or 0 while it is unknown. */
@@ -318,6 +322,7 @@ export class PeerProbes {
     const { date, durableIndex, report } = response.value.right;
     const receivedAt = clock.now();
     const roundTripMs = receivedAt - sentAt;
+    if (this.#isSlowWithoutBlock(roundTripMs, report)) trip.isSlowWithoutBlock = true;
     cluster.holds(id, durableIndex);
     peer.outdated = number;
 

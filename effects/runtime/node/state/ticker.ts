@@ -99,6 +99,12 @@ export class PauseDetector {
     this.#parts = parts;
   }
 
+  /** The time since the latest pause or tolerated block, even if no tick has followed it yet. */
+  sinceLatestMs(): number | undefined {
+    this.awakeMs();
+    return this.endedAt > -Infinity ? this.#lastSampleAt - this.endedAt : undefined;
+  }
+
   /** Monotonic time excluding pauses. Must be called on every tick, since a gap between calls counts as a pause. */
   awakeMs(): number {
     const { clock, engine, journal, settings: { electionMs, tickMs } } = this.#parts;
