@@ -1,5 +1,12 @@
 import { assertEquals } from "@std/assert";
-import { linkOf, type Pause, timingOf, type Trip, withTrip } from "../../../core/leadership/links.ts";
+import {
+  isLateWithoutBlock,
+  linkOf,
+  type Pause,
+  timingOf,
+  type Trip,
+  withTrip,
+} from "../../../core/leadership/links.ts";
 import { isCalm } from "../../../core/leadership/reach.ts";
 import { type Scene, START, table, TIMING, tripsOf, viewOf } from "./views.ts";
 
@@ -65,3 +72,10 @@ table("a cluster is calm", (scene: Scene) => isCalm(viewOf(scene)), [
   ["not just after a restart", { 2: { connectedMs: 0 } }, false],
   ["not with failing work", { 2: { work: { isFailing: true, interruptedForMs: 0 } } }, false],
 ]);
+
+Deno.test("with a long timeout, five late round trips in a row count unless a block explains one", () => {
+  const slow = (...ms: number[]): Trip[] => tripsOf(ms).map((trip) => ({ ...trip, isSlowWithoutBlock: true }));
+  const uneven = slow(7_000, 11_000, 6_500, 9_000);
+  const isLate = (last: readonly Trip[]) => isLateWithoutBlock([...uneven, ...last], timingOf(100, 30_000, 30_000));
+  assertEquals([slow(6_001), slow(6_000), [], tripsOf([7_000])].map(isLate), [true, false, false, false]);
+});
