@@ -37,6 +37,7 @@ import "../testing/processes/proxy_test.ts";
 import "../testing/processes/resp_client_test.ts";
 import "../testing/processes/self_command_test.ts";
 import "../testing/sim/busy/busy_test.ts";
+import "../testing/sim/busy/network_faults_test.ts";
 import "../testing/sim/busy/respite_test.ts";
 import "../testing/sim/busy/save_window_test.ts";
 import "../testing/sim/checks/checker_test.ts";
