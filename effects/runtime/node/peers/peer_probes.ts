@@ -38,6 +38,8 @@ interface PeerProbesParts extends NodeContext {
 const PROBES_SINCE_MINOR = 3;
 /** A tick or heartbeat may come this much early. Waiting for the next one would cost a keepalive. */
 const JITTER_MS = 20;
+/** After this silence, the timers that follow the loss of a member have run out, so it need not be checked on every tick. */
+const DOWN_AFTER_MS = 30_000;
 
 type Directions = Pick<LeadershipState, "demoted" | "probeIntervalMs">;
 
@@ -79,9 +81,11 @@ export class PeerProbes {
   readonly #jumps = new DateJumps();
   #ledTerm = 0;
   #activeAt = -Infinity;
+  readonly #startedAt: number;
 
   constructor(parts: PeerProbesParts) {
     this.#parts = parts;
+    this.#startedAt = parts.clock.now();
     parts.network.track(this.#inbound);
     const { engine, settings: { electionMs, tickMs } } = parts;
     this.timing = timingOf(tickMs, electionMs, engine.node.options.promiseMs ?? 0);
@@ -254,17 +258,23 @@ export class PeerProbes {
     return roundTrips === undefined ? undefined : Math.min(...roundTrips);
   }
 
-  /** Whether every member answers, none is silent, and no probe is due. */
+  /** Whether no probe is due, and every member either answers or is down. */
   #isQuiet(now: number): boolean {
     const { cluster, engine: { node }, settings: { electionMs } } = this.#parts;
     if (node.role === "leader" && node.own.lease.isRevoked) return false;
-    for (const [id, { isAnswering, probeAt, sample }] of this.#peers) {
-      if (!isAnswering || sample === undefined || (now >= probeAt && now >= probeAt + this.#heartbeatWaitMs(id))) {
-        return false;
-      }
-      if (node.role === "leader" && now - cluster.heardAt(id) >= electionMs) return false;
+    for (const id of node.configuration.members) {
+      if (id === node.id) continue;
+      const peer = this.#peers.get(id);
+      if (peer !== undefined && now >= peer.probeAt && now >= peer.probeAt + this.#heartbeatWaitMs(id)) return false;
+      const isSilent = node.role === "leader" && now - cluster.heardAt(id) >= electionMs;
+      if ((!peer?.isAnswering || peer.sample === undefined || isSilent) && !this.#isDown(id, now)) return false;
     }
-    return this.#peers.size > 0 && this.#peers.size === node.configuration.members.length - 1;
+    return this.#peers.size > 0 && this.#peers.size < node.configuration.members.length;
+  }
+
+  #isDown(id: NodeId, now: number): boolean {
+    const { cluster, network } = this.#parts;
+    return now - Math.max(cluster.heardAt(id), this.#startedAt) >= DOWN_AFTER_MS && !network.isConnected(id);
   }
 
   /** Returns false if it had nothing to do, which is possible only if the node `isIdle`, and for one probe interval. */

@@ -56,3 +56,18 @@ Deno.test("a follower at rest reads the time every second, even if its only prob
     );
     assertEquals([...counts], [true, true]);
   }));
+
+Deno.test("the survivors of a dead follower come to rest, and notice its return at once", () =>
+  withCluster(3, { electionMs: 1_000, heartbeatMs: 100 }, async (cluster) => {
+    const { id } = await cluster.follower();
+    await cluster.clock.advance(2_000);
+    await cluster.stop(id);
+    await cluster.clock.advance(35_000);
+    using readings = spy(Arrivals.prototype, "tick");
+    await cluster.clock.advance(10_000);
+    assertLess(readings.calls.length, 50, "active ticks, of 200");
+    const leader = await cluster.leader();
+    await cluster.start(id);
+    await cluster.clock.advance(200);
+    assertEquals(right(await cluster.waitFor(leader.transferLeadership(id, { timeoutMs: 200 }))), id);
+  }));
