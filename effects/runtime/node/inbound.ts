@@ -74,6 +74,7 @@ export class Inbound implements WatchingHandler {
 
   constructor(parts: InboundParts) {
     this.#parts = parts;
+    parts.network.track(this.#seen.byPeer);
   }
 
   [WATCH_CONNECTIONS](): ConnectionWatcher | undefined {

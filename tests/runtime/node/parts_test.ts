@@ -74,6 +74,17 @@ Deno.test("duplicated and reordered peer requests are executed once", () => {
   assertEquals(seen.isFirst(1, { run: "r", counter: 5 }), false); // too old to know
 });
 
+Deno.test("duplicates are recognized across the whole window, and only for a peer's latest processes", () => {
+  const seen = new SeenRequests();
+  const areFirst = (...counters: number[]): boolean[] =>
+    counters.map((counter) => seen.isFirst(1, { run: "r", counter }));
+  assertEquals(areFirst(2, 4_097, 1, 2, 3, 3), [true, true, false, false, true, false]);
+  assertEquals(areFirst(2 ** 50, 2 ** 50 - 4_095), [true, true]);
+  for (let run = 0; run < 2_000; run++) seen.isFirst(2, { run: `${run}`, counter: 1 });
+  assertEquals(areFirst(2 ** 50), [false]);
+  assertEquals(["1984", "1983"].map((run) => seen.isFirst(2, { run, counter: 1 })), [false, true]);
+});
+
 Deno.test("a forwarded batch that arrives after a later one is dropped", () => {
   const seen = new SeenRequests();
   const overtaken = (run: string, counter: number) => seen.isOvertaken(1, { run, counter });

@@ -30,7 +30,7 @@ import type { PeerClient } from "./peer_rpc.ts";
 import { describeRefusal } from "./refusals.ts";
 import { LocalState, type LocalStateParts } from "./local_state.ts";
 
-/** How long a former ephemeral member is remembered after its last message. */
+/** How long a former member is remembered after its last message. */
 const FORMER_CONTACT_MS = 60_000;
 
 interface ClusterGuardParts extends LocalStateParts {
@@ -224,10 +224,11 @@ export class ClusterGuard {
     const before = this.local.metadata.peers;
     this.local.applyRecord();
     for (const id of before.keys()) if (!this.local.metadata.peers.has(id)) this.#parts.network.forget(id);
-    const { clock, system } = this.#parts;
-    for (const [id, { heardAt, peer, refusal }] of this.#contacts) {
+    const { clock, network, system } = this.#parts;
+    for (const [id, { heardAt, refusal }] of this.#contacts) {
       const isGone = isFormerMember(system.cluster, id) && clock.now() - heardAt > FORMER_CONTACT_MS;
-      if (isGone && refusal === null && peer.profile?.ephemeralExpect) this.#parts.network.purge(id);
+      // A connected node may be added again without another handshake.
+      if (isGone && refusal === null && !network.isConnected(id)) network.purge(id);
     }
     this.#reviewAll();
   }

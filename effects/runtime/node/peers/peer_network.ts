@@ -126,12 +126,12 @@ export class PeerNetwork {
     this.#lastAppends.delete(id);
   }
 
-  /** Registers per-peer maps for `purge`. Every deploy of ephemeral members brings new ids, so they would grow forever. */
+  /** Registers per-peer maps for `purge`. Every replacement of a member brings a new id, so they would grow forever. */
   track(...maps: Map<NodeId, unknown>[]): void {
     this.#tracked.push(...maps);
   }
 
-  /** Deletes a former ephemeral member from every tracked map. */
+  /** Deletes a former member from every tracked map. */
   purge(id: NodeId): void {
     for (const map of this.#tracked) map.delete(id);
   }

@@ -654,26 +654,28 @@ const REJECTIONS: Readonly<Record<WhyUnsent, WhyRejected>> = {
 /** How many recent requests are tracked per peer process. Older ones count as duplicates. */
 const WINDOW = 4096;
 
-/** The maximum number of peer processes tracked. */
-const MAX_RUNS = 1024;
+/** How many processes of each peer are tracked. A duplicate may arrive after its sender has restarted. */
+const MAX_RUNS = 16;
 
 /** The request counters seen from one peer process. */
 interface ProcessRequests {
   highest: number;
   /** The counter of the latest `Propose` request. */
   lastProposals: number;
-  readonly seen: Set<number>;
+  /** Bit `n` is set if the request `highest - n` has arrived. */
+  seen: bigint;
 }
 
 export class SeenRequests {
-  readonly #runs = new Map<string, ProcessRequests>();
+  /** Each peer's processes, oldest first. */
+  readonly byPeer: Map<NodeId, Map<string, ProcessRequests>> = new Map();
 
   /**
    * Whether a later batch from the same sender has already arrived. Appending this one would reorder a client's writes.
    * Dropping it is safe: a node sends the next batch only after giving up on the previous one.
    */
   isOvertaken(from: NodeId, { run, counter }: RequestId): boolean {
-    const window = this.#window(`${from}/${run}`);
+    const window = this.#window(from, run);
     if (counter < window.lastProposals) return true;
     window.lastProposals = counter;
     return false;
@@ -681,25 +683,26 @@ export class SeenRequests {
 
   /** Whether the request is seen for the first time. Very old ones count as seen. */
   isFirst(from: NodeId, { run, counter }: RequestId): boolean {
-    const window = this.#window(`${from}/${run}`);
-    if (counter <= window.highest - WINDOW || window.seen.has(counter)) return false;
-    window.seen.add(counter);
-    if (counter > window.highest) window.highest = counter;
-    if (window.seen.size > 2 * WINDOW) {
-      for (const old of window.seen) if (old <= window.highest - WINDOW) window.seen.delete(old);
+    const window = this.#window(from, run);
+    if (counter <= window.highest - WINDOW) return false;
+    if (counter > window.highest) {
+      window.seen = BigInt.asUintN(WINDOW, window.seen << BigInt(Math.min(counter - window.highest, WINDOW)));
+      window.highest = counter;
     }
+    const bit = 1n << BigInt(window.highest - counter);
+    if ((window.seen & bit) !== 0n) return false;
+    window.seen |= bit;
     return true;
   }
 
-  #window(run: string): ProcessRequests {
-    let window = this.#runs.get(run);
+  #window(from: NodeId, run: string): ProcessRequests {
+    const runs = this.byPeer.get(from) ?? new Map<string, ProcessRequests>();
+    let window = runs.get(run);
     if (window === undefined) {
-      window = { highest: 0, lastProposals: 0, seen: new Set() };
-      this.#runs.set(run, window);
-      for (const oldest of this.#runs.keys()) {
-        if (this.#runs.size <= MAX_RUNS) break;
-        this.#runs.delete(oldest);
-      }
+      window = { highest: 0, lastProposals: 0, seen: 0n };
+      this.byPeer.set(from, runs.set(run, window));
+      const [oldest] = runs.keys();
+      if (runs.size > MAX_RUNS) runs.delete(oldest);
     }
     return window;
   }
