@@ -28,6 +28,11 @@ interface LastLogged {
  * @category Logging and tracing
  */
 export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
+  return limitRecentRepeats(logger, options, Infinity);
+}
+
+/** For keys that fall out of use, such as node ids. A new event evicts those that were last logged over `ttlMs` ago. */
+export function limitRecentRepeats(logger: Logger, options: RepeatOptions, ttlMs: number): Logger {
   const { clock, everyMs, key = levelAndMessage } = options;
   const seen = new Map<string, LastLogged>();
   return {
@@ -41,7 +46,10 @@ export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
         return;
       }
       seen.delete(name); // reinsert, to keep the map in LRU order
-      if (seen.size >= MAX_KEYS) evictOldest(seen);
+      for (const [oldest, { at }] of seen) {
+        if (seen.size < MAX_KEYS && now - at <= ttlMs) break;
+        seen.delete(oldest);
+      }
       seen.set(name, { at: now, repeats: 0 });
       logger.log(level, message, before?.repeats ? { ...fields, repeats: before.repeats } : fields);
     },
@@ -50,11 +58,4 @@ export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
 
 function levelAndMessage(level: LogLevel, message: string): string {
   return `${level} ${message}`;
-}
-
-function evictOldest(seen: Map<string, LastLogged>): void {
-  for (const name of seen.keys()) {
-    seen.delete(name);
-    return;
-  }
 }

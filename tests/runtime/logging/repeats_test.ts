@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import type { LogFields, Logger } from "../../../effects/runtime/logging/mod.ts";
 import { limitRepeats } from "../../../effects/runtime/logging/mod.ts";
+import { limitRecentRepeats } from "../../../effects/runtime/logging/repeats.ts";
 
 class Kept implements Logger {
   readonly events: [message: string, fields: LogFields | undefined][] = [];
@@ -68,4 +69,18 @@ Deno.test("the least recently logged events are evicted to bound memory", () => 
   kept.events.length = 0;
   for (const message of ["1", "3", "999", "1000", "1001", "0"]) logger.log("warn", message);
   assertEquals(kept.events.map(([message]) => message), ["0"]);
+});
+
+Deno.test("with a TTL, only events that have ended are forgotten", () => {
+  let now = 0;
+  const repeats: unknown[] = [];
+  const options = { clock: { now: () => now }, everyMs: 10 };
+  const logger = limitRecentRepeats({ log: (_level, _message, fields) => repeats.push(fields?.repeats) }, options, 50);
+  for (const message of ["old", "old", "recent", "recent"]) {
+    logger.log("warn", message);
+    now++;
+  }
+  now = 52;
+  for (const message of ["new", "recent", "old"]) logger.log("warn", message);
+  assertEquals(repeats.slice(-2), [1, undefined]);
 });

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { LogFields, Logger } from "../../logging/logger.ts";
-import { limitRepeats } from "../../logging/repeats.ts";
+import { limitRecentRepeats } from "../../logging/repeats.ts";
 import { randomName } from "../../random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { FORMATS } from "../../wire/version.ts";
@@ -47,7 +47,7 @@ export function newContext(local: LocalNode, handler: WatchingHandler, limits: T
     session: randomName(local.random),
     finishing: new Map(),
     address: O.none,
-    log: limitRepeats(logger, { clock, everyMs: REPEAT_MS, key: sameFields }),
+    log: limitRecentRepeats(logger, { clock, everyMs: REPEAT_MS, key: sameFields }, 2 * REPEAT_MS),
   };
 }
 
