@@ -10,8 +10,8 @@ import { type CommandInfo, keysIn } from "./command_table.ts";
 import type { RespReply } from "./reply.ts";
 import { hash48 } from "./words.ts";
 
-/** Disconnected clients leave their tickets behind, so all lines start over at this many. */
-const MAX_TICKETS = 50_000;
+/** Disconnected clients leave their tickets behind, so beyond this many, the least recently joined line is dropped. */
+export const MAX_TICKETS = 50_000;
 
 /** The keys that a blocking command waits for. The destination of a move is not among them. */
 export function awaitedKeys(command: CommandInfo, request: readonly Bytes[]): readonly Bytes[] {
@@ -56,11 +56,13 @@ export class WaitingLines {
       if (deadline > time) break;
       this.#remove(name, oldest);
     }
-    if (++this.#tickets > MAX_TICKETS) {
-      this.#lines.clear();
-      this.#tickets = 1;
-    }
-    this.#lines.set(name, (this.#lines.get(name) ?? new Map()).set(ticket, time + timeoutMs));
+    const line = this.#lines.get(name) ?? new Map<string, number>();
+    this.#lines.delete(name); // reinsert, to keep the map in LRU order
+    this.#lines.set(name, line.set(ticket, time + timeoutMs));
+    if (++this.#tickets <= MAX_TICKETS) return;
+    const [[stalest, { size }]] = this.#lines;
+    this.#lines.delete(stalest);
+    this.#tickets -= size;
   }
 
   #remove(name: string, ticket: string): void {
