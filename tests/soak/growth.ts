@@ -17,10 +17,14 @@ export const MAX_ROUNDS = 40;
 /** The noise of one round. It does not depend on the round's length, so longer rounds find smaller leaks. */
 const TOLERANCE: Usage = { heap: 24_000, resident: 2_000_000, disk: 4_096, descriptors: 0, timers: 0, listeners: 0 };
 
-/** The median growth of the latest rounds, so that a single jump or drop does not decide. */
+/** Bun discards megabytes of startup code in early rounds. A drop of more than this could hide a leak. */
+const MAX_HEAP_DROP = 500_000;
+
+/** The median growth of the latest rounds, so that a single jump does not decide. A large drop of the heap is a jump. */
 export function growthPerRound(samples: readonly Usage[], resource: Resource): number {
   const values = samples.slice(-MEASURED_ROUNDS - 1).map((sample) => sample[resource]);
-  const steps = values.slice(1).map((value, i) => value - values[i]);
+  const steps = values.slice(1).map((value, i) => value - values[i])
+    .map((step) => resource === "heap" && step < -MAX_HEAP_DROP ? -step : step);
   return steps.sort((a, b) => a - b)[steps.length >> 1];
 }
 

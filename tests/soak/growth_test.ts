@@ -22,3 +22,8 @@ Deno.test("the soak accepts a warm-up and a single jump, but not too few rounds"
   assertEquals(growing(rounds("heap", [0, 1e6, 2e6, 2e6, 3e6, 3e6])), []);
   assertEquals(growing(rounds("heap", [0, 0, 0])), RESOURCES);
 });
+
+Deno.test("rounds in which the heap collapses do not count as flat", () => {
+  assertEquals(growing(rounds("heap", [9e6, 7e6, 5e6, 5.1e6])), ["heap"]);
+  assertEquals(growing(rounds("heap", [9e6, 7e6, 5e6, 5e6, 5e6])), []);
+});

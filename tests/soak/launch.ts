@@ -19,7 +19,14 @@ const V8_FLAGS = [
   "--max-semi-space-size=1",
   "--single-threaded-gc",
 ];
-const ENVIRONMENT = { BUN_JSC_useJIT: "0", NO_PROXY: "*", no_proxy: "*", NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" };
+const ENVIRONMENT = {
+  BUN_JSC_useJIT: "0",
+  BUN_JSC_forceCodeBlockLiveness: "1",
+  NO_PROXY: "*",
+  no_proxy: "*",
+  NO_COLOR: "1",
+  DENO_NO_UPDATE_CHECK: "1",
+};
 
 export const RUNTIMES: Readonly<Record<string, readonly string[]>> = {
   deno: [Deno.execPath(), "run", "-A", "--no-config", `--v8-flags=${V8_FLAGS}`],

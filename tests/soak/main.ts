@@ -17,7 +17,7 @@ Repeats each fault in a real process, and checks that memory, disk use, descript
 Runs every scenario and runtime unless you name some. Needs Linux, and node and bun in the PATH.
 
   --scale=N  N times as many repetitions, which finds leaks that are N times smaller
-  --long     the same as --scale=${LONG_FACTOR}
+  --long     thousands of each fault, and hundreds of elections, replacements and starts
   --json     one line for each run, with its resource use after each round
 
 Exit code: 0 if all runs pass, 1 if one fails, 2 for wrong arguments.
@@ -45,13 +45,17 @@ const [scenarios, runtimes, transports] = CHOICES.map((all) => {
   return named.length > 0 ? named : all;
 });
 const scale = Number(scaleFlag?.split("=")[1] ?? (isLong ? LONG_FACTOR : 1));
-const runs = scenarios.flatMap((scenario): readonly Run[] => {
-  const { isAboveTransport, repetitions } = SCENARIOS[scenario];
-  const names = isAboveTransport && scale === 1 ? transports.slice(-1) : transports;
-  return runtimes.flatMap((runtime) =>
-    names.map((name) => ({ scenario, runtime, tls: name === "tls", repetitions: scale * repetitions }))
-  );
-});
+// This order mixes the runs that mostly wait with those that mostly compute.
+const runs = runtimes.flatMap((runtime) =>
+  transports.flatMap((transport) =>
+    scenarios.flatMap((scenario): readonly Run[] => {
+      const { isAboveTransport, longRepetitions, repetitions } = SCENARIOS[scenario];
+      if (isAboveTransport && scale === 1 && transport !== transports.at(-1)) return [];
+      const count = (scaleFlag === undefined && isLong ? longRepetitions : undefined) ?? scale * repetitions;
+      return [{ scenario, runtime, tls: transport === "tls", repetitions: count }];
+    })
+  )
+);
 
 /** Prints the result of a run, and returns whether it has passed. */
 function report(run: Run, result: Either<string, readonly Usage[]>): boolean {

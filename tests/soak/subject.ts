@@ -1,6 +1,7 @@
 // The soaked process. It repeats one scenario, and prints its resource use after each round as a JSON array.
 import process from "node:process";
 import { growing, MAX_ROUNDS, type Usage } from "./growth.ts";
+import "./iterator_helpers.ts";
 import { SCENARIOS } from "./scenarios/mod.ts";
 import { measure } from "./usage.ts";
 import { World } from "./world.ts";

@@ -33,6 +33,8 @@ export interface Setup {
 export interface Scenario {
   /** The number of repetitions in a round of the short form. */
   readonly repetitions: number;
+  /** The same for the long form. Default: 20 times as many. */
+  readonly longRepetitions?: number;
   /** Whether the fault has little to do with the transport. The short form then runs it only with TLS. */
   readonly isAboveTransport?: boolean;
   /** Sets the scene, and returns a function that causes the fault once. That function throws if it had no effect. */
@@ -94,7 +96,7 @@ export class World implements Logger {
   async fastForward(what: string, condition: () => boolean): Promise<void> {
     await waitFor(what, async () => {
       for (let steps = 0; steps < 20 && !condition(); steps++) {
-        this.clock.skip(100);
+        this.clock.skip(350);
         await new Promise<void>((resolve) => this.clock.soon(resolve));
       }
       return condition();

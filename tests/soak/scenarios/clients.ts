@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { Socket } from "node:net";
+import { MAX_TICKETS } from "../../../effects/kv/engine/waiting_lines.ts";
 import { kvStateMachine } from "../../../effects/kv/machine/kv_state_machine.ts";
 import { respServer } from "../../../effects/kv/redis/server.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
@@ -37,6 +38,15 @@ export async function startServer(world: World): Promise<Readonly<Record<"peer" 
 
 function send(socket: Socket, text: string): Promise<Socket> {
   return new Promise((resolve) => socket.write(text, () => resolve(socket)));
+}
+
+/** Replicas never learn that a blocked client has left, so they keep a bounded number of tickets, one for each key. */
+async function addTickets(socket: Socket, minCount: number): Promise<void> {
+  for (let tickets = 0; tickets < minCount;) {
+    const keys = Array.from({ length: 1_000 }, () => tickets++);
+    assert.equal(await exchange(socket, `BLPOP ${keys.join(" ")} 0.002\r\n`), "*-1\r\n");
+  }
+  socket.destroy();
 }
 
 export const CLIENT_SCENARIOS: Readonly<Record<string, Scenario>> = {
@@ -75,6 +85,8 @@ export const CLIENT_SCENARIOS: Readonly<Record<string, Scenario>> = {
     repetitions: 25,
     async start(world) {
       const { redis } = await startServer(world);
+      // Reaching the limit takes seconds, and the tickets of a short round are too few to show.
+      await addTickets(await world.client(redis), world.setup.repetitions > 100 ? 1.1 * MAX_TICKETS : 1);
       let count = 0;
       return async () => {
         const socket = await world.client(redis);
@@ -88,6 +100,7 @@ export const CLIENT_SCENARIOS: Readonly<Record<string, Scenario>> = {
   "abandoned-watch": {
     isAboveTransport: true,
     repetitions: 300,
+    longRepetitions: 3_000,
     async start(world) {
       const node = await startKvNode(world);
       return async () => {
@@ -109,12 +122,14 @@ export const CLIENT_SCENARIOS: Readonly<Record<string, Scenario>> = {
       await other.close();
       const options = { timeoutMs: 2, signal: world.signal };
       return async () => {
-        await Promise.all([
+        const failures = Promise.all([
           assert.rejects(() => survivor.dispatch(1, options), StoreError),
           assert.rejects(() => survivor.read(options), StoreError),
           survivor.node.barrier(options).then((result) => assert.equal(result._tag, "Left")),
         ]);
-        world.clock.skip(100);
+        await new Promise<void>((resolve) => world.clock.soon(resolve));
+        world.clock.skip(100); // a barrier times out only on a tick
+        await failures;
       };
     },
   },

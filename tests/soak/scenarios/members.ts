@@ -9,6 +9,7 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
   "throwing-job": {
     isAboveTransport: true,
     repetitions: 50,
+    longRepetitions: 500,
     async start(world) {
       let runs = 0;
       await world.member(1, world.setup.addresses.slice(0, 1), {}, async (_signal, _fence, store) => {
@@ -26,6 +27,7 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
   "election": {
     isAboveTransport: true,
     repetitions: 8,
+    longRepetitions: 100,
     async start(world) {
       const cluster = world.setup.addresses.slice(0, 3);
       const members = await Promise.all([1, 2, 3].map((id) => world.member(id, cluster, {}, () => {})));
@@ -45,6 +47,7 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
   "replaced-member": {
     isAboveTransport: true,
     repetitions: 2,
+    longRepetitions: 50,
     async start(world) {
       const { addresses, directory } = world.setup;
       const cluster = addresses.slice(0, 3);
@@ -62,6 +65,8 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
         await last.close();
         rmSync(`${directory}/${id}`, { recursive: true });
         await change({ remove: [id] }, 2);
+        // Members remember a former one, and what they have logged about it, for up to 20 minutes.
+        if (id % 10 === 0) world.clock.skip(600_000);
         last = await world.member(3, cluster, { ...world.options(id + 1, address), address, join: true });
         await change({ add: new Map([[id + 1, address]]) }, 3);
         assert.equal(await first.dispatch(1), await last.read());
@@ -71,11 +76,14 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
 
   "start-and-close": {
     repetitions: 3,
+    longRepetitions: 50,
     async start(world) {
       const { addresses, tls } = world.setup;
       const cluster = addresses.slice(0, 3);
-      await world.members(2, cluster);
-      const options = { closeOnSignal: true, monitor: { listen: addresses[3], tls: tls?.own } };
+      // Each start writes 12 kB of metadata, so disk use would otherwise depend on the time since the last compaction.
+      const compaction = { entries: 2 };
+      await world.members(2, cluster, { compaction });
+      const options = { compaction, closeOnSignal: true, monitor: { listen: addresses[3], tls: tls?.own } };
       return async () => {
         const member = await world.member(3, cluster, options, () => {});
         await member.dispatch(1, { signal: world.signal });
