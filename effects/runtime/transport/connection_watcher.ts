@@ -29,7 +29,14 @@ export function redialMs(handler: WatchingHandler, peer: NodeId, ms: number): nu
   return Math.min(ms, handler[MAX_REDIAL_MS]?.(peer) ?? Infinity);
 }
 
-/** The default limits for the node behind `handler`. */
-export function defaultLimitsFor(handler: WatchingHandler): TransportLimits {
-  return { ...DEFAULT_LIMITS, silenceMs: Math.max(DEFAULT_LIMITS.silenceMs, handler[MIN_SILENCE_MS] ?? 0) };
+export interface NodeLimits extends TransportLimits {
+  /** Whether `silenceMs` was raised for a long election timeout, and not set by the user. */
+  readonly isSilenceRaised?: boolean;
+}
+
+/** The user's limits, with the defaults for the node behind `handler`. */
+export function limitsFor(handler: WatchingHandler, given?: Partial<TransportLimits>): NodeLimits {
+  const silenceMs = Math.max(DEFAULT_LIMITS.silenceMs, handler[MIN_SILENCE_MS] ?? 0);
+  const isSilenceRaised = silenceMs > DEFAULT_LIMITS.silenceMs && given?.silenceMs === undefined;
+  return { ...DEFAULT_LIMITS, silenceMs, ...given, isSilenceRaised };
 }

@@ -52,6 +52,9 @@ export function decodeRefusal(reason = ""): Refusal | undefined {
 /** Starts the reason for a failed TLS handshake, which has no code because no packet was exchanged. */
 export const TLS_FAILURE = "TLS: ";
 
+/** The answer to a probe from a node with its own certificate. Nodes of different releases compare this sentence. */
+export const PROBE_REFUSED = "Discovery requires the shared peer certificate.";
+
 /** What a node without an id answers to a member's handshake. */
 export const DISCOVERING = encodeRefusal({
   code: "Discovering",

@@ -9,7 +9,8 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import type { Address } from "../../../effects/runtime/storage/storage.ts";
 import { newContext } from "../../../effects/runtime/transport/tcp/transport_context.ts";
-import { DEFAULT_LIMITS, type TransportLimits } from "../../../effects/runtime/transport/limits.ts";
+import { limitsFor } from "../../../effects/runtime/transport/connection_watcher.ts";
+import type { TransportLimits } from "../../../effects/runtime/transport/limits.ts";
 import { OpenTcpTransport } from "../../../effects/runtime/transport/tcp/open_tcp_transport.ts";
 import { formatAddress, type HostAndPort, parseAddress } from "../../../effects/runtime/transport/address.ts";
 import type { Listener, Network, Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
@@ -160,10 +161,9 @@ export interface PipeWorld extends World {
 }
 
 /** Runs the real TCP transport with simulated sockets and time. */
-export function pipeWorld(options: Partial<TransportLimits> = {}): PipeWorld {
+export function pipeWorld(limits: Partial<TransportLimits> = {}): PipeWorld {
   const clock = new SimulatedClock();
   const network = new PipeNetwork(clock);
-  const limits = { ...DEFAULT_LIMITS, ...options };
   return {
     clock,
     network,
@@ -175,11 +175,11 @@ export function pipeWorld(options: Partial<TransportLimits> = {}): PipeWorld {
   };
 }
 
-function pipeTransport(network: PipeNetwork, limits: TransportLimits, address: Address): Transport {
+function pipeTransport(network: PipeNetwork, limits: Partial<TransportLimits>, address: Address): Transport {
   return {
     open: (local, handler) => {
       const own = O.isSome(local.address) ? local.address : O.some(address);
-      const context = { ...newContext(local, handler, limits), address: own };
+      const context = { ...newContext(local, handler, limitsFor(handler, limits)), address: own };
       const listener = network.listenAt(address, () => {});
       const former = pipe(
         O.fromNullable(local.formerAddress),

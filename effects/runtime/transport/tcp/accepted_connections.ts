@@ -5,6 +5,7 @@ import type { PeerMessage } from "../../../../core/message.ts";
 import type { Cancel } from "../../clock/clock.ts";
 import { checkMessage } from "../check_message.ts";
 import { HeartbeatEcho } from "../heartbeat_echo.ts";
+import { PROBE_REFUSED } from "../refusal.ts";
 import { Connection, type ConnectionService, Keepalive, pump } from "./connection.ts";
 import {
   identity,
@@ -184,7 +185,7 @@ export class AcceptedConnection {
   }
 
   #probed(payload: string): void {
-    if (!this.#socket.certifies(UNASSIGNED_ID)) return this.#refuse("Discovery requires the shared peer certificate.");
+    if (!this.#socket.certifies(UNASSIGNED_ID)) return this.#refuse(PROBE_REFUSED);
     const answer = this.#context.local.probed?.(payload) ?? "";
     this.connection.closeWith({ type: "Probe", payload: answer }, "the probe was answered");
   }

@@ -5,8 +5,9 @@
 // answer on a new connection.
 import * as E from "fp-ts/lib/Either.js";
 import { wait } from "../../clock/clock.ts";
-import { MIN_SILENCE_MS, type WatchingHandler } from "../connection_watcher.ts";
+import type { NodeLimits } from "../connection_watcher.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
+import { PROBE_REFUSED } from "../refusal.ts";
 import { SilenceTimeout } from "./connection.ts";
 import { type DialTarget, probe } from "./dialed_connection.ts";
 import { UNASSIGNED_ID } from "./handshake.ts";
@@ -23,10 +24,10 @@ export class SilenceWatch {
   #check: AbortController | undefined;
 
   constructor(context: TransportContext, target: DialTarget, dead: () => void) {
-    const { limits: { silenceMs }, local: { clock } } = context;
-    const handler: WatchingHandler = context.handler;
+    const { clock } = context.local;
+    const { isSilenceRaised, silenceMs }: NodeLimits = context.limits;
     this.#limit = new SilenceTimeout(clock, silenceMs, dead);
-    if (silenceMs !== handler[MIN_SILENCE_MS]) return; // the limit is short, or the user's own
+    if (!isSilenceRaised) return;
     this.#suspicion = new SilenceTimeout(clock, CHECK_AFTER_MS, async () => {
       if (this.#check !== undefined) return;
       const { signal } = this.#check = new AbortController();
@@ -81,5 +82,5 @@ async function isAnswering(
     closing,
     payload: "",
   });
-  return E.isRight(answer) || hasOwnCertificate;
+  return E.isRight(answer) || answer.left === PROBE_REFUSED || hasOwnCertificate;
 }

@@ -12,7 +12,7 @@ import type { Logger } from "../../logging/logger.ts";
 import { reasonOf } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
 import { formatAddress, type HostAndPort, isLoopback, isWildcard, parseAddress } from "../address.ts";
-import { defaultLimitsFor } from "../connection_watcher.ts";
+import { limitsFor } from "../connection_watcher.ts";
 import type { TransportLimits } from "../limits.ts";
 import { type TlsFiles, tlsTcp } from "../tls/tls_tcp.ts";
 import type { LocalNode, OpenTransport, Transport, TransportError, TransportHandler } from "../transport.ts";
@@ -79,7 +79,7 @@ function open(
   handler: TransportHandler,
   exclusive = false,
 ): Promise<Either<TransportError, OpenTransport>> {
-  const context = newContext(local, handler, { ...defaultLimitsFor(handler), ...options.limits });
+  const context = newContext(local, handler, limitsFor(handler, options.limits));
   return pipe(
     E.Do,
     E.apSW("address", listenAddress(options, local.address)),

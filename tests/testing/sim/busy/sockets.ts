@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../../../../effects/runtime/clock/clock.ts";
 import type { Address } from "../../../../effects/runtime/storage/storage.ts";
-import { defaultLimitsFor } from "../../../../effects/runtime/transport/connection_watcher.ts";
+import { limitsFor } from "../../../../effects/runtime/transport/connection_watcher.ts";
 import { OpenTcpTransport } from "../../../../effects/runtime/transport/tcp/open_tcp_transport.ts";
 import type { Listener, Network, Socket } from "../../../../effects/runtime/transport/tcp/socket.ts";
 import { newContext } from "../../../../effects/runtime/transport/tcp/transport_context.ts";
@@ -46,7 +46,7 @@ export class Sockets {
           listen: () => Promise.resolve(E.right(listener)),
           close: () => {},
         };
-        const context = { ...newContext(local, handler, defaultLimitsFor(handler)), address: O.some(address) };
+        const context = { ...newContext(local, handler, limitsFor(handler)), address: O.some(address) };
         return Promise.resolve(E.right(new OpenTcpTransport(context, network, listener, O.none)));
       },
     };
