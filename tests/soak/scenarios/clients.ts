@@ -91,7 +91,9 @@ export const CLIENT_SCENARIOS: Readonly<Record<string, Scenario>> = {
       return async () => {
         const socket = await world.client(redis);
         assert.equal(await exchange(socket, "PING\r\n"), "+PONG\r\n");
-        const requests = [`BLPOP list${count} 0\r\n`, `SUBSCRIBE channel${count}\r\n`, "*2\r\n$3\r\nGE"];
+        // Too long for the cache of hot keys, which would grow for a dozen rounds and then start over.
+        const name = `${count}`.padEnd(300, "x");
+        const requests = [`BLPOP ${name} 0\r\n`, `SUBSCRIBE ${name}\r\n`, "*2\r\n$3\r\nGE"];
         (await send(socket, requests[count++ % requests.length])).destroy();
       };
     },
