@@ -7,14 +7,16 @@ import type { Usage } from "./growth.ts";
 import type { World } from "./world.ts";
 
 /** A heartbeat or fsync may be in flight, and finalizers run only after a collection, so the lowest reading counts. */
-const READINGS = 2;
+const READINGS = 10;
+/** A collection is slow, so only the last readings include the heap. */
+const HEAP_READINGS = 2;
 
 export async function measure(world: World): Promise<Usage> {
   const readings: Usage[] = [];
   while (readings.length < READINGS) {
     await delay(5);
     readings.push({
-      heap: liveBytes(),
+      heap: readings.length < READINGS - HEAP_READINGS ? Infinity : liveBytes(),
       resident: process.memoryUsage().rss,
       disk: bytesIn(world.setup.directory),
       descriptors: readdirSync("/dev/fd").length,
