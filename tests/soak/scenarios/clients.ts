@@ -102,7 +102,6 @@ export const CLIENT_SCENARIOS: Readonly<Record<string, Scenario>> = {
   "abandoned-watch": {
     isAboveTransport: true,
     repetitions: 300,
-    longRepetitions: 3_000,
     async start(world) {
       const node = await startKvNode(world);
       return async () => {

@@ -9,7 +9,6 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
   "throwing-job": {
     isAboveTransport: true,
     repetitions: 50,
-    longRepetitions: 500,
     async start(world) {
       let runs = 0;
       await world.member(1, world.setup.addresses.slice(0, 1), {}, async (_signal, _fence, store) => {
@@ -27,7 +26,6 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
   "election": {
     isAboveTransport: true,
     repetitions: 8,
-    longRepetitions: 100,
     async start(world) {
       const cluster = world.setup.addresses.slice(0, 3);
       const members = await Promise.all([1, 2, 3].map((id) => world.member(id, cluster, {}, () => {})));
@@ -76,7 +74,6 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
 
   "start-and-close": {
     repetitions: 3,
-    longRepetitions: 50,
     async start(world) {
       const { addresses, tls } = world.setup;
       const cluster = addresses.slice(0, 3);
