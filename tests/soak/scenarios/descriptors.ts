@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { closeSync, openSync } from "node:fs";
 import type { Socket } from "node:net";
 import { devNull } from "node:os";
+import process from "node:process";
 import { waitFor } from "../../support/wait.ts";
 import { exchange, type Scenario, tcpClient } from "../world.ts";
 import { get, startServer } from "./clients.ts";
@@ -21,6 +22,8 @@ function takeAll(taken: number[]): void {
 export const NO_DESCRIPTORS: Scenario = {
   repetitions: 1,
   async start(world) {
+    // Deno sets up its signal handling half a second after its start, and panics without a descriptor. This does it now.
+    process.on("SIGUSR2", () => {});
     const ports = await startServer(world);
     const writer = await world.client(ports.redis);
     const reach = (address: string): Promise<Socket> =>
