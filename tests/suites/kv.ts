@@ -2,6 +2,7 @@
 import "../kv/engine/differential_test.ts";
 import "../kv/engine/engine_test.ts";
 import "../kv/engine/limits_test.ts";
+import "../kv/engine/retention_test.ts";
 import "../kv/engine/waiting_lines_test.ts";
 import "../kv/http/backup_test.ts";
 import "../kv/http/cors_test.ts";

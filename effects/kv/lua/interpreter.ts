@@ -310,12 +310,19 @@ export class Interpreter<State> {
 
   #newThread(): Reference {
     this.#fengari.api.lua_newthread(this.#main).chargedSlots = 0;
-    return this.#fengari.pop(this.#main, 1)[0] as Reference;
+    return this.#takeFromMain();
   }
 
   #reference(work: (thread: Untyped) => number): Value {
     this.#fengari.api.lua_pushcfunction(this.#main, work);
-    return this.#fengari.pop(this.#main, 1)[0];
+    return this.#takeFromMain();
+  }
+
+  /** The main thread outlives every script, so a popped slot that kept its value would keep all of a script's data. */
+  #takeFromMain(): Reference {
+    const [reference] = this.#fengari.pop(this.#main, 1);
+    this.#main.stack[this.#main.top].setnilvalue();
+    return reference as Reference;
   }
 }
 

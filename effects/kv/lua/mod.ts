@@ -74,6 +74,7 @@ export function* compile(sha: string, source: Bytes, journal: Journal): Steps<Sc
         throw new LimitExceeded("the script caused an internal error in the interpreter", { cause });
       } finally {
         journal.borrowed = before;
+        forgetLastMatch();
       }
     },
   };
@@ -122,6 +123,11 @@ function splitShebang(source: string): { readonly flags?: readonly string[]; rea
     if (flag !== "" && !FLAGS.includes(flag)) fail(`Unexpected flag in script shebang: ${flag}`);
   }
   return { flags, body: source.slice(end) };
+}
+
+/** JavaScript keeps the subject of the latest match as `RegExp.input`, and a script's strings can take 16 MiB. */
+function forgetLastMatch(): void {
+  /^/.test("");
 }
 
 function tableOf(words: readonly Bytes[]): Table {
