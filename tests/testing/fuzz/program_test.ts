@@ -8,6 +8,7 @@ import { waitFor } from "../../support/wait.ts";
 import { ROOT, run } from "../../cli/replay/command_line.ts";
 import { longTest } from "../../support/long.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { runProcess } from "../../support/process.ts";
 
 const ADAPTER = `${ROOT}/tests/testing/fuzz/adapter.ts`;
 
@@ -71,8 +72,13 @@ if (Deno.build.os === "linux") {
     const directory = tempDirectory();
     const launcher = ["sh", "-c", 'sleep 600 & echo $! > "$0/pid"; read line; echo {}; wait', directory];
     const options = ["--seeds", "1,3..100000000", "--timeout-ms", "2000", "--out", `${directory}/log`];
-    assertEquals((await run("fuzz", ...options, "--", ...launcher)).code, 1);
+    // The test command hides /proc from this process, and both `fuzz` and the check below read it.
+    const fuzz = ["run", "-A", `${ROOT}/effects/cli.ts`, "fuzz", ...options, "--", ...launcher];
+    assertEquals((await runProcess(Deno.execPath(), fuzz)).code, 1);
     const stat = `/proc/${Number(await Deno.readTextFile(`${directory}/pid`))}/stat`;
-    await waitFor("the program's end", () => Deno.readTextFile(stat).then((text) => text.includes(") Z"), () => true));
+    await waitFor("the program's end", async () => {
+      const { stdout, success } = await runProcess("cat", [stat]);
+      return !success || stdout.includes(") Z");
+    });
   });
 }
