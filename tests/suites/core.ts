@@ -14,6 +14,7 @@ import "../core/forming/model/invariants_test.ts";
 import "../core/forming/running_test.ts";
 import "../core/forming/search_test.ts";
 import "../core/forming/start_test.ts";
+import "../core/forming/versions_test.ts";
 import "../core/forming/voters_test.ts";
 import "../core/forming/wanted_voters_test.ts";
 import "../core/inflights_test.ts";

@@ -2,6 +2,7 @@
 // members have declared in their handshakes.
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { isJoint } from "../../../../core/configuration.ts";
+import { heldVersions, type VersionHold, withJoiner } from "../../../../core/forming/versions.ts";
 import { randomName } from "../../random/random.ts";
 import {
   isRedeclared,
@@ -13,9 +14,6 @@ import {
 } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { ClusterGuard } from "./admission.ts";
-
-/** How long a request to join holds back higher versions. It spans several rounds of probes. */
-const JOINER_HOLD_MS = 10_000;
 
 export interface StateReader {
   /** Whether this release can read the applied state. Unless the leader's can, the previous release stays admitted. */
@@ -29,8 +27,8 @@ interface RecordUpdatesParts extends NodeContext {
 
 export class RecordUpdates {
   readonly #parts: RecordUpdatesParts;
-  /** Until when each cluster version and each `appVersion` is in use by a node that is about to join. */
-  readonly #joiners = { version: new Map<number, number>(), appVersion: new Map<number, number>() };
+  #versionHolds: readonly VersionHold[] = [];
+  #appVersionHolds: readonly VersionHold[] = [];
   /** The last term in which this node proposed an update of the record. */
   #updatedTerm = 0;
 
@@ -47,15 +45,8 @@ export class RecordUpdates {
     const now = clock.now();
     // A node that states no version is of an earlier release. A new cluster does not wait for it (see `planUpdate`).
     const { appVersion, version = supports(cluster.version, "record") ? cluster.version : undefined } = joiner;
-    for (const [held, value] of [[this.#joiners.version, version], [this.#joiners.appVersion, appVersion]] as const) {
-      for (const [one, until] of held) if (until <= now) held.delete(one);
-      if (value !== undefined) held.set(value, now + JOINER_HOLD_MS);
-    }
-  }
-
-  #joining(kind: "version" | "appVersion"): readonly number[] {
-    const now = this.#parts.clock.now();
-    return [...this.#joiners[kind]].flatMap(([version, until]) => until > now ? version : []);
+    this.#versionHolds = withJoiner(this.#versionHolds, version, now);
+    this.#appVersionHolds = withJoiner(this.#appVersionHolds, appVersion, now);
   }
 
   /**
@@ -63,13 +54,13 @@ export class RecordUpdates {
    * first command.
    */
   proposeIfDue(): void {
-    const { cluster, commands, engine, settings: { random }, system } = this.#parts;
+    const { clock, cluster, commands, engine, settings: { random }, system } = this.#parts;
     const { node } = engine;
     cluster.isVersionDue = false;
     if (node.role !== "leader" || this.#isRecordComplete() || isJoint(node.configuration)) return;
     const { origin } = cluster.local.metadata.lineage;
     const newLineage = () => ({ id: randomName(random), origin, epoch: origin === "" ? 0 : node.term });
-    const maxVersion = Math.min(...this.#joining("version"));
+    const maxVersion = Math.min(...heldVersions(this.#versionHolds, clock.now()));
     const members = cluster.seenMembers().map((member) => ({
       ...member,
       version: Math.min(member.version, maxVersion),
@@ -81,7 +72,8 @@ export class RecordUpdates {
     const { appVersion } = system.cluster;
     const isHeld = members.every((one) => one.appVersion > appVersion) &&
       commands.canReadState?.() === false;
-    const update = planUpdate(system.cluster, members, newLineage, isHeld ? [appVersion] : this.#joining("appVersion"));
+    const heldAppVersions = isHeld ? [appVersion] : heldVersions(this.#appVersionHolds, clock.now());
+    const update = planUpdate(system.cluster, members, newLineage, heldAppVersions);
     if (update === null) return;
     this.#updatedTerm = node.term;
     const version = update.version ?? system.cluster.version;
