@@ -22,6 +22,8 @@ import "../kv/http/token_test.ts";
 import "../kv/http/transaction_test.ts";
 import "../kv/http/watch_test.ts";
 import "../kv/lua/expressions_test.ts";
+import "../kv/lua/heap_limit_test.ts";
+import "../kv/lua/instruction_test.ts";
 import "../kv/lua/vm_test.ts";
 import "../kv/machine/allowance_test.ts";
 import "../kv/machine/codec_test.ts";

@@ -3,6 +3,7 @@
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
 import { keyError, READONLY, toNumber, toText } from "./arguments.ts";
 import { load, OPCODES, type Untyped } from "./fengari_modules.ts";
+import { patchInstructions } from "./instruction.ts";
 import { meter } from "./meter.ts";
 import { pow } from "./portable_math.ts";
 import { instructionLoop, LuaString, modulo, NIL, NUMBER, pushFrame, readSlot, USERDATA, writeSlot } from "./vm.ts";
@@ -35,6 +36,7 @@ export async function loadFengari({ onPause, onException }: Hooks): Promise<Feng
   const llimits = await load("llimits");
   llimits.luai_nummod = (_: Untyped, a: number, b: number) => modulo(a, b);
   patchStrings(await load("lstring"));
+  patchInstructions(await load("lopcodes"));
   await load("lapi"); // The remaining modules form a cycle that must be entered here.
   const modules = {
     ldebug: await load("ldebug"),

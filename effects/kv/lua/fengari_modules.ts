@@ -18,6 +18,7 @@ const MODULES: Readonly<Record<string, () => Promise<{ default: unknown }>>> = {
   lfunc: () => import("fengari/src/lfunc.js"),
   llimits: () => import("fengari/src/llimits.js"),
   lobject: () => import("fengari/src/lobject.js"),
+  lopcodes: () => Promise.resolve({ default: lopcodes }),
   lstate: () => import("fengari/src/lstate.js"),
   lstring: () => import("fengari/src/lstring.js"),
   ltable: () => import("fengari/src/ltable.js"),
