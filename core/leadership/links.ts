@@ -101,25 +101,6 @@ export function hasLateTrip(trips: readonly Trip[], now: number, { lateMs }: Tim
   return false;
 }
 
-/** What is known about blocks at the two ends of a link. */
-interface Blocks {
-  /** The longest block that a process can miss. */
-  readonly hiddenMs: number;
-  /** The time since this process last blocked, if it has. */
-  readonly sinceOwnMs?: number;
-  /** The same for the peer, if it reports that. */
-  readonly sincePeerMs?: number;
-}
-
-/** With a long timeout, whether a round trip that has just ended was slow, and began after both ends last blocked. */
-export function isSlowWithoutBlock(
-  roundTripMs: number,
-  { hiddenMs, sinceOwnMs = Infinity, sincePeerMs = Infinity }: Blocks,
-  { electionMs }: Timing,
-): boolean {
-  return isLongTimeout(electionMs) && roundTripMs > hiddenMs && roundTripMs < Math.min(sinceOwnMs, sincePeerMs);
-}
-
 /** The quickest of the latest round trips under a long timeout, or 0 if a block can explain any of them. */
 export function unblockedTripMs(trips: readonly Trip[]): number {
   const latest = trips.filter(({ ms }) => ms !== null).slice(-UNBLOCKED_TRIPS);

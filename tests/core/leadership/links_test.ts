@@ -1,7 +1,6 @@
 import { assertEquals } from "@std/assert";
 import {
   isLateWithoutBlock,
-  isSlowWithoutBlock,
   linkOf,
   type Pause,
   timingOf,
@@ -79,11 +78,4 @@ Deno.test("with a long timeout, five late round trips in a row count unless a bl
   const uneven = slow(7_000, 11_000, 6_500, 9_000);
   const isLate = (last: readonly Trip[]) => isLateWithoutBlock([...uneven, ...last], timingOf(100, 30_000, 30_000));
   assertEquals([slow(6_001), slow(6_000), [], tripsOf([7_000])].map(isLate), [true, false, false, false]);
-});
-
-Deno.test("with a long timeout, a block at either end explains a round trip that overlaps it", () => {
-  const isSlow = (blocks: object, electionMs = 30_000) =>
-    isSlowWithoutBlock(500, { hiddenMs: 499, ...blocks }, timingOf(100, electionMs, electionMs));
-  assertEquals([isSlow({}), isSlow({ sinceOwnMs: 501, sincePeerMs: 501 }), isSlow({}, 9_999)], [true, true, false]);
-  for (const field of ["hiddenMs", "sinceOwnMs", "sincePeerMs"]) assertEquals(isSlow({ [field]: 500 }), false, field);
 });

@@ -5,7 +5,6 @@ import * as O from "fp-ts/lib/Option.js";
 import { isLongTimeout } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import {
-  isSlowWithoutBlock,
   linkOf,
   PROBE_INTERVAL_MS,
   type Timing,
@@ -172,6 +171,11 @@ export class PeerProbes {
     return isLongTimeout(this.timing.electionMs) ? this.#parts.pauses.sinceLatestMs() : undefined;
   }
 
+  #isSlowWithoutBlock(roundTripMs: number, report: ProbeReport | undefined): boolean {
+    return isLongTimeout(this.timing.electionMs) && roundTripMs > hiddenBlockMs(this.#parts.settings) &&
+      roundTripMs < Math.min(this.sinceBlockMs() ?? Infinity, report?.sinceBlockMs ?? Infinity);
+  }
+
   /** The length of a peer's promise, or 0 while it is unknown. */
   #promiseMs(id: NodeId): number {
     const { cluster, engine: { node: { options: { promiseMs = 0 } } } } = this.#parts;
@@ -310,7 +314,7 @@ export class PeerProbes {
   }
 
   async #probe(id: NodeId, peer: ProbedPeer, sentAt: number): Promise<void> {
-    const { clock, cluster, engine, network, rpc, settings } = this.#parts;
+    const { clock, cluster, engine, network, rpc } = this.#parts;
     const number = ++this.#probeCount;
     peer.probeAt = sentAt + this.#directions.probeIntervalMs - JITTER_MS;
     const type = cluster.speaks(id, PROBES_SINCE_MINOR) ? "Probe" : "Date";
@@ -328,12 +332,7 @@ export class PeerProbes {
     const { date, durableIndex, report } = response.value.right;
     const receivedAt = clock.now();
     const roundTripMs = receivedAt - sentAt;
-    const blocks = {
-      hiddenMs: hiddenBlockMs(settings),
-      sinceOwnMs: this.sinceBlockMs(),
-      sincePeerMs: report?.sinceBlockMs,
-    };
-    if (isSlowWithoutBlock(roundTripMs, blocks, this.timing)) trip.isSlowWithoutBlock = true;
+    if (this.#isSlowWithoutBlock(roundTripMs, report)) trip.isSlowWithoutBlock = true;
     cluster.holds(id, durableIndex);
     peer.outdated = number;
 
