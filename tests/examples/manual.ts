@@ -20,7 +20,7 @@ type Kind = "test" | "cluster" | "workers" | "program";
 function kindOf(code: string): Kind {
   if (/^Deno\.test\(/m.test(code)) return "test";
   if (/Deno\.args|process\.argv/.test(code)) return "cluster";
-  return /^startJob\(/m.test(code) ? "workers" : "program";
+  return /\bstartJob\(/.test(code) ? "workers" : "program";
 }
 
 /** Every `ts` block. */
