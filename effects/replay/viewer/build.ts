@@ -1,5 +1,5 @@
 // Bundles `page/` into `built/`: `deno run -A effects/replay/viewer/build.ts`. The output is committed, so that the
-// viewer needs no build step or network. A test checks that it is current.
+// viewer needs no build step or network. Only a release must commit a current one, because tests build their own.
 import { fileURLToPath } from "node:url";
 import { bundle } from "./bundle.ts";
 

@@ -6,6 +6,7 @@ import { serveViewer } from "../../../effects/replay/viewer/server.ts";
 import { find } from "../../examples/programs.ts";
 import { isThorough } from "../../support/long.ts";
 import { isGranted } from "../../support/permissions.ts";
+import { useCurrentBuild } from "./current_page.ts";
 
 /** The browser's path. Undefined outside long runs, without permissions or without a browser. */
 const BROWSER_PATH = isThorough && isGranted("read", "write", "run", "env", "net") &&
@@ -37,13 +38,15 @@ let cleans = false;
 export interface PageOptions {
   readonly viewport?: { readonly width: number; readonly height: number };
   readonly colorScheme?: "light" | "dark";
+  /** Whether the test opens the viewer, which is then built from its sources. Defaults to true. */
+  readonly opensViewer?: boolean;
 }
 
 /** Defines a browser test, which is ignored with a warning if there is no browser. */
 export function inBrowser(
   name: string,
   test: (page: Page) => Promise<void>,
-  options: PageOptions = {},
+  { opensViewer = true, ...options }: PageOptions = {},
 ): Deno.TestDefinition {
   if (!cleans) Deno.test.afterAll(async () => await (await sharedBrowser)?.close());
   cleans = true;
@@ -65,6 +68,7 @@ export function inBrowser(
       const errors: string[] = [];
       page.on("pageerror", ({ message }) => errors.push(message));
       try {
+        if (opensViewer) await useCurrentBuild(page);
         await test(page);
         if (errors.length > 0) throw new Error(`The page has failed: ${errors.join("; ")}`);
       } finally {

@@ -1,23 +1,27 @@
 // `.ci/run` runs this file among its first steps, so it must load little.
 import { assert, assertEquals } from "@std/assert";
-import { buildPage } from "../../../effects/replay/viewer/build.ts";
-import { longTest } from "../../support/long.ts";
-import { inFolder } from "../../support/directory.ts";
+import { isFullRun } from "../../support/guard.ts";
+import { longDefinition, longTest } from "../../support/long.ts";
+import { currentFile } from "./current_page.ts";
 
-longTest(
-  "the committed viewer build matches its sources",
-  () =>
-    inFolder(async (folder) => {
-      await buildPage(folder);
-      for (const name of ["page.html", "page.css", "page.js", "worker.js"]) {
-        const shipped = await Deno.readTextFile(
-          new URL(`../../../effects/replay/viewer/built/${name}`, import.meta.url),
-        );
-        const isSame = shipped === await Deno.readTextFile(`${folder}/${name}`);
-        assert(isSame, `${name} is out of date: run "deno run -A effects/replay/viewer/build.ts"`);
-        assertEquals(/Dynamic require|"node:(?!zlib)/.exec(shipped)?.[0], undefined, `${name} must run in a browser`);
-        const getter = /get: ?\(\) ?=> ?\w+\[\w+\]/.exec(shipped);
-        assertEquals(getter, null, `${name} imports by getters, which cost the reducer half of its speed`);
-      }
-    }),
-);
+const NAMES = ["page.html", "page.css", "page.js", "worker.js"];
+
+longTest("the viewer's build runs in a browser, at full speed", async () => {
+  for (const name of NAMES) {
+    const built = await Deno.readTextFile(await currentFile(name));
+    assertEquals(/Dynamic require|"node:(?!zlib)/.exec(built)?.[0], undefined, `${name} must run in a browser`);
+    const getter = /get: ?\(\) ?=> ?\w+\[\w+\]/.exec(built);
+    assertEquals(getter, null, `${name} imports by getters, which cost the reducer half of its speed`);
+  }
+});
+
+const isCommitted = longDefinition("the committed viewer build matches its sources", async () => {
+  for (const name of NAMES) {
+    const shipped = await Deno.readTextFile(new URL(`../../../effects/replay/viewer/built/${name}`, import.meta.url));
+    const isSame = shipped === await Deno.readTextFile(await currentFile(name));
+    assert(isSame, `${name} is out of date: run "deno run -A effects/replay/viewer/build.ts"`);
+  }
+});
+
+// Any change in `core/` changes the build, so two pull requests that both committed it would conflict.
+Deno.test({ ...isCommitted, ignore: isCommitted.ignore || !isFullRun });

@@ -4,9 +4,8 @@ import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import { findings } from "./accessibility.ts";
 import { inBrowser } from "./browser.ts";
+import { currentFile } from "./current_page.ts";
 import { openDemoPage, press, until, waitForStep } from "./demo_page.ts";
-
-const STATIC_PAGE = new URL("../../../effects/replay/viewer/built/page.html", import.meta.url);
 
 const TWO_LEADERS = [
   "msg_type:MsgHeartbeat to:3 from:1 term:1",
@@ -21,7 +20,7 @@ const explained = (page: Page, text: string) => page.locator(".notes li", { hasT
 /** Opens the static files. Reduced motion makes the playground start paused. */
 async function openPaused(page: Page, preset = "five"): Promise<void> {
   await page.emulateMedia({ reducedMotion: "reduce" });
-  await page.goto(`${STATIC_PAGE}#playground=${preset}`);
+  await page.goto(`${await currentFile("page.html")}#playground=${preset}`);
   await button(page, "Play").waitFor();
 }
 
@@ -39,10 +38,11 @@ async function save(page: Page, name: string): Promise<string> {
 }
 
 Deno.test(inBrowser("on a static host, the playground starts by itself and elects a leader", async (page) => {
+  const staticPage = await currentFile("page.html");
   await using server = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen() {} },
     ({ url }) =>
-      fetch(new URL(`.${new URL(url).pathname}`, STATIC_PAGE)).catch(() => new Response(null, { status: 404 })),
+      fetch(new URL(`.${new URL(url).pathname}`, staticPage)).catch(() => new Response(null, { status: 404 })),
   );
   await page.goto(`http://127.0.0.1:${server.addr.port}/page.html`);
   const timer = () => page.locator(".timer").first().getAttribute("stroke-dasharray");

@@ -30,7 +30,7 @@ for (const [width, colorScheme] of [[1440, "light"], [390, "dark"]] as const) {
     await page.route("**/*", (route) => route.abort());
     await page.getByText(/^This node is not responding\. Last updated at [\d:]{8} UTC/).waitFor();
     await page.close();
-  }, { viewport: { width, height: 900 }, colorScheme }));
+  }, { viewport: { width, height: 900 }, colorScheme, opensViewer: false }));
 }
 
 Deno.test(inBrowser("the status page shows a healthy, a failing and an absent job", async (page) => {
@@ -53,7 +53,7 @@ Deno.test(inBrowser("the status page shows a healthy, a failing and an absent jo
   const absent = await shown("The job is not running on any reachable node. The cluster is unavailable.");
   assertMatch(absent, /node 1 is not in contact with a leader/);
   await page.close();
-}));
+}, { opensViewer: false }));
 
 Deno.test(
   inBrowser("the page follows a process from its wait to its cluster, and shows errors as text", async (page) => {
@@ -84,5 +84,5 @@ Deno.test(
     assertEquals(await page.evaluate("document.documentElement.scrollWidth"), 900);
     await page.close();
     await whileAdvancing(clock, () => Promise.all(stores.map((store) => store.close())));
-  }, { viewport: { width: 900, height: 700 } }),
+  }, { viewport: { width: 900, height: 700 }, opensViewer: false }),
 );
