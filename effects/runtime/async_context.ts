@@ -4,11 +4,21 @@
 // context of whichever one started it, and show it to the callbacks of all others.
 import { AsyncResource } from "node:async_hooks";
 
+/**
+ * Jest's `--detectOpenHandles` blames every live resource, unless `hasRef` says that it keeps no process running. An early
+ * `emitDestroy` would silence it too, but libraries that track contexts with hooks would then forget this one.
+ */
+class Context extends AsyncResource {
+  hasRef(): boolean {
+    return false;
+  }
+}
+
 /** Makes `callback` always run in the current context. */
 export function bindContext<Args extends unknown[], Result>(
   callback: (...args: Args) => Result,
 ): (...args: Args) => Result {
-  const resource = new AsyncResource("raftfold");
+  const resource = new Context("raftfold");
   return (...args) => resource.runInAsyncScope(() => callback(...args));
 }
 

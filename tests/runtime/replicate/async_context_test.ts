@@ -121,3 +121,9 @@ testInRuntimes("concurrent dispatches each keep their context", async (runtime) 
   const { stderr, stdout } = await runProcess(command, args);
   assertEquals(stdout.trim(), "ann,bob,undefined", stderr);
 }, ["node", "bun"]);
+
+testInRuntimes("a closed store leaves no async resource for Jest to report as an open handle", async (runtime) => {
+  const [command, ...args] = [...RUNTIMES[runtime](), await bundled("closed_program")];
+  const { stderr, stdout } = await runProcess(command, args);
+  assertEquals(stdout.trim(), "0 open", stderr);
+}, ["node"]);
