@@ -51,6 +51,8 @@ export interface Profile {
 /** What any future leader must know from an ephemeral member to choose the voters. */
 export interface Presence {
   readonly isYoung: boolean;
+  /** Set if the sender is young only because it cannot read the state. Releases before 0.9.0 skip it. */
+  readonly isLongRunning?: boolean;
   readonly isLeaving: boolean;
   /** The members that the sender has not heard for ten seconds. */
   readonly dead: readonly NodeId[];

@@ -9,7 +9,7 @@ import type { Presence } from "./handshake.ts";
 import type { MemberView, View } from "./observation.ts";
 import { countDown, type Running } from "./state.ts";
 import { isLive, leads, memberOf } from "./view.ts";
-import { type ClusterFacts, isDeparting, type MemberFacts, wantedVoters } from "./wanted_voters.ts";
+import { type ClusterFacts, isDeparting, type MemberFacts, wantedVoters, withStandIns } from "./wanted_voters.ts";
 
 /** How long an ephemeral member may be silent, after the first election timeout. */
 export const MAX_SILENCE_MS = 10_000;
@@ -20,7 +20,7 @@ export const YOUTH_MS = 30_000;
 export function tickPresence(state: Running, view: View, elapsedMs: number): FormingStep {
   const leavers = countDown(state.leavers, elapsedMs);
   // A platform kills a release that never becomes ready, however long it has run.
-  const isDue = isYoung(state, view) && view.uptimeMs >= YOUTH_MS && view.canReadState;
+  const isDue = isLongRunning(state, view) && view.canReadState;
   return [
     { ...state, leavers, silences: countSilences(state, view, elapsedMs) },
     isDue ? [{ type: "Store", stored: { isEstablished: true } }] : [],
@@ -39,16 +39,21 @@ function countSilences(state: Running, view: View, elapsedMs: number): Running["
   );
 }
 
-type Age = Pick<View, "founders" | "id" | "isEstablished">;
+type Age = Pick<View, "founders" | "id" | "isEstablished" | "uptimeMs">;
 
 function isYoung({ config }: Running, { founders, id, isEstablished }: Age): boolean {
   return config.isEphemeral && !isEstablished && !founders.has(id);
+}
+
+function isLongRunning(state: Running, age: Age): boolean {
+  return isYoung(state, age) && age.uptimeMs >= YOUTH_MS;
 }
 
 /** What this node declares to its peers. */
 export function ownPresence(state: Running, view: Age): Presence {
   return {
     isYoung: isYoung(state, view),
+    ...isLongRunning(state, view) && { isLongRunning: true },
     isLeaving: state.stage.type === "Leaving",
     dead: [...state.silences].filter(([, ms]) => ms === MAX_SILENCE_MS).map(([id]) => id),
   };
@@ -74,11 +79,12 @@ export function clusterFacts(state: Running, view: View, leader: NodeId): Cluste
       ephemeralExpect,
       isPromotable: member.isPromotable && live.includes(member),
       isYoung: presenceOf(member)?.isYoung ?? isUnknown,
+      isLongRunning: presenceOf(member)?.isLongRunning === true,
       isLeaving: presenceOf(member)?.isLeaving === true || state.leavers.has(id),
       health: healthOf(member),
     };
   });
-  return { leader, members, mayDemote: view.supports.presence };
+  return withStandIns({ leader, members, mayDemote: view.supports.presence });
 }
 
 /** The leader's change to the wanted voters, unless it has them already or is in the middle of another change. */

@@ -17,6 +17,8 @@ export interface MemberFacts {
   readonly ephemeralExpect: number;
   /** Whether the member is ephemeral, and has yet to show that it keeps running. Any other member is established. */
   readonly isYoung: boolean;
+  /** Whether the member is young only because it cannot read the state. */
+  readonly isLongRunning: boolean;
   readonly isLeaving: boolean;
   /** A `Silent` member may only be slow. After ten seconds, it counts as `Dead`. */
   readonly health: "Live" | "Silent" | "Dead";
@@ -47,6 +49,16 @@ export function wantedVoters(cluster: ClusterFacts): Members {
     (voters: Members) => keepLastLeader(cluster, voters),
   );
   return isMajority(wanted, isLive) ? wanted : currentVoters(cluster);
+}
+
+/**
+ * Where too few established members stay, the long-running voters count as established. After a release that cannot read
+ * the state, they hold its only copies, so the next release must not outvote them before it has shown that it runs.
+ */
+export function withStandIns(cluster: ClusterFacts): ClusterFacts {
+  if (isProtected(cluster)) return cluster;
+  const members = cluster.members.map((one) => one.isVoter && one.isLongRunning ? { ...one, isYoung: false } : one);
+  return { ...cluster, members };
 }
 
 /** Whether a member is removed once it has no vote. Any other member remains as a learner. */

@@ -62,6 +62,7 @@ const declares = (more: Partial<Presence>): Partial<MemberView> => ({
   presence: O.some({ isYoung: false, isLeaving: false, dead: [], ...more }),
 });
 const YOUNG = declares({ isYoung: true });
+const LONG_RUNNING = declares({ isYoung: true, isLongRunning: true });
 const LEAVES = declares({ isLeaving: true });
 const NEWCOMER = { ...YOUNG, ...LEARNER, isPromotable: true };
 const OLD_RELEASE = { readsPresence: false };
@@ -146,6 +147,12 @@ table("ages", [
     inNode(tick(0), { ...fleet({}, {}, {}, {}, YOUNG, NEWCOMER), id: 4, leader: O.some(4) }, MEMBER),
     "",
   ],
+  [
+    "long-running voters stand in for established ones",
+    inNode(tick(0), fleet({}, LONG_RUNNING, LONG_RUNNING, NEWCOMER, NEWCOMER, NEWCOMER)),
+    "Reconfigure",
+    "promote: [4, 5]",
+  ],
   ["a voter that was never heard counts as young", inNode(tick(0), fleet({}, {}, {}, DOWN, YOUNG, NEWCOMER)), ""],
   [
     "a learner that has just crashed gets no vote",
@@ -168,7 +175,13 @@ Deno.test("forming: a member without a declaration is young only if it is epheme
 Deno.test("forming: an ephemeral member declares its age, its leaving and the dead members", () => {
   const state = running(leaving({}, { silences: new Map([[2, 10_000], [3, 9_999]]) }));
   assertEquals(ownPresence(state, view(JOINED)), { isYoung: true, isLeaving: true, dead: [2] });
-  assertEquals(ownPresence(running(MEMBER), view()), { isYoung: false, isLeaving: false, dead: [] });
+  assertEquals(ownPresence(state, view({ ...JOINED, uptimeMs: 29_999 })).isLongRunning, undefined);
+  assertEquals(ownPresence(state, view({ ...JOINED, uptimeMs: 30_000 })).isLongRunning, true);
+  assertEquals(ownPresence(running(MEMBER), view({ uptimeMs: 30_000 })), {
+    isYoung: false,
+    isLeaving: false,
+    dead: [],
+  });
 });
 
 const asks = (address: string, isLeaving = true): NodeEvent => ({

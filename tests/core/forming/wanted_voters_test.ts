@@ -1,11 +1,18 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
-import { type ClusterFacts, isDeparting, type MemberFacts, wantedVoters } from "../../../core/forming/wanted_voters.ts";
+import {
+  type ClusterFacts,
+  isDeparting,
+  type MemberFacts,
+  wantedVoters,
+  withStandIns,
+} from "../../../core/forming/wanted_voters.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { times } from "../../support/times.ts";
 
 /**
  * One word for each member, with ids from 1. Node 1 leads. `E`, `Y` and `P` are established, young and permanent voters,
  * and learners in lower case. `>` leaves, `?` is silent, `x` is dead, `~` lags, and a digit is an `expect` of its own.
+ * `!` marks a young member that is long-running.
  */
 function clusterOf(words: string, expect = 3): ClusterFacts {
   const members = words.split(" ").map((word, i): MemberFacts => ({
@@ -14,10 +21,11 @@ function clusterOf(words: string, expect = 3): ClusterFacts {
     isPromotable: !/[EYP?x~]/.test(word),
     ephemeralExpect: /p/i.test(word) ? 0 : Number(/\d/.exec(word) ?? expect),
     isYoung: /y/i.test(word),
+    isLongRunning: word.includes("!"),
     isLeaving: word.includes(">"),
     health: word.includes("x") ? "Dead" : word.includes("?") ? "Silent" : "Live",
   }));
-  return { leader: 1, members, mayDemote: true };
+  return withStandIns({ leader: 1, members, mayDemote: true });
 }
 
 const wantedIds = (cluster: ClusterFacts): string => wantedVoters(cluster).map(({ id }) => id).sort().join("");
@@ -43,6 +51,16 @@ table("promotion", [
   ["nothing waits with an expect below three", "E E y y y", "12345", 2],
   ["a permanent learner never waits", "E E E? p p p", "123456"],
   ["a learner that lags or leaves is not promoted", "E E E y~ y> e>", "123"],
+]);
+
+table("a release that cannot read the state", [
+  ["beside established voters, it stays a minority", "E E E Y! Y! y!", "12345"],
+  ["and loses the votes that would be needed", "E E E E> Y! Y! Y!", "12356"],
+  ["once it has replaced them, the next release stays a minority", "Y! Y! Y! y y y", "12345"],
+  ["also if it has replaced only some", "E Y! Y! y y y", "12345"],
+  ["or a process of the next release is established", "Y! Y! Y! E y y y y", "1234567"],
+  ["fewer than expect protect nothing", "Y! Y! Y!> y y y", "12456"],
+  ["a learner does not stand in", "E E y! y y y", "123456"],
 ]);
 
 table("dead voters", [

@@ -236,6 +236,11 @@ const IDS = t.readonlyArray(NATURAL);
 
 export const ROSTER: t.Type<Roster, unknown> = t.type({ from: NATURAL, voters: IDS, members: IDS, highestId: NATURAL });
 
+const PRESENCE = t.intersection([
+  t.type({ isYoung: t.boolean, isLeaving: t.boolean, dead: IDS }),
+  t.partial({ isLongRunning: t.boolean }),
+]);
+
 const PROFILE: t.Type<Profile, unknown> = t.intersection([
   t.type({
     version: NATURAL,
@@ -252,7 +257,7 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
     recipientRemoved: t.boolean,
   }),
   t.partial({ foundedAt: t.number, term: NATURAL, cluster: t.string, ephemeralExpect: NATURAL }),
-  t.partial({ presence: t.type({ isYoung: t.boolean, isLeaving: t.boolean, dead: IDS }), roster: ROSTER }),
+  t.partial({ presence: PRESENCE, roster: ROSTER }),
 ]);
 
 /** The cluster version implied by each minor version of the handshake. */

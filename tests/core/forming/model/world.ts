@@ -275,7 +275,7 @@ export function rosterOf(disk: Disk): Roster {
 
 function presenceOf({ disk: { place, stored }, state }: Process): MemberView["presence"] {
   if (state?.phase !== "Running" || !state.config.isEphemeral) return O.none;
-  return O.some(ownPresence(state, { ...place!, isEstablished: stored.isEstablished ?? false }));
+  return O.some(ownPresence(state, { ...place!, isEstablished: stored.isEstablished ?? false, uptimeMs: 0 }));
 }
 
 export function viewOf(world: World, i: number): View {

@@ -16,6 +16,8 @@ export class Pods {
   isDraining = false;
   isDnsDown = false;
   probeCount = 0;
+  /** The options that distinguish the release of the processes that start next. */
+  migration: { readonly appVersion?: number; readonly migrate?: (old: unknown) => number } = {};
   readonly #random = current.seededRandom(1);
   readonly #network = memoryNetwork(this.clock, this.#random);
   readonly #listed = new Set<string>();
@@ -63,6 +65,7 @@ export class Pods {
       logger: raft.silentLogger,
       storage: raft.memoryStorage(),
       transport: { open },
+      ...this.migration,
     };
     const pod = await raft.replicate(options, (sum: number, _: null) => sum + 1, 0);
     this.#addresses.set(pod, address);

@@ -1,5 +1,5 @@
 // The facts that running nodes collect for `wantedVoters`, and the changes that follow.
-import { assertEquals, assertLess } from "@std/assert";
+import { assertEquals, assertLess, fail } from "@std/assert";
 import { right } from "../../../support/either.ts";
 import { longTest } from "../../../support/long.ts";
 import { isReady, Pods } from "./pods.ts";
@@ -74,4 +74,23 @@ longTest("scaling from twelve to three takes no probe for each pair of members",
   assertLess(await pods.close(...all.slice(3)), 1_500);
   assertLess(pods.probeCount, 4 * all.length);
   await pods.assertVoters(all.slice(0, 3));
+});
+
+Deno.test("a second bad release cannot outvote the long-running processes of one that cannot read the state", async () => {
+  await using pods = new Pods();
+  const founders = await pods.add(3);
+  await pods.assertServes(founders[0]);
+  pods.migration = { appVersion: 1, migrate: () => fail("a bug") };
+  for (const founder of founders) {
+    await pods.add(1);
+    await pods.close(founder);
+  }
+  await pods.clock.advance(31_000);
+  pods.migration = { appVersion: 1, migrate: Number };
+  const crashing = await pods.add(3);
+  await pods.clock.advance(5_000);
+  assertEquals(crashing.map(isReady), [true, true, false]);
+  await pods.crash(...crashing);
+  await pods.clock.advance(12_000);
+  await pods.assertServes((await pods.add(1))[0]);
 });

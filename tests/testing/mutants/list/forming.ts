@@ -112,6 +112,16 @@ export const FORMING: readonly Mutant[] = [
     expected: [INVARIANTS.recovery],
   },
   {
+    name: "long-running-voters-are-outvoted",
+    area: "shell",
+    file: "core/forming/wanted_voters.ts",
+    find: "if (isProtected(cluster)) return cluster;",
+    replace: "if (cluster.members.length > 0) return cluster;",
+    description: "After a release that cannot read the state, a second one that crashes ends the quorum.",
+    detector: { by: "tests", file: "tests/runtime/node/forming/voters_test.ts", filter: "a second bad release" },
+    expected: ["a second bad release"],
+  },
+  {
     name: "vacant-address-is-watched-too-rarely",
     area: "shell",
     file: "core/forming/survey.ts",
