@@ -215,7 +215,8 @@ class GroupCheck implements GroupResult {
     this.#evidence = {
       ...evidence,
       votersFor: majorities.votersFor,
-      trustsAppends: !FORMATS[format].hidesLostAppends,
+      // The reducer sends entries before they are durable, and `fuzz` may crash a node in between.
+      trustsAppends: !FORMATS[format].hidesLostAppends && !(format === "raftfold" && driven !== undefined),
       checksSnapshots: survey.isKnownComplete && driven?.facts.some(({ kind }) => kind === "reportsSnapshots"),
     };
     if (this.gap === null) this.#allowForGaps();

@@ -96,7 +96,8 @@ export async function investigate(
   }
   // If the same schedule can pass by chance, a pass without compaction shows nothing.
   const failsAgain = check(again).rule === original.verdict.rule;
-  if (failsAgain && best.run.cluster.machines.compactions > 0 && !TERM_RULES.includes(best.verdict.rule)) {
+  const { compactions, transcript } = best.run.cluster.machines;
+  if (failsAgain && compactions > 0 && !transcript.isOwn && !TERM_RULES.includes(best.verdict.rule)) {
     const uncompacted = best.schedule.filter(({ type }) => type !== "snapshots");
     if (check(await runSchedule(settings, uncompacted, failsBy(check))).rule === null) remarks.push(NEEDS_COMPACTION);
   }

@@ -1,6 +1,8 @@
 // What a run needs to know about a logged message, in whichever format `replay` reads it.
 import * as O from "fp-ts/lib/Option.js";
-import type { Message } from "../../../core/message.ts";
+import type { Message, PeerMessage } from "../../../core/message.ts";
+import { isFromPeer } from "../../replay/common/message_origin.ts";
+import { isOwnDelivery } from "../../replay/message_log/foreign/own_delivery.ts";
 import { ForeignReader } from "../../replay/message_log/foreign/foreign_reader.ts";
 import { isUnreadable, type LogEvent } from "../../replay/message_log/log_event.ts";
 import type { RpcResponse } from "../../replay/message_log/logged_rpc.ts";
@@ -14,12 +16,23 @@ function messageOf(happened: LogEvent["happened"] | undefined): Message | null {
 export class MessageReader {
   readonly #reader = new ForeignReader();
 
+  /** Of a batch, the message that says most: a snapshot, or else an append with entries, or else the first. */
   #read(line: string): LogEvent["happened"] | undefined {
-    return this.#reader.take(line).at(0)?.happened;
+    const all = this.#reader.take(line).map(({ happened }) => happened);
+    const find = (test: (message: Message) => boolean): LogEvent["happened"] | undefined =>
+      all.find((one) => "message" in one && test(one.message));
+    return find(({ type }) => type === "InstallSnapshot") ??
+      find((one) => one.type === "Append" && one.entries.length > 0) ?? all.at(0);
+  }
+
+  /** The messages between peers on the line. */
+  messagesIn(line: string): readonly PeerMessage[] {
+    return this.#reader.take(line).flatMap(({ happened }) => messageOf(happened) ?? []).filter(isFromPeer);
   }
 
   recognizes(line: string): boolean {
-    return !this.#reader.take(line).every(isUnreadable);
+    const events = this.#reader.take(line);
+    return isOwnDelivery(line) ? !events.some(isUnreadable) : !events.every(isUnreadable);
   }
 
   messageIn(line: string): Message | null {
@@ -28,8 +41,7 @@ export class MessageReader {
 
   /** The term of the line's message, if only a leader sends it. */
   leaderTermIn(line: string): number | null {
-    const message = this.messageIn(line);
-    return message?.type === "Append" || message?.type === "Heartbeat" ? message.term : null;
+    return this.messagesIn(line).find(({ type }) => type === "Append" || type === "Heartbeat")?.term ?? null;
   }
 
   /** The response on the line, if it has the paper's fields. */

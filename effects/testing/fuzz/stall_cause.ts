@@ -1,11 +1,12 @@
 // Names the usual cause of a run without progress, by what the nodes were still sending at its end.
 import { nodesInWords } from "../../runtime/words.ts";
 import type { Cluster } from "./cluster.ts";
+import { causeOfStall } from "./host_cause.ts";
 import type { Stall } from "./run.ts";
 
 const CAUSES = {
   silent:
-    "No election timer fires in simulated time. Provide tick, use the host's clock, or set the option globals. For timeouts of a minute or more, state the election timeout.",
+    "No election timer fires in simulated time. Provide tick, use the host's clock, or set the option globals. For timeouts of a minute or more, state the election timeout. A host of raftfold's reducer must give it Tick with a random in [0, 1), or the tick is Refused (rule 6 of the contract), and must deliver Persist.then (rule 2).",
   neverApplied:
     "No election succeeds, the commit index does not advance, or the adapter does not report each applied command with the text that was proposed.",
   noLeader:
@@ -31,9 +32,11 @@ const MAX_LINES = 300;
 const MIN_REPEATS = 3;
 
 /** `commits` is whether these nodes are known to apply commands. */
-export function stallCause(cluster: Cluster, { behind, since }: Stall, commits: boolean): string {
+export function stallCause(cluster: Cluster, stall: Stall, commits: boolean): string {
+  const { behind, since } = stall;
   const { lines, machines, network, reader, settings } = cluster;
   if (network.sent === 0) return CAUSES.silent;
+  if (machines.transcript.isOwn) return causeOfStall(cluster, stall);
   if (settings.electionsOnly) {
     const mayHideLeader = lines.slice(-MAX_LINES).some((line) => line.startsWith("{") && !reader.recognizes(line)) &&
       lines.every((line) => reader.leaderTermIn(line) === null);

@@ -1,8 +1,13 @@
 // Writes the message log of one run.
+import * as E from "fp-ts/lib/Either.js";
+import { isConfChange } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
 import { entryOf } from "../../replay/common/entry_of.ts";
-import { describeFact, type FactKind } from "../../replay/message_log/driven/driven_run.ts";
+import { COMMAND, describeFact, type FactKind } from "../../replay/message_log/driven/driven_run.ts";
+import { formatOwnDelivery } from "../../replay/message_log/foreign/own_delivery.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { MessageReader } from "./messages.ts";
+import { isDistinctive, jsonOfPart, type Part, partsIn } from "./own_messages.ts";
 
 export interface Envelope {
   readonly from: number;
@@ -24,18 +29,43 @@ export interface Delivery {
   replies: number;
   /** The one of them that has the fields of a response. */
   response?: Envelope;
+  /** Its line, if the nodes run the reducer. */
+  ownLine?: string;
 }
 
-type Kind = "request" | "vote" | "otherResponse";
+/** `forwarded` is a command on its way to the leader, and `receipt` the answer to one. Neither is a part of Raft. */
+type Kind = "request" | "vote" | "otherResponse" | "forwarded" | "receipt" | "unknown";
+
+/** Only the reducer's messages have one of these fields beside a type. The test keeps other messages cheap. */
+const OWN_FIELD = /(?:transfer|read)\\*":/;
+/** A name that says that a response is for a client. */
+const RECEIPT_NAME = /forward|client|propos|submit|redirect|command/i;
+const RAFT_NAME = /append|vote|snapshot|heartbeat|match/i;
+const VOTERS_LINE = 1;
 
 export class Transcript {
   readonly reader: MessageReader = new MessageReader();
   readonly lines: string[];
+  /** Whether the nodes are hosts of the reducer. Its messages say what they answer, so nothing is inferred for them. */
+  isOwn = false;
+  /** The reducer's messages that were sent, whether or not they arrived. */
+  readonly ownSends: PeerMessage[] = [];
+  /** A sentence about the first of them that reached another node than its receiver. */
+  misdelivered: string | null = null;
   readonly #deliveries: Delivery[] = [];
   /** The kind of each message, by its text without numbers. */
   readonly #shapes = new Map<string, Kind>();
   /** The kinds of response that were seen to leave in a later step than their request. */
   readonly #queued = new Set<Kind>();
+  /** By link, the number of delivered requests that got no response in their step. */
+  readonly #unanswered = new Map<string, number>();
+  readonly #parts = new Map<Envelope, readonly Part[]>();
+  /** The nodes in the reducer's elections, until a membership change. The others may be learners. */
+  readonly #electorate = new Set<number>();
+  #hasChange = false;
+  /** For each of the reducer's messages, the number of crashes of its sender before it was first sent. */
+  readonly #firstSends = new Map<string, number>();
+  readonly #crashes = new Map<number, number>();
 
   constructor(readonly clock: Clock, seed: number, voters: readonly number[]) {
     this.lines = [`raftfold: test seed ${seed}`, `raftfold: voters ${voters.join(" ")}`];
@@ -43,42 +73,71 @@ export class Transcript {
   }
 
   addFact(kind: FactKind, node?: number, index?: number): void {
+    if (kind === "crash" && node !== undefined) this.#crashes.set(node, (this.#crashes.get(node) ?? 0) + 1);
     this.lines.push(`# ${this.clock.now()} ms: ${describeFact(kind, node, index)}`);
   }
 
-  /**
-   * The paper's responses do not name their requests, so the log names the request in whose step a response was sent.
-   * One response at another time shows that the nodes queue them, and withdraws all such guesses. A late vote
-   * withdraws only those for votes, because it may just have waited for its write.
-   */
   addSend(envelope: Envelope): void {
-    const { cause, isCall } = envelope;
-    if (cause !== null && !isCall) cause.replies++;
-    if (isCall) return;
-    const kind = this.#kindOf(envelope);
-    if (kind === "request" || this.#queued.has(kind)) return;
-    if (cause !== null && cause.response === undefined && this.#kindOf(cause.envelope) === "request") {
-      cause.response = envelope;
-      return;
+    if (!this.isOwn && OWN_FIELD.test(envelope.body) && this.#partsOf(envelope).some(isDistinctive)) {
+      this.isOwn = true;
+      for (const delivery of this.#deliveries) this.#write(delivery);
     }
-    this.#queued.add(kind).add("vote");
-    for (const delivery of this.#deliveries) this.#write(delivery);
+    if (!this.isOwn) return this.#inferRequest(envelope);
+    for (const message of this.#messagesOf(envelope)) this.#addOwnSend(message);
   }
 
   addDelivery(envelope: Envelope, isDuplicate: boolean): Delivery {
+    const { from, to } = envelope;
+    if (this.isOwn && this.#mayPredateCrash(envelope)) this.addFact("sentBeforeCrash", from);
     const delivery = { envelope, isDuplicate, line: this.lines.length + 1, replies: 0 };
     this.#deliveries.push(delivery);
+    if (!this.isOwn && !envelope.isCall && this.#mayBeRequest(envelope)) this.#countUnanswered(from, to, 1);
     this.#write(delivery);
     return delivery;
   }
 
+  /**
+   * The paper's responses do not name their requests, so the log names the request in whose step a response was sent.
+   * A response at another time, while a request has had none, shows that the nodes queue them, and withdraws all such
+   * guesses. A late vote withdraws only those for votes, because it may just have waited for its write.
+   */
+  #inferRequest(envelope: Envelope): void {
+    const { cause, from, isCall, to } = envelope;
+    if (isCall) return;
+    const kind = this.#kindOf(envelope);
+    if (cause !== null && kind !== "receipt") cause.replies++;
+    if (!isResponse(kind) || this.#queued.has(kind)) return;
+    if (cause !== null && cause.response === undefined && this.#mayBeRequest(cause.envelope)) {
+      cause.response = envelope;
+      if (!cause.envelope.isCall) this.#countUnanswered(to, from, -1);
+      return;
+    }
+    if (this.#countUnanswered(to, from, 0) === 0) return;
+    this.#queued.add(kind).add("vote");
+    for (const delivery of this.#deliveries) this.#write(delivery);
+  }
+
+  #countUnanswered(from: number, to: number, change: number): number {
+    const count = (this.#unanswered.get(`${from} ${to}`) ?? 0) + change;
+    this.#unanswered.set(`${from} ${to}`, count);
+    return count;
+  }
+
+  #mayBeRequest(envelope: Envelope): boolean {
+    const kind = this.#kindOf(envelope);
+    return kind === "request" || kind === "unknown";
+  }
+
   #write(delivery: Delivery): void {
     const { envelope, isDuplicate, line } = delivery;
+    if (this.isOwn) return this.#writeOwn(delivery);
+    const kind = this.#kindOf(envelope);
     const hasIds = envelope.isCall || !this.#queued.has("otherResponse");
-    const isQueued = !envelope.isCall && this.#queued.size > 0 && this.#queued.has(this.#kindOf(envelope));
-    const request = isQueued ? null : requestOf(envelope);
-    const isAmbiguous = isDuplicate && request === null && this.#kindOf(envelope) !== "request";
-    this.lines[line - 1] = isAmbiguous
+    const request = !envelope.isCall && this.#queued.has(kind) ? null : requestOf(envelope);
+    const answersCommand = request !== null && this.#kindOf(request.envelope) === "forwarded";
+    this.lines[line - 1] = kind === "receipt" || (answersCommand && hasIds && isResponse(kind))
+      ? `# node ${envelope.to} gets an answer to a forwarded command from node ${envelope.from}`
+      : isDuplicate && request === null && isResponse(kind)
       ? `# node ${envelope.to} gets a duplicate of an answer from node ${envelope.from}`
       : hasIds
       ? lineOf(delivery, request)
@@ -86,13 +145,72 @@ export class Transcript {
   }
 
   #kindOf(envelope: Envelope): Kind {
-    const shape = envelope.body.replace(/\d+/g, "");
-    return entryOf(this.#shapes, shape, (): Kind => {
-      const response = this.reader.responseIn(format(envelope, ""));
-      if (response === null) return "request";
+    const { body } = envelope;
+    return entryOf(this.#shapes, body.replace(/\d+/g, ""), (): Kind => {
+      const line = format(envelope, "");
+      const response = this.reader.responseIn(line);
+      if (response === null) {
+        if (this.reader.recognizes(line)) return "request";
+        return COMMAND.test(body) && !/entries|prev/i.test(body) ? "forwarded" : "unknown";
+      }
+      if (RECEIPT_NAME.test(body) && !RAFT_NAME.test(body)) return "receipt";
       return response.answers === "vote" || response.answers === "preVote" ? "vote" : "otherResponse";
     });
   }
+
+  #partsOf(envelope: Envelope): readonly Part[] {
+    const { body, from, to } = envelope;
+    return entryOf(this.#parts, envelope, () => {
+      const value = E.toUnion(E.tryCatch((): unknown => JSON.parse(body), () => body));
+      return partsIn(value, { from, to });
+    });
+  }
+
+  #messagesOf(envelope: Envelope): readonly PeerMessage[] {
+    return this.#partsOf(envelope).flatMap((part) => "message" in part ? [part.message] : []);
+  }
+
+  #addOwnSend(message: PeerMessage): void {
+    this.ownSends.push(message);
+    if (message.type.includes("Vote")) {
+      entryOf(this.#firstSends, JSON.stringify(message), () => this.#crashes.get(message.from) ?? 0);
+    }
+    this.#hasChange ||= message.type === "Append" && message.entries.some(isConfChange);
+    // A sole voter leads without asking anyone.
+    const voters = "last" in message && !this.#hasChange
+      ? [message.from, message.to]
+      : this.#electorate.size === 0
+      ? [message.from]
+      : [];
+    if (voters.every((id) => this.#electorate.has(id))) return;
+    for (const id of voters) this.#electorate.add(id);
+    this.lines[VOTERS_LINE] = `raftfold: voters ${[...this.#electorate].sort().join(" ")}`;
+  }
+
+  /** A host may relay a peer's message, or send its own again from an outbox that survives a crash. */
+  #mayPredateCrash(envelope: Envelope): boolean {
+    return this.#messagesOf(envelope).some((message) =>
+      message.type === "RequestVoteResponse" || message.type === "RequestVote"
+        ? (this.#firstSends.get(JSON.stringify(message)) ?? 0) < (this.#crashes.get(message.from) ?? 0)
+        : false
+    );
+  }
+
+  #writeOwn(delivery: Delivery): void {
+    const { envelope, line } = delivery;
+    const { from, to } = envelope;
+    const stray = this.#messagesOf(envelope).find((message) => message.to !== to);
+    if (stray !== undefined) this.misdelivered ??= `A message for node ${stray.to} reaches node ${to}.`;
+    // What a node sends to itself, such as `Persisted`, proves nothing.
+    const parts = from === to ? [] : this.#partsOf(envelope);
+    this.lines[line - 1] = delivery.ownLine = parts.length === 0
+      ? `# node ${to} gets a message of the host from node ${from}`
+      : formatOwnDelivery(from, to, parts.map(jsonOfPart));
+  }
+}
+
+function isResponse(kind: Kind): boolean {
+  return kind === "vote" || kind === "otherResponse";
 }
 
 function requestOf(envelope: Envelope): Delivery | null {
@@ -101,8 +219,11 @@ function requestOf(envelope: Envelope): Delivery | null {
 }
 
 /** The line of a delivery, with its id and that of its request. */
-export function lineOf({ envelope, line }: Delivery, request: Delivery | null = requestOf(envelope)): string {
-  return format(envelope, `"msgId":"m${line}",${request === null ? "" : `"inReplyTo":"m${request.line}",`}`);
+export function lineOf(
+  { envelope, line, ownLine }: Delivery,
+  request: Delivery | null = requestOf(envelope),
+): string {
+  return ownLine ?? format(envelope, `"msgId":"m${line}",${request === null ? "" : `"inReplyTo":"m${request.line}",`}`);
 }
 
 function format({ body, from, to }: Envelope, ids: string): string {

@@ -7,6 +7,7 @@ import { describeFindings, describeSkippedRules, type LogReport } from "../../re
 import { reasonOf } from "../../runtime/problem.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import type { Cluster } from "./cluster.ts";
+import { causeOfChurn, causeOfError, causeOfViolation } from "./host_cause.ts";
 import type { Run } from "./run.ts";
 import { stallCause } from "./stall_cause.ts";
 
@@ -33,10 +34,11 @@ const CHURN_CAUSE =
 
 /** `trustsResponses` is false if the checker may take a refusal for consent. */
 export function verdictOn({ churn, cluster, followsTrials, stall }: Run, trustsResponses: boolean): Verdict {
+  const { isOwn } = cluster.machines.transcript;
   const checked = checkLog(cluster.lines);
   const report = E.isLeft(checked) ? null : trustsResponses ? checked.right : withoutResponses(checked.right);
   const gap = gapIn(cluster, report, trustsResponses);
-  const findings = report === null ? [] : linesOfSentences(describeFindings(report));
+  const findings = report === null ? [] : linesOfSentences(describeFindings(isOwn ? forHost(report, cluster) : report));
   const thrown = cluster.thrown === null ? [] : describeError(cluster.thrown.node, cluster.thrown.error);
   // A violation comes first, because it may be what made a node throw or stall.
   const rule = report?.violations.at(0)?.rule;
@@ -45,7 +47,8 @@ export function verdictOn({ churn, cluster, followsTrials, stall }: Run, trustsR
     return { rule: "exception", gap, explanation: [...thrown, ...errorCause(cluster), ...findings] };
   }
   if (churn !== undefined) {
-    return { rule: "unstable-leader", gap, explanation: [`Unstable leader: ${churn}.`, `Usual cause: ${CHURN_CAUSE}`] };
+    const cause = isOwn ? causeOfChurn(cluster) : CHURN_CAUSE;
+    return { rule: "unstable-leader", gap, explanation: [`Unstable leader: ${churn}.`, `Usual cause: ${cause}`] };
   }
   if (stall === null) return { rule: null, gap, explanation: [] };
   const hasApplied = followsTrials || cluster.machines.hasAppliedCommand;
@@ -63,6 +66,12 @@ export function verdictOn({ churn, cluster, followsTrials, stall }: Run, trustsR
   };
 }
 
+/** The checker's causes and hints are about the code of a Raft, and a host's author has written none. */
+function forHost(report: LogReport, cluster: Cluster): LogReport {
+  const violations = report.violations.map((one) => ({ ...one, cause: causeOfViolation(cluster, one) }));
+  return { ...report, hints: [], violations };
+}
+
 function withoutResponses(report: LogReport): LogReport {
   return { ...report, hints: [], violations: report.violations.filter(({ rule }) => REQUEST_RULES.includes(rule)) };
 }
@@ -72,7 +81,7 @@ function gapIn({ lines, reader }: Cluster, report: LogReport | null, trustsRespo
   if (!trustsResponses) return UNKNOWN_VERDICTS;
   if (report.skippedRules.length === 0) return null;
   // The checker's advice is to log every message, and names a line. Here the log is complete, and may not be saved.
-  const unknown = lines.find((line) => /^\{.*term/i.test(line) && !reader.recognizes(line));
+  const unknown = lines.find((line) => /^\{.*(?:term|\{"unknown":)/i.test(line) && !reader.recognizes(line));
   if (unknown === undefined) return describeSkippedRules(report)[0];
   const rules = [...new Set(report.skippedRules.flatMap(({ rules }) => rules))].join(", ");
   const quote = unknown.slice(0, MAX_QUOTED_CHARS);
@@ -85,7 +94,13 @@ function textOf(error: unknown): string {
 }
 
 /** A stack shows where a node failed, but not that its input was older than its state. */
-function errorCause({ machines, reader, thrown }: Cluster): readonly string[] {
+function errorCause(cluster: Cluster): readonly string[] {
+  const { machines, network, reader, thrown } = cluster;
+  // A host may fail before its first message shows that it runs the reducer.
+  if (thrown !== null && (machines.transcript.isOwn || network.sent === 0)) {
+    const cause = causeOfError(cluster, textOf(thrown.error));
+    return cause === null ? [] : [`Usual cause: ${cause}`];
+  }
   if (!thrown?.input) return [];
   const message = reader.messageIn(thrown.input);
   const { applied, snapshot } = machines.indexesOf(thrown.node);

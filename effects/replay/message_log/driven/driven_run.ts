@@ -3,6 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { isUnreadable, type LogEvent, peerMessageOf } from "../log_event.ts";
+import { isOwnDelivery } from "../foreign/own_delivery.ts";
 
 /** The wording of each fact. Saved logs have it, so it cannot change. */
 const WORDING = {
@@ -65,6 +66,15 @@ export function withLine(
   const delivery = run && DELIVERY.exec(text);
   if (run === undefined || !delivery) return run;
   const [, receiver, id, request] = delivery;
+  if (isOwnDelivery(text)) {
+    const isOpaque = events.some(isUnreadable);
+    run.isComplete &&= !isOpaque;
+    // An adapter that reports no snapshots need not number its commands like the log.
+    const isSilent = events.some((event) => peerMessageOf(event)?.type === "InstallSnapshot") &&
+      !run.facts.some(({ kind }) => kind === "reportsSnapshots");
+    if (isOpaque || isSilent) run.facts.push({ kind: "possibleSnapshot", line, node: Number(receiver), index: 0 });
+    return run;
+  }
   for (const message of events.flatMap((event) => peerMessageOf(event) ?? [])) {
     const isPositive = message.type === "AppendResponse"
       ? O.isNone(message.hint)

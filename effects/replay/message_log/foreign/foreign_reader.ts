@@ -2,6 +2,7 @@
 // lines are skipped.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
+import { readOwnDelivery } from "./own_delivery.ts";
 import type { LogFormat } from "../formats.ts";
 import { GAPS } from "../gaps.ts";
 import { type EventReader, type LogEvent, MAX_LINE_CHARS, NodeNames, unreadable, withoutColors } from "../log_event.ts";
@@ -128,6 +129,8 @@ export class ForeignReader implements EventReader {
   }
 
   #readMessages(text: string, isAtCut: boolean): readonly Reading[] | null {
+    const own = readOwnDelivery(text);
+    if (own !== null) return this.#count("raftfold", own, own.filter(({ happened }) => "message" in happened).length);
     const wasOpen = this.#transcript.isOpen;
     const described = this.#transcript.read(text, this.#line);
     if (described !== null) return this.#count("etcd-transcript", described, wasOpen ? 0 : 1);
