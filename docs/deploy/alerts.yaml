@@ -35,6 +35,12 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} reports {{ $labels.problem }}; run raftfold doctor" }
+      - alert: RaftfoldDirectoryDeleted
+        expr: raftfold_directory_deleted == 1
+        labels: { severity: critical }
+        annotations: {
+          summary: "{{ $labels.instance }} has lost its data directory; keep it running and take a backup",
+        }
       # Stale DNS answers can show another deployment for about a minute.
       - alert: RaftfoldTwoClusters
         expr: raftfold_other_cluster == 1

@@ -13,6 +13,7 @@ import "../runtime/clock/simulated_clock_test.ts";
 import "../runtime/clock/system_clock_test.ts";
 import "../runtime/clock/turn_time_test.ts";
 import "../runtime/diagnosis/certificate_expiry_test.ts";
+import "../runtime/diagnosis/deleted_directory_test.ts";
 import "../runtime/diagnosis/departures_test.ts";
 import "../runtime/diagnosis/diagnose_test.ts";
 import "../runtime/diagnosis/journal_test.ts";

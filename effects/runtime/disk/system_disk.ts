@@ -9,6 +9,7 @@ import { isInstance } from "../realm.ts";
 import { type Disk, DiskError, type DiskFile, NO_INODES } from "./disk.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
+import { IS_UNLINKED } from "./unlinked.ts";
 import { lacksInodes, volumeSpace } from "./volume.ts";
 import { holdSpareFiles, withSpareFiles } from "../platform/spare_files.ts";
 
@@ -114,6 +115,16 @@ class SystemFile implements DiskFile {
 
   truncate(size: number): void {
     attempt(this.#path, () => fs.ftruncateSync(this.#file, size));
+  }
+
+  // Some file systems count no links, and others renumber inodes, so neither alone shows that a file was replaced.
+  [IS_UNLINKED](): boolean {
+    try {
+      const [named, own] = [fs.statSync(this.#path), fs.fstatSync(this.#file)];
+      return own.nlink === 0 && own.ino !== named.ino;
+    } catch (error) {
+      return codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR"; // A lack of permission proves nothing.
+    }
   }
 
   // Forget the descriptors, because the operating system reuses them for the next files.

@@ -148,6 +148,7 @@ export type AlertCode =
   | "OtherCluster"
   | "CertificateExpiry"
   | "DeadVoter"
+  | "DirectoryDeleted"
   | "DiskFull"
   | "SlowLeader"
   | "UnreadableState";

@@ -44,6 +44,7 @@ type Steps = readonly string[];
 
 /** The most urgent first. */
 const RULES: readonly ((trouble: Trouble) => Steps)[] = [
+  saveDeletedData,
   keepOneCluster,
   restoreDeadVoters,
   replaceEphemeralMembers,
@@ -75,6 +76,16 @@ function troubleIn(findings: readonly Finding[], situation: Situation): Trouble 
   const missing = ascending([...alerted(findings, "DeadVoter"), ...stopped]);
   const replaceable = missing.filter((id) => hasLeader && ephemeral?.has(id));
   return { ...situation, findings, protocols, lost, rivals, failed, stopped, missing, replaceable };
+}
+
+function saveDeletedData({ findings }: Trouble): Steps {
+  return step(
+    alerted(findings, "DirectoryDeleted"),
+    (nodes) =>
+      `Keep ${nodes} running, and pause the writes, which would soon cause a stop. Save the data with ` +
+      "`raftfold backup FILE --http ADDRESS` (in a program, `node.backup()`). Then, if a majority of the voters still " +
+      "has its directories, replace the others as after a lost disk. Otherwise stop all nodes and restore the backup.",
+  );
 }
 
 function keepOneCluster({ findings, hasRival, rivals }: Trouble): Steps {

@@ -73,6 +73,7 @@ export function nodeMetrics(status: Status, running: boolean, observed: readonly
       "1 while a second cluster answers at this cluster's addresses.",
       alarm("OtherCluster"),
     ),
+    gauge("raftfold_directory_deleted", "1 if the data directory was deleted or moved.", alarm("DirectoryDeleted")),
     gauge("raftfold_dead_voter", "1 while an unreachable voter leaves no failure to spare.", alarm("DeadVoter")),
     gauge(
       "raftfold_certificate_expiring",

@@ -12,6 +12,7 @@ import type { Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { LOG_HEADROOM } from "./log_headroom.ts";
 import type { DiskSpace } from "../disk/disk.ts";
+import { IS_UNLINKED } from "../disk/unlinked.ts";
 import type { Folder } from "./folder.ts";
 import { damaged, storageError, StorageHealth } from "./health.ts";
 import { LogMetadata, type LogState } from "./log/log_metadata.ts";
@@ -199,7 +200,7 @@ function assemble(folder: Folder, { segmentBytes, recordBytes, pause }: StorageS
   const segments = new Segments(folder, health, segmentBytes, { closed, current });
   const log = new LogWriter(segments, recordBytes, LogMetadata.of(state, opened.log), new SyncMarkWriter(folder));
   const snapshots = new StoredSnapshots({ folder, health, pause }, complete, O.isSome(newest) ? newest.value : ORIGIN);
-  return new OpenFileStorage(foundIn(opened), { folder, health, log, snapshots, unlock });
+  return new OpenFileStorage(foundIn(opened), { folder, health, log, segments, snapshots, unlock });
 }
 
 function foundIn({ state, log, snapshots, notices, corruption, former, wasClosed }: Opened): Found {
@@ -221,6 +222,7 @@ interface StorageParts {
   readonly folder: Folder;
   readonly health: StorageHealth;
   readonly log: LogWriter;
+  readonly segments: Segments;
   readonly snapshots: StoredSnapshots;
   /** Releases the directory lock. */
   unlock(): void;
@@ -295,7 +297,8 @@ class OpenFileStorage implements OpenStorage {
   }
 
   openSnapshot(at: EntryId): Option<SnapshotFile> {
-    return this.#attempt(() => this.#parts.snapshots.open(at));
+    // A failure would stop the node, whose memory may hold the last copy of the state.
+    return this.#attempt(() => this[IS_UNLINKED]() ? O.none : this.#parts.snapshots.open(at));
   }
 
   keepSnapshots(kept: readonly EntryId[]): void {
@@ -323,6 +326,10 @@ class OpenFileStorage implements OpenStorage {
 
   [LOG_HEADROOM](): number {
     return this.#parts.log.headroom;
+  }
+
+  [IS_UNLINKED](): boolean {
+    return this.#parts.segments.isUnlinked;
   }
 
   /** Errors from the final sync are ignored, because unsynced writes were never acknowledged. */

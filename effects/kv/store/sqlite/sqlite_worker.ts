@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { existsSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
@@ -31,9 +32,10 @@ import {
   quarantine,
   removeOthers,
 } from "./database_files.ts";
-import { pagesOf } from "./page_reader.ts";
+import { type Page, pagesOf } from "./page_reader.ts";
 import { storeError } from "./row_checksum.ts";
 import { connect, createTables, Tables } from "./schema.ts";
+import { SpooledSnapshot } from "./spooled_snapshot.ts";
 import type { Open, Opened, ResultOf, WorkerReply, WorkerRequest } from "./worker_messages.ts";
 import { WritingConnection } from "./writing_connection.ts";
 
@@ -50,7 +52,7 @@ class DatabaseWorker {
   #database: WritingConnection | null = null;
   #staged: Bytes[] = [];
   #loader: SnapshotLoader | null = null;
-  readonly #snapshots = new Map<number, PinnedSnapshot>();
+  readonly #snapshots = new Map<number, PinnedSnapshot | SpooledSnapshot>();
 
   serve(request: WorkerRequest): ResultOf<WorkerRequest["type"]> {
     switch (request.type) {
@@ -73,7 +75,7 @@ class DatabaseWorker {
       case "TruncateWal":
         return this.#writer.truncateWal();
       case "Pin":
-        return void this.#snapshots.set(request.snapshot, new PinnedSnapshot(this.#path));
+        return void this.#snapshots.set(request.snapshot, this.#pin());
       case "NextChunk":
         return this.#nextChunk(request.snapshot);
       case "Unpin":
@@ -142,6 +144,11 @@ class DatabaseWorker {
       source.close();
     }
     return this.#endLoad({ index: status.applied, records });
+  }
+
+  #pin(): PinnedSnapshot | SpooledSnapshot {
+    const path = this.#path;
+    return existsSync(path) ? new PinnedSnapshot(path) : new SpooledSnapshot(path, chunksOf(this.#writer.pages()));
   }
 
   #nextChunk(snapshot: number): Uint8Array<ArrayBuffer> | null {
@@ -281,7 +288,7 @@ class PinnedSnapshot {
       database.exec("BEGIN");
       database.prepare("SELECT * FROM facts").all(); // The first read fixes the snapshot.
     });
-    this.#chunks = chunksOf(this.#database);
+    this.#chunks = chunksOf(pagesOf(this.#database));
   }
 
   /** Returns the next encoded chunk, or null at the end. */
@@ -295,9 +302,9 @@ class PinnedSnapshot {
   }
 }
 
-function* chunksOf(database: DatabaseSync): Generator<Uint8Array<ArrayBuffer>, void> {
+function* chunksOf(pages: Iterable<Page>): Generator<Uint8Array<ArrayBuffer>, void> {
   const encoder = new SnapshotEncoder();
-  for (const { family, bytes, lengths } of pagesOf(database)) {
+  for (const { family, bytes, lengths } of pages) {
     encoder.addMany(family, bytes, lengths);
     free(bytes);
     yield* encoder.ready.splice(0);

@@ -11,6 +11,7 @@ import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform
 import { volumeSpace } from "../../../runtime/disk/volume.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { StoreFailure } from "../store.ts";
+import { type Page, pagesOf } from "./page_reader.ts";
 import { PairReader } from "./pair_reader.ts";
 import { type PendingRow, readPending, removePending, storePending } from "./pending_rows.ts";
 import { isDiskFull } from "./row_checksum.ts";
@@ -95,6 +96,11 @@ export class WritingConnection {
     return readRecords(this.#database);
   }
 
+  /** All pairs. Nothing may be committed until the last page has been read. */
+  pages(): Iterable<Page> {
+    return pagesOf(this.#database);
+  }
+
   /** Returns the number of keys that a family would have after committing `blocks`. */
   countWith(blocks: Uint8Array<ArrayBuffer>, family: number, isCleared: boolean): number {
     let count = isCleared ? 0 : this.#tables.families[family].count;
@@ -155,6 +161,8 @@ export class WritingConnection {
    * be inconsistent without its WAL. With `complete`, all commits become durable in any case.
    */
   sync(complete: boolean, isPinned = false): void {
+    // Nothing is durable in a deleted directory, and a failure would stop the node before a backup can save the state.
+    if (!fs.existsSync(this.#path)) return;
     if (!isPinned) this.#checkpoint();
     if (complete && this.#wal.durable < this.#applied) this.#wal.syncWal(this.#applied);
   }

@@ -1,4 +1,5 @@
 // Measures this node's volume, collects the peers' free space from their probes, and reports what `core/disk/` decides.
+// Also raises the alarm for a deleted data directory.
 import * as O from "fp-ts/lib/Option.js";
 import { isLearner } from "../../../../core/configuration.ts";
 import {
@@ -27,6 +28,8 @@ import {
 } from "../../../../core/disk/writes.ts";
 import type { NodeId, Proposal } from "../../../../core/entry.ts";
 import type { Append } from "../../../../core/message.ts";
+import { isUnlinked } from "../../disk/unlinked.ts";
+import type { Alarm } from "../../diagnosis/observation.ts";
 import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { supports } from "../state/cluster_record.ts";
@@ -42,6 +45,9 @@ interface DiskWatchParts extends NodeContext {
   readonly persistence: Persistence;
   readonly probes: PeerProbes;
 }
+
+/** How often a node checks that its data directory still exists. */
+const DIRECTORY_CHECK_MS = 2_000;
 
 export class DiskWatch {
   /** This node's volume at the last measurement, if its size is known. */
@@ -61,10 +67,21 @@ export class DiskWatch {
   #headroom = Infinity;
   /** Whether this node ignored the latest entries. Large ones are ignored before the usable room is gone. */
   #hasPostponed = false;
+  #directory = { isDeleted: false, checkedAt: -Infinity };
 
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
     this.measure();
+    parts.journal.poll(() => this.#directoryAlarm());
+  }
+
+  #directoryAlarm(): Alarm | null {
+    const { clock, identity: { id: peer }, storage } = this.#parts;
+    const now = clock.now();
+    if (now >= this.#directory.checkedAt + DIRECTORY_CHECK_MS) {
+      this.#directory = { isDeleted: isUnlinked(storage), checkedAt: now };
+    }
+    return this.#directory.isDeleted ? { type: "Alert", peer, code: "DirectoryDeleted", what: IS_DELETED } : null;
   }
 
   /** Measures this node's volume now. */
@@ -248,6 +265,7 @@ export class DiskWatch {
   }
 }
 
+const IS_DELETED = "its data directory was deleted or moved, so it will lose its data when it stops";
 const IS_FULL = "its disk is nearly full. Delete data or enlarge its volume";
 const BLOCKS_WRITES =
   "its disk is nearly full, so writes that add data are rejected. Delete data or enlarge its volume";

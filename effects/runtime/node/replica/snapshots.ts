@@ -27,6 +27,7 @@ import type { StateMachine } from "../contract/state_machine.ts";
 import { snapshotContents } from "../state/system_state.ts";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { isUnlinked } from "../../disk/unlinked.ts";
 import type { LogFields } from "../../logging/logger.ts";
 import { reasonOf } from "../../problem.ts";
 import { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
@@ -325,6 +326,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Takes a snapshot at the applied index and opens it. */
   async file(): Promise<Option<SnapshotFile>> {
+    if (isUnlinked(this.#parts.storage)) return O.fromNullable(await this.#stream());
     if (O.toNullable(this.#latest)?.index === this.#parts.applier.index) await this.#verifyLatest(); // It is reused.
     await this.#making; // A snapshot in progress may predate this call.
     const made = await this.make();

@@ -1,5 +1,6 @@
 // Manages the log's files: appends to the current segment, preallocates the next and deletes compacted ones.
 import type { DiskFile } from "../../disk/disk.ts";
+import { isUnlinked } from "../../disk/unlinked.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
 import { frameChecksum } from "../file_header.ts";
@@ -110,6 +111,11 @@ export class Segments {
   /** The bytes that can be appended to the current segment without taking space from the volume. */
   get headroom(): number {
     return Math.max(0, this.#limit - this.#end);
+  }
+
+  /** Whether the current segment was deleted, moved or replaced. Writes to it still succeed. */
+  get isUnlinked(): boolean {
+    return isUnlinked(this.#file);
   }
 
   /** The checksum of the last record. */

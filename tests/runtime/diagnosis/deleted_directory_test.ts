@@ -1,0 +1,106 @@
+// The alarm for a data directory that disappears under a running node, on real files and in simulated time.
+import { assertEquals, assertMatch } from "@std/assert";
+import { fileURLToPath } from "node:url";
+import { type Disk, fileStorage, memoryDisk, replicate, type Storage } from "../../../mod.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { right } from "../../support/either.ts";
+import { longTest } from "../../support/long.ts";
+import { isGranted } from "../../support/permissions.ts";
+import { runDeno } from "../../support/process.ts";
+import { whileAdvancing } from "../../support/time.ts";
+import { simulatedWorld } from "../replicate/world.ts";
+import { screenOf } from "../status/screen.ts";
+
+// Windows does not let anybody delete or move the directory of an open file.
+const test = isGranted("read", "write") && Deno.build.os !== "windows" ? Deno.test : Deno.test.ignore;
+
+const CONFIG = fileURLToPath(new URL("../../../deno.json", import.meta.url));
+
+const remove = (path: string): void => Deno.removeSync(path, { recursive: true });
+
+/** Starts a store, makes the change, and lets ten seconds pass. */
+async function after(storage: Storage, change: () => void) {
+  const { clock, errors, options } = simulatedWorld(1);
+  const run = <A>(work: () => Promise<A>): Promise<A> => whileAdvancing(clock, work);
+  const store = await run(() => replicate({ ...options(1), storage }, (sum: number, by: number) => sum + by, 0));
+  await run(() => store.dispatch(5));
+  change();
+  await clock.advance(10_000);
+  return { clock, errors, run, store, [Symbol.asyncDispose]: () => run(() => store.close()) };
+}
+
+const LOSSES: Record<string, (path: string) => void> = {
+  deleted: remove,
+  emptied: (path) => [...Deno.readDirSync(path)].forEach(({ name }) => remove(`${path}/${name}`)),
+  moved: (path) => Deno.renameSync(path, `${path}.old`),
+  "replaced by a copy": (path) => {
+    Deno.mkdirSync(`${path}.copy`);
+    for (const { name } of Deno.readDirSync(path)) Deno.copyFileSync(`${path}/${name}`, `${path}.copy/${name}`);
+    remove(path);
+    Deno.renameSync(`${path}.copy`, path);
+  },
+};
+
+for (const [name, lose] of Object.entries(LOSSES)) {
+  test(`a data directory that is ${name} raises one alarm within ten seconds, and a backup still works`, async () => {
+    const path = `${tempDirectory()}/data`;
+    await using world = await after(fileStorage(path), () => lose(path));
+    assertEquals(world.errors.length, 1);
+    assertMatch(world.errors[0], /data directory was deleted or moved.*Keep node 1 running.*`node\.backup\(\)`/);
+    assertMatch(screenOf([world.store]), /data\s+directory\s+was\s+deleted/);
+    const backup = right(await world.run(() => world.store.node.backup()));
+    assertEquals(backup.snapshot.index, world.store.node.status().applied);
+    backup.close();
+    assertEquals(await world.run(() => world.store.read()), 5);
+  });
+}
+
+test("the alarm ends when a moved directory returns", async () => {
+  const path = `${tempDirectory()}/data`;
+  await using world = await after(fileStorage(path), () => LOSSES.moved(path));
+  Deno.renameSync(`${path}.old`, path);
+  await world.clock.advance(10_000);
+  assertMatch(screenOf([world.store]), /^Healthy/);
+});
+
+test("a custom disk, a deleted lock and a directory without access raise no alarm", async () => {
+  const root = tempDirectory();
+  const disk: Disk = memoryDisk();
+  const harmless: [Storage, () => void][] = [
+    [fileStorage(`${root}/absent`, { disk }), () => {}],
+    [fileStorage(`${root}/unlocked`), () => remove(`${root}/unlocked/lock`)],
+    [fileStorage(`${root}/closed`), () => Deno.chmodSync(`${root}/closed`, 0)],
+  ];
+  for (const [storage, change] of harmless) {
+    await using world = await after(storage, change);
+    assertEquals(world.errors, []);
+    assertMatch(screenOf([world.store]), /^Healthy/);
+  }
+  Deno.chmodSync(`${root}/closed`, 0o700);
+});
+
+longTest("narrow permissions raise no alarm, also if they are revoked, and do not hide a deletion", async () => {
+  const root = tempDirectory();
+  const program = `
+    import { fileStorage, replicate } from "${new URL("../../../mod.ts", import.meta.url)}";
+    import { SimulatedClock } from "${new URL("../../../effects/mod.ts", import.meta.url)}";
+    const [clock, path] = [new SimulatedClock(), Deno.args[0]];
+    const logger = { log: (level, _, fields) => level === "error" && console.log(fields?.code) };
+    const ticking = setInterval(() => clock.advance(100), 5);
+    await replicate({ id: 1, cluster: ["127.0.0.1:0"], storage: fileStorage(path), clock, logger }, (sum) => sum, 0);
+    clearInterval(ticking);
+    await clock.advance(10_000);
+    console.log("started");
+    if (Deno.args[1] === "delete") Deno.removeSync(path, { recursive: true });
+    else Deno.permissions.revokeSync({ name: "read", path });
+    await clock.advance(10_000);
+    Deno.exit();`;
+  Deno.writeTextFileSync(`${root}/main.js`, program);
+  for (const [action, expected] of [["revoke", "started\n"], ["delete", "started\nDirectoryDeleted\n"]]) {
+    const path = `${root}/${action}`;
+    Deno.mkdirSync(path);
+    const flags = ["-q", "--no-prompt", `--config=${CONFIG}`, `-R=${path}`, `-W=${path}`, "-N=127.0.0.1"];
+    const { stderr, stdout } = await runDeno(["run", ...flags, `${root}/main.js`, path, action]);
+    assertEquals(stdout, expected, stderr);
+  }
+});
