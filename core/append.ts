@@ -3,6 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Draft, draftAs } from "./draft.ts";
 import { type Entry, type EntryId, idOrNone, isWhole, type NodeId } from "./entry.ts";
+import { checksPeers } from "./etcd_stalls.ts";
 import { ackWhenDurable, type Handled, refuse } from "./handled.ts";
 import type { Append, AppendResponse } from "./message.ts";
 import type { Follower, Node } from "./node.ts";
@@ -16,6 +17,8 @@ export function stepAppend(follower: Follower, message: Append): Handled {
   // The leader has every committed entry, so there is nothing to compare.
   if (prev.index < commit) return ackWhenDurable(after, accepted(follower, from, commit));
   if (!log.matches(prev.index, prev.term)) return ackWhenDurable(after, rejectAppend(follower, from, prev));
+  // The response covers one index for each entry, so an entry at another index would leave one of them uncompared.
+  if (!follows(entries, prev) && checksPeers(follower.options)) return refuse(follower, { type: "EntriesOutOfOrder" });
   const held = log.agreement(entries);
   const last = prev.index + entries.length;
   if (held < entries.length) {
@@ -61,7 +64,11 @@ function rejectAppend(follower: Follower, to: NodeId, prev: EntryId): AppendResp
   return { type: "AppendResponse", from, to, term, index: prev.index, hint };
 }
 
-// As in etcd, only the entries that will be appended must have consecutive indexes.
+function follows(entries: readonly Entry[], prev: EntryId): boolean {
+  return entries.length === 0 || (entries[0].index === prev.index + 1 && areConsecutive(entries, 0));
+}
+
+// With etcd's trust, only the entries that will be appended must have consecutive indexes.
 function areConsecutive(entries: readonly Entry[], skipped: number): boolean {
   if (!isWhole(skipped) || skipped > entries.length) return false;
   for (let i = skipped + 1; i < entries.length; i++) if (entries[i].index !== entries[i - 1].index + 1) return false;

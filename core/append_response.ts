@@ -4,6 +4,7 @@ import { committedIndex } from "./commit.ts";
 import { positionOf } from "./configuration.ts";
 import { draftLeader } from "./draft.ts";
 import { type EntryId, isWhole } from "./entry.ts";
+import { checksPeers } from "./etcd_stalls.ts";
 import { type Handled, noEffects, refuse } from "./handled.ts";
 import type { AppendResponse } from "./message.ts";
 import type { Leader } from "./node.ts";
@@ -20,6 +21,10 @@ export function stepAppendResponse(leader: Leader, message: AppendResponse): Han
   if (!isWhole(index)) return refuse(leader, { type: "NotAWholeNumber" });
   const before = leader.own.progress[position];
   if (O.isSome(hint)) return stepRejection(leader, position, index, hint.value);
+  // Such an acknowledgement would count for the next entries, which the peer has never seen.
+  if (index > leader.log.lastIndex && checksPeers(leader.options)) {
+    return refuse(leader, { type: "CommitBeyondLog", commit: index, last: leader.log.lastIndex });
+  }
   if (!advances(before, index)) return noEffects(withProgress(leader, position, active(before)));
   const after = draftLeader(leader);
   const { progress } = after.own;

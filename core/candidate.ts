@@ -6,6 +6,7 @@ import { defaultCampaign, requestVotes, stepCampaign } from "./campaign.ts";
 import { stepCommitNotice } from "./commit_notice.ts";
 import { awaitsSupport } from "./early_election.ts";
 import { idOrNone } from "./entry.ts";
+import { checksPeers } from "./etcd_stalls.ts";
 import { type Handled, noEffects, refuse, type RoleMessage } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
 import { stepInstallSnapshot } from "./install_snapshot.ts";
@@ -86,7 +87,8 @@ function lose(candidate: PreCandidate | Candidate): Handled {
   return noEffects(becomeFollower(candidate, candidate.term, O.none));
 }
 
-// The sender leads the current term. As in etcd, a message with term 0 sets the follower's term to 0.
+// The sender leads the current term. Its message may have term 0, and adopting that would make the node forget its vote.
 function concede(candidate: PreCandidate | Candidate, message: PeerMessage): Follower {
-  return becomeFollower(candidate, message.term, idOrNone(message.from));
+  const term = checksPeers(candidate.options) ? candidate.term : message.term;
+  return becomeFollower(candidate, term, idOrNone(message.from));
 }

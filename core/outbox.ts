@@ -5,7 +5,10 @@ import type { ConfChangeError } from "./conf_change.ts";
 import type { MessageType, PeerMessage, Persisted, Tagged, Ticket } from "./message.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-/** Persistent state other than the log (Figure 2). Storing `commit` is optional in Raft, and speeds up restarts. */
+/**
+ * Persistent state other than the log (Figure 2). Unlike in the paper, `commit` must be stored too: a membership change
+ * takes effect when it is applied, so a node that forgets the commit of two changes can win among the former voters.
+ */
 export interface HardState {
   /** The latest term the node has seen. */
   readonly term: number;
@@ -21,7 +24,10 @@ export interface Send extends Tagged<"Send"> {
   readonly message: PeerMessage;
 }
 
-/** Write to disk, and deliver `then` once this and all earlier writes are durable. Without data, it is a barrier. */
+/**
+ * Write to disk, atomically and after all earlier writes. Deliver `then` once this and all earlier writes are durable.
+ * Without data, it is a barrier.
+ */
 export interface Persist extends Tagged<"Persist"> {
   /** The new hard state, if it changed. */
   readonly hardState: Option<HardState>;
@@ -29,7 +35,7 @@ export interface Persist extends Tagged<"Persist"> {
   readonly entries: readonly Entry[];
   /** A received snapshot, which replaces the whole log. */
   readonly snapshot: Option<Snapshot>;
-  /** Whether the write needs an fsync. False if only `commit` changed; such a write may be deferred. */
+  /** Whether the write needs an fsync. False if only `commit` changed; such a write may wait for the next one. */
   readonly sync: boolean;
   /** Messages to deliver afterwards, to peers or to the node itself. */
   readonly then: readonly (PeerMessage | Persisted)[];
@@ -147,7 +153,10 @@ export interface RoleChanged extends Tagged<"RoleChanged"> {
   readonly reason: RoleChangeReason;
 }
 
-/** Why no correct sender could have produced an input. */
+/**
+ * Why no correct sender could have produced an input. `CommitBeyondLog` also reports an acknowledgement of an index
+ * beyond the leader's log, with that index as `commit`.
+ */
 export type RefusedReason =
   | { readonly type: "CommitBeyondLog"; readonly commit: number; readonly last: number }
   | { readonly type: "ConflictWithCommitted"; readonly index: number }

@@ -9,7 +9,7 @@ import { hasCommittedInTerm } from "./commit.ts";
 import { isSingleton, isVoter } from "./configuration.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
 import type { NodeId } from "./entry.ts";
-import { avoidsStalls } from "./etcd_stalls.ts";
+import { avoidsStalls, checksPeers } from "./etcd_stalls.ts";
 import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import { asksForShortPromises, leaseMs } from "./lease.ts";
 import type { LeaseRead, ReadIndexResponse, Ticket, WitnessedRead } from "./message.ts";
@@ -120,6 +120,8 @@ export function confirmReads(
   replication: Replication,
 ): boolean {
   const { confirmed, pending, acks: before } = leader.own.reads;
+  // Such an acknowledgement would count for the next reads, which start after it was sent.
+  if (position > confirmed + pending.length && checksPeers(leader.options)) return false;
   const acks = acknowledgeReads(before, from, position);
   const count = Math.max(quorumPosition(leader, acks) - confirmed, 0);
   if (!(Number.isInteger(position) && position >= 0) || count > pending.length) return false;

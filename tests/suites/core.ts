@@ -36,6 +36,7 @@ import "../core/properties/figures_7_and_8_test.ts";
 import "../core/properties/host_duties_test.ts";
 import "../core/properties/immutability_test.ts";
 import "../core/properties/node_rules_test.ts";
+import "../core/properties/peer_messages_test.ts";
 import "../core/properties/progress_test.ts";
 import "../core/quorum_test.ts";
 import "../core/scripts_test.ts";

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { type Configuration, configuration } from "../../../core/configuration.ts";
-import { avoidsStalls, type ReplayOptions, withEtcdStalls } from "../../../core/etcd_stalls.ts";
+import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust, withoutMarks } from "../../../core/etcd_stalls.ts";
 import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../../core/inflights.ts";
 import { Log } from "../../../core/log.ts";
 import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Vote } from "../../../core/node.ts";
@@ -14,46 +14,54 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import { message, RECORDING_CODECS } from "./json_message.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger, option } from "./json_values.ts";
 
-const options: JsonCodec<Options> = mapCodec(
-  "options",
-  t.intersection([
-    t.type({
-      electionTick: nonNegativeInteger,
-      heartbeatTick: nonNegativeInteger,
-      maxSizePerMsg: anyNumber,
-      maxInflightMsgs: nonNegativeInteger,
-      maxInflightBytes: anyNumber,
-      maxUncommittedSize: anyNumber,
-      checkQuorum: t.boolean,
-      preVote: t.boolean,
-      readOnlyOption: t.keyof({ safe: null, leaseBased: null }),
-      disableProposalForwarding: t.boolean,
-      disableConfChangeValidation: t.boolean,
-      stepDownOnRemoval: t.boolean,
-    }),
-    t.partial({
-      nominateSuccessor: t.boolean,
-      promiseMs: anyNumber,
-      wholeTicks: t.boolean,
-      retrySplitVote: t.boolean,
-      retryTimeoutNow: t.boolean,
-      autoTransfer: t.boolean,
-      exchangeCommit: t.boolean,
-      stallProbation: t.boolean,
-      etcdStalls: t.boolean,
-    }),
-  ]),
-  (value): value is Options => isObjectWith(value, "electionTick"),
-  // Recordings before format 1.5 have the stalls, and lack the field.
-  ({ etcdStalls = true, ...value }) =>
-    E.mapLeft(({ message }: { readonly message: string }) => message)(
-      complete(etcdStalls ? withEtcdStalls(value) : value),
-    ),
-  (value) => {
-    const { etcdStalls: _, ...fields }: ReplayOptions = value;
-    return avoidsStalls(value) ? { ...fields, etcdStalls: false } : fields;
-  },
-);
+const optionFields = t.intersection([
+  t.type({
+    electionTick: nonNegativeInteger,
+    heartbeatTick: nonNegativeInteger,
+    maxSizePerMsg: anyNumber,
+    maxInflightMsgs: nonNegativeInteger,
+    maxInflightBytes: anyNumber,
+    maxUncommittedSize: anyNumber,
+    checkQuorum: t.boolean,
+    preVote: t.boolean,
+    readOnlyOption: t.keyof({ safe: null, leaseBased: null }),
+    disableProposalForwarding: t.boolean,
+    disableConfChangeValidation: t.boolean,
+    stepDownOnRemoval: t.boolean,
+  }),
+  t.partial({
+    nominateSuccessor: t.boolean,
+    promiseMs: anyNumber,
+    wholeTicks: t.boolean,
+    retrySplitVote: t.boolean,
+    retryTimeoutNow: t.boolean,
+    autoTransfer: t.boolean,
+    exchangeCommit: t.boolean,
+    stallProbation: t.boolean,
+    etcdStalls: t.boolean,
+    etcdTrust: t.boolean,
+  }),
+]);
+
+/** A mark of `core/etcd_stalls.ts` is omitted where it has the value that a reader assumes without it. */
+function optionsCodec(trustsByDefault: boolean): JsonCodec<Options> {
+  return mapCodec(
+    "options",
+    optionFields,
+    (value): value is Options => isObjectWith(value, "electionTick"),
+    // Recordings before format 1.5 have the stalls, and lack the field.
+    ({ etcdStalls = true, etcdTrust = trustsByDefault, ...value }) =>
+      E.mapLeft(({ message }: { readonly message: string }) => message)(
+        complete(etcdStalls ? withEtcdStalls(value) : etcdTrust ? withEtcdTrust(value) : value),
+      ),
+    (value) => {
+      const fields = withoutMarks(value);
+      if (!avoidsStalls(value)) return fields;
+      const etcdTrust = !checksPeers(value);
+      return { ...fields, etcdStalls: false, ...etcdTrust !== trustsByDefault && { etcdTrust } };
+    },
+  );
+}
 
 const members: JsonCodec<Configuration> = mapCodec(
   "configuration",
@@ -156,18 +164,20 @@ function orElse<A>(codec: JsonCodec<A>, absent: A): JsonCodec<A> {
   );
 }
 
-/** The codecs that differ between recordings and message logs. */
+/** What differs between recordings and message logs. */
 export interface NodeParts {
+  /** Whether a state without the field `etcdTrust` has that trust. */
+  readonly trustsByDefault: boolean;
   readonly log: JsonCodec<Log>;
   readonly message: JsonCodec<Message>;
   readonly snapshot: JsonCodec<Snapshot>;
 }
 
-export function nodeCodec({ log, message, snapshot }: NodeParts): JsonCodec<Node> {
+export function nodeCodec({ log, message, snapshot, trustsByDefault }: NodeParts): JsonCodec<Node> {
   const request = readRequestCodec(message);
   const common = {
     id: nonNegativeInteger,
-    options,
+    options: optionsCodec(trustsByDefault),
     configuration: members,
     snapshot: option(snapshot),
     term: nonNegativeInteger,
@@ -203,8 +213,13 @@ export function nodeCodec({ log, message, snapshot }: NodeParts): JsonCodec<Node
   );
 }
 
-/** A state without the entries of its log. */
-export const node: JsonCodec<Node> = nodeCodec({ log: position, message, snapshot: RECORDING_CODECS.snapshot });
+/** A state without the entries of its log. Recordings before format 1.9 have etcd's trust, and lack the field. */
+export const node: JsonCodec<Node> = nodeCodec({
+  log: position,
+  message,
+  snapshot: RECORDING_CODECS.snapshot,
+  trustsByDefault: true,
+});
 
 function leadershipCodec(request: JsonCodec<ReadRequest>): JsonCodec<Leadership> {
   return t.type({

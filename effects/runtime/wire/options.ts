@@ -1,6 +1,6 @@
 // Encodes the reducer's options.
 import * as E from "fp-ts/lib/Either.js";
-import { avoidsStalls, withEtcdStalls } from "../../../core/etcd_stalls.ts";
+import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust } from "../../../core/etcd_stalls.ts";
 import { type Options, options, type ReadOnlyOption } from "../../../core/options.ts";
 import { Enumeration } from "./enumeration.ts";
 import type { Reader } from "./reader.ts";
@@ -26,7 +26,10 @@ const HAS_PROMISE = 64;
 /** Recordings before format 1.5 lack this bit. */
 const AVOIDS_STALLS = 512;
 
-const ALL_FLAGS = FLAGS.reduce((bits, [, bit]) => bits | bit, HAS_PROMISE | AVOIDS_STALLS);
+/** Recordings before format 1.9 lack this bit. */
+const CHECKS_PEERS = 1024;
+
+const ALL_FLAGS = FLAGS.reduce((bits, [, bit]) => bits | bit, HAS_PROMISE | AVOIDS_STALLS | CHECKS_PEERS);
 
 export function writeOptions(writer: Writer, options: Options): void {
   writer.varint(options.electionTick);
@@ -41,7 +44,8 @@ export function writeOptions(writer: Writer, options: Options): void {
   writer.boolean(options.disableProposalForwarding);
   writer.boolean(options.disableConfChangeValidation);
   const { promiseMs = 0 } = options;
-  const derived = (promiseMs > 0 ? HAS_PROMISE : 0) | (avoidsStalls(options) ? AVOIDS_STALLS : 0);
+  const derived = (promiseMs > 0 ? HAS_PROMISE : 0) | (avoidsStalls(options) ? AVOIDS_STALLS : 0) |
+    (checksPeers(options) ? CHECKS_PEERS : 0);
   writer.varint(FLAGS.reduce((bits, [name, bit]) => options[name] ? bits | bit : bits, derived));
   if (promiseMs > 0) writer.f64(promiseMs);
 }
@@ -69,5 +73,6 @@ export function readOptions(reader: Reader): Options {
     promiseMs: (bits & HAS_PROMISE) === 0 ? 0 : reader.f64(),
   });
   if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);
-  return (bits & AVOIDS_STALLS) === 0 ? withEtcdStalls(read.right) : read.right;
+  if ((bits & AVOIDS_STALLS) === 0) return withEtcdStalls(read.right);
+  return (bits & CHECKS_PEERS) === 0 ? withEtcdTrust(read.right) : read.right;
 }

@@ -4,7 +4,7 @@
 // tests/runtime/wire/golden_test.ts` and review `git diff --stat`.
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { withEtcdStalls } from "../../../core/etcd_stalls.ts";
+import { withEtcdStalls, withEtcdTrust } from "../../../core/etcd_stalls.ts";
 import type { Effect, Entry, Message, Node, Outbox, Proposal } from "../../../core/mod.ts";
 import {
   beginFrame,
@@ -58,7 +58,9 @@ golden<Message>("messages", Object.values(samples.MESSAGES), { write: writeMessa
 golden<Outbox>("outboxes", [[], ...effects.map((effect) => [effect])], { write: writeOutbox, read: readOutbox });
 const oldNodes = Object.values(samples.NODES).map((node) => ({ ...node, options: withEtcdStalls(node.options) }));
 golden<Node>("nodes", oldNodes, { write: writeNode, read: readNode });
-golden<Node>("nodes_without_stalls", [samples.NODES.follower], { write: writeNode, read: readNode });
+const trusting = { ...samples.NODES.follower, options: withEtcdTrust(samples.NODES.follower.options) };
+golden<Node>("nodes_without_stalls", [trusting], { write: writeNode, read: readNode });
+golden<Node>("nodes_that_check_peers", [samples.NODES.follower], { write: writeNode, read: readNode });
 golden<readonly Entry[]>("entry_lists", [[], samples.ENTRIES], { write: writeEntries, read: readEntries });
 golden<Entry>("entries", samples.ENTRIES, { write: writeEntry, read: readEntry });
 golden<readonly Proposal[]>("proposals", [[], proposals], { write: writeProposals, read: readProposals });

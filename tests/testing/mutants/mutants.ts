@@ -8,6 +8,7 @@ import { ELECTIONS } from "./list/elections.ts";
 import { FAILOVER } from "./list/failover.ts";
 import { FORMING } from "./list/forming.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
+import { PEERS } from "./list/peers.ts";
 import { REPLICATION } from "./list/replication.ts";
 import { RUNTIME } from "./list/runtime.ts";
 import { SERVICE } from "./list/service.ts";
@@ -17,6 +18,7 @@ import type { Mutant } from "./mutant.ts";
 export const MUTANTS: readonly Mutant[] = [
   ...ELECTIONS,
   ...REPLICATION,
+  ...PEERS,
   ...LEADERSHIP,
   ...FAILOVER,
   ...BLOCKING,

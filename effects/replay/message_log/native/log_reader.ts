@@ -2,7 +2,6 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { withEtcdStalls } from "../../../../core/etcd_stalls.ts";
 import { DEFAULT_OPTIONS } from "../../../../core/options.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
 import { listInWords } from "../../../runtime/words.ts";
@@ -20,8 +19,8 @@ import {
   HEADER_EXAMPLE,
   headerCodec,
   INVALID_NODES,
-  LAST_VERSION_WITH_STALLS,
   MESSAGE_EXAMPLE,
+  optionsInVersion,
 } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { type BootstrapArguments, partialNodeCodec } from "./node.ts";
@@ -121,7 +120,7 @@ export class LogReader implements EventReader {
   #readHeader(value: unknown): readonly LogEvent[] {
     if (this.#started.size > 0) throw this.#failure("another log begins here. Put each log in its own file");
     const { disk, nodes, options: given, version } = this.#decodeObject(headerCodec, value);
-    const options = version.minor <= LAST_VERSION_WITH_STALLS.minor ? withEtcdStalls(given) : given;
+    const options = optionsInVersion(given, version);
     this.disk = disk;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
     if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);

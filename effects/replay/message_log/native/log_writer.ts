@@ -2,11 +2,11 @@
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { avoidsStalls, type ReplayOptions } from "../../../../core/etcd_stalls.ts";
+import { withoutMarks } from "../../../../core/etcd_stalls.ts";
 import { DEFAULT_OPTIONS, type Options } from "../../../../core/options.ts";
 import { bootstrap } from "../../../../core/start.ts";
 import { anyNumber } from "../../recording/json_values.ts";
-import { LAST_VERSION_WITH_STALLS, LOG_VERSION } from "./log_line.ts";
+import { versionFor } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { Node } from "./node.ts";
 
@@ -32,7 +32,7 @@ export class LogWriter {
       return [JSON.stringify({ node: id, at: at ?? undefined, state: isFresh ? {} : Node.encode(node) })];
     }
     if (isFresh) this.#founder = node;
-    const { major, minor } = avoidsStalls(options) ? LOG_VERSION : LAST_VERSION_WITH_STALLS;
+    const { major, minor } = versionFor(options);
     const version = `${major}.${minor}`;
     const first = isFresh ? { nodes: voters, options: nonDefaultOptions(options) } : { nodes: [Node.encode(node)] };
     return [JSON.stringify({ version, ...first, disk: "logged" })];
@@ -59,7 +59,7 @@ export function isSameState(a: Node, b: Node): boolean {
 
 /** The options that differ from the defaults, or undefined if none do. */
 function nonDefaultOptions(options: Options): object | undefined {
-  const { etcdStalls: _, ...given }: ReplayOptions = options; // The version of the log says that.
+  const given = withoutMarks(options); // the version of the log implies the marks
   const others = Object.entries(given).filter(([name, value]) => value !== Reflect.get(DEFAULT_OPTIONS, name));
   if (others.length === 0) return undefined;
   return Object.fromEntries(
