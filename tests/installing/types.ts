@@ -6,6 +6,7 @@ import * as replay from "@raftfold/raftfold/debugger";
 import * as effects from "@raftfold/raftfold/effects";
 import * as explore from "@raftfold/raftfold/explore";
 import * as history from "@raftfold/raftfold/history";
+import * as host from "@raftfold/raftfold/host";
 import * as invariants from "@raftfold/raftfold/invariants";
 import * as kv from "@raftfold/raftfold/kv";
 import * as log from "@raftfold/raftfold/log";
@@ -15,10 +16,24 @@ import * as sim from "@raftfold/raftfold/sim";
 /** The names in `Module` whose type is `any`. */
 type Untyped<Module> = { [Name in keyof Module]: 0 extends 1 & Module[Name] ? Name : never }[keyof Module];
 
-const modules = { client, core, effects, explore, history, invariants, kv, log, raftfold, recording, replay, sim };
+const modules = {
+  client,
+  core,
+  effects,
+  explore,
+  history,
+  host,
+  invariants,
+  kv,
+  log,
+  raftfold,
+  recording,
+  replay,
+  sim,
+};
 
 /** The compiler reports each untyped export as a missing property. */
 export const untyped: { [Name in keyof typeof modules]: Record<Untyped<(typeof modules)[Name]>, never> } = {
-  ...{ client: {}, core: {}, effects: {}, explore: {}, history: {}, invariants: {} },
+  ...{ client: {}, core: {}, effects: {}, explore: {}, history: {}, host: {}, invariants: {} },
   ...{ kv: {}, log: {}, raftfold: {}, recording: {}, replay: {}, sim: {} },
 };

@@ -2,7 +2,15 @@
 import { importsOf, listFiles } from "./cycles.ts";
 
 /** A layer may import only itself and the layers before it. See docs/guides/architecture.md. */
-const LAYERS = ["core/", "effects/runtime/", "effects/kv/", "effects/replay/", "effects/testing/", "effects/cli/"];
+const LAYERS = [
+  "core/",
+  "effects/runtime/",
+  "effects/kv/",
+  "effects/replay/",
+  "effects/host/",
+  "effects/testing/",
+  "effects/cli/",
+];
 
 /** The same rule inside `effects/runtime/`. A file belongs to the longest entry that its path starts with. */
 const RUNTIME_LAYERS = [

@@ -36,6 +36,13 @@ describe("the page of parts", { ignore: !isGranted("read") }, () => {
     }
   });
 
+  it("is right that /host loads no code for nodes, files or sockets", () => {
+    const shell = /\/effects\/(kv|testing|cli|runtime\/(node|disk|storage|transport|platform|http|clock))\//;
+    const loaded = loadedBy("effects/host/mod.ts");
+    assert(loaded.some((file) => file.endsWith("/dialect.ts")), "/host shares the codecs of /log");
+    assertEquals(loaded.filter((file) => shell.test(file) || /"node:|\bDeno\./.test(read(file))), []);
+  });
+
   it("says how much a program loads", () => {
     const [core, root] = read("docs/reference/parts.md").matchAll(/loads\sabout\s([\d,]+)/g);
     assertSize("/core", core[1], loadedBy("core/mod.ts"));

@@ -107,7 +107,7 @@ function fieldsByKind(
   const content = {
     type: optional<EntryType>(entryType, "normal"),
     data: optional(payload, NO_BYTES),
-    size: optional(nonNegativeInteger, UNKNOWN_SIZE),
+    size: { ...optional(nonNegativeInteger, UNKNOWN_SIZE), isDerived: true },
   };
   const configuration = required(struct<ConfigurationIds>("a configuration", {
     voters: required(ids),

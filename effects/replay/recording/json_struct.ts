@@ -10,6 +10,8 @@ export interface Field<A> {
   readonly absent?: A;
   /** Whether the field may be missing from the decoded object too. */
   readonly isOmissible?: boolean;
+  /** Whether the value follows from the other fields, so that an object without it is still complete. */
+  readonly isDerived?: boolean;
 }
 
 /** The words that mark the error for an unknown field. */
@@ -35,6 +37,18 @@ export function omissible<A>(codec: JsonCodec<A>): Field<A> {
  * The codec of a handwritten object. Decoding applies defaults and rejects unknown fields; encoding writes every field.
  */
 export function struct<A extends object>(name: string, members: FieldsOf<A>): JsonCodec<A> {
+  return objectCodec(name, members, true);
+}
+
+/**
+ * The codec of an object from a peer or a disk. Decoding fills in only derived fields, and drops unknown ones, which a
+ * newer version may have added.
+ */
+export function completeStruct<A extends object>(name: string, members: FieldsOf<A>): JsonCodec<A> {
+  return objectCodec(name, members, false);
+}
+
+function objectCodec<A extends object>(name: string, members: FieldsOf<A>, isHandwritten: boolean): JsonCodec<A> {
   const known: readonly (readonly [string, Field<unknown>])[] = Object.entries(members);
   const names = known.map(([key]) => key).filter((key) => key !== "type");
   const fieldsIn = (value: object): typeof known =>
@@ -47,9 +61,10 @@ export function struct<A extends object>(name: string, members: FieldsOf<A>): Js
       const fails = (key: string, why: string): t.Validation<A> =>
         t.failure(value[key], t.appendContext(context, key, t.unknown, value[key]), why);
       const decoded: Record<string, unknown> = {};
-      for (const [key, { absent, codec }] of fieldsIn(value)) {
+      for (const [key, { absent, codec, isDerived }] of fieldsIn(value)) {
         if (value[key] === undefined) {
-          if (absent === undefined) return fails(key, `it is missing, but ${name} requires it`);
+          const hasDefault = absent !== undefined && (isHandwritten || isDerived);
+          if (!hasDefault) return fails(key, `it is missing, but ${name} requires it`);
           decoded[key] = absent;
           continue;
         }
@@ -58,7 +73,7 @@ export function struct<A extends object>(name: string, members: FieldsOf<A>): Js
         decoded[key] = member.right;
       }
       const unknown = Object.keys(value).find((key) => !Object.hasOwn(members, key));
-      if (unknown === undefined) return t.success(decoded as A); // every field of `A` was decoded
+      if (unknown === undefined || !isHandwritten) return t.success(decoded as A); // every field of `A` was decoded
       const others = names.length === 0 ? "nothing else" : listInWords(names);
       return fails(unknown, `${name} ${UNKNOWN_FIELD}; it accepts ${others}`);
     },

@@ -240,7 +240,7 @@ export interface DurableState {
 export const EMPTY_DISK: DurableState = { hardState: null, log: Log.after(), snapshot: null };
 
 /** The disk after a write. A snapshot replaces the log; entries overwrite the log from their first index on. */
-function afterWrite(disk: DurableState, { hardState, entries, snapshot }: Persist): DurableState {
+export function afterWrite(disk: DurableState, { hardState, entries, snapshot }: Persist): DurableState {
   const log = O.isSome(snapshot) ? disk.log.restore(snapshot.value) : disk.log;
   if (entries.length > 0 && entries[0].index > log.lastIndex + 1) {
     throw new Error(`Cannot write entry ${entries[0].index}: the log on the disk ends at ${log.lastIndex}.`);

@@ -21,6 +21,7 @@ import {
   type WatchingHandler,
 } from "../transport/connection_watcher.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
+import { isForwarded } from "../wire/message_table.ts";
 import type { ClusterGuard } from "./peers/admission.ts";
 import type { ApplyProgress } from "./replica/apply.ts";
 import type { ClientDirectory } from "./peers/client_directory.ts";
@@ -33,7 +34,7 @@ import type { LeaderWork } from "./leadership/leader_work.ts";
 import type { Leadership } from "./leadership/leadership.ts";
 import type { Moves } from "./leadership/moves.ts";
 import type { Membership } from "./forming/membership.ts";
-import { isForwarded, type PeerNetwork } from "./peers/peer_network.ts";
+import type { PeerNetwork } from "./peers/peer_network.ts";
 import type { PeerProbes } from "./peers/peer_probes.ts";
 import { decodeRequest, encodeResponse, type PeerRequest, type ProbeResponse, SeenRequests } from "./peers/peer_rpc.ts";
 import type { ProposeError, WhyRejected } from "./contract/raft_node.ts";

@@ -104,8 +104,9 @@ export interface OpenStorage {
   /** Durably records the storage's owner. May be called only once. */
   identify(identity: Identity): Promise<void>;
   /**
-   * Appends `persists` in order. They are durable after the next `sync`. A `Persist` with a snapshot replaces the whole
-   * log, and its file must already be complete (see `receiveSnapshot`).
+   * Appends `persists` in order, each atomically and with its hard state's `commit`. They are durable after the next
+   * `sync`. A `Persist` with a snapshot replaces the whole log, and its file must already be complete (see
+   * `receiveSnapshot`).
    */
   write(persists: readonly Persist[]): void;
   /** Resolves when all earlier writes are durable. Writes may continue meanwhile, but only one sync runs at a time. */

@@ -197,3 +197,8 @@ export function mayHaveReason(type: MessageType): boolean {
 export function isPeerType(type: MessageType): type is PeerMessage["type"] {
   return Object.hasOwn(PEER_FIELDS, type);
 }
+
+/** Whether a message is a client request forwarded by the reducer. */
+export function isForwarded({ type }: PeerMessage): boolean {
+  return type === "ForwardedPropose" || type === "ForwardedReadIndex" || type === "ForwardedTransferLeader";
+}

@@ -13,19 +13,21 @@ import {
   type Proposal,
   proposal as proposalOf,
 } from "../../../../core/entry.ts";
-import { type MessageCodecs, messageCodecs, UNKNOWN_SIZE } from "../../recording/json_message.ts";
+import { type JsonDialect, type MessageCodecs, messageCodecs, UNKNOWN_SIZE } from "../../recording/json_message.ts";
 import { isObject, required, struct } from "../../recording/json_struct.ts";
 import { type JsonCodec, option } from "../../recording/json_values.ts";
 import { bytes, payload } from "./text_bytes.ts";
 
-export const LOG_CODECS: MessageCodecs = messageCodecs({
+export const LOG_DIALECT: JsonDialect = {
   struct,
   option: nullOrOption,
   bytes,
   payload,
   entry: shortEntry,
   proposal: shortProposal,
-});
+};
+
+export const LOG_CODECS: MessageCodecs = messageCodecs(LOG_DIALECT);
 
 /** Also accepts an fp-ts `Option` as `JSON.stringify` writes it. */
 function nullOrOption<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
@@ -35,8 +37,29 @@ function nullOrOption<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
   return new t.Type<Option<A>, unknown>(name, is, (value, context) => validate(plain(value), context), encode);
 }
 
+/** Omits a proposal's `size` where it follows from the other fields. */
+export function sizedProposal(full: JsonCodec<Proposal>): JsonCodec<Proposal> {
+  return new t.Type<Proposal, unknown>(
+    full.name,
+    full.is,
+    (value, context) => pipe(full.validate(value, context), E.map(withProposalSize)),
+    (value) => withoutSize(full.encode(value), value.size === proposalOf(value.data, value.type).size),
+  );
+}
+
+/** The same for an entry. */
+export function sizedEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
+  return new t.Type<Entry, unknown>(
+    full.name,
+    full.is,
+    (value, context) => pipe(full.validate(value, context), E.map(withEntrySize)),
+    (value) => withoutSize(full.encode(value), value.size === withEntrySize({ ...value, size: UNKNOWN_SIZE }).size),
+  );
+}
+
 /** A proposal may be a string, an object with `data`, or an object with a configuration `change`. */
 function shortProposal(full: JsonCodec<Proposal>, confChange: JsonCodec<ConfChange>): JsonCodec<Proposal> {
+  const sized = sizedProposal(full);
   const withChange = struct<{ readonly change: ConfChange }>(full.name, { change: required(confChange) });
   return new t.Type<Proposal, unknown>(
     full.name,
@@ -44,8 +67,8 @@ function shortProposal(full: JsonCodec<Proposal>, confChange: JsonCodec<ConfChan
     (value, context) =>
       isObject(value) && "change" in value
         ? pipe(withChange.validate(value, context), E.map(({ change }) => proposeConfChange(change)))
-        : pipe(full.validate(expandString(value), context), E.map(withProposalSize)),
-    (value) => withoutSize(full.encode(value), value.size === proposalOf(value.data, value.type).size),
+        : sized.validate(expandString(value), context),
+    sized.encode,
   );
 }
 
@@ -59,7 +82,7 @@ function shortEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
         full.validate(expandString(value), context),
         E.map((entry) => entry.index > 0 && entry.term > 0 ? withEntrySize(entry) : entry),
       ),
-    (value) => withoutSize(full.encode(value), value.size === withEntrySize({ ...value, size: UNKNOWN_SIZE }).size),
+    sizedEntry(full).encode,
   );
 }
 

@@ -6,6 +6,7 @@ import { type Codec, FLOAT64, type UnionCodec, VARINT } from "../../../runtime/w
 import { Enumeration } from "../../../runtime/wire/enumeration.ts";
 import { REJECT_REASONS, ROLE_NAMES } from "../../../runtime/wire/names.ts";
 import { FAULT_REASON, REFUSED_REASON, ROLE_CHANGE_REASON } from "../../../runtime/wire/reasons.ts";
+import type { MessageCodecs } from "../../recording/json_message.ts";
 import { anyNumber, type JsonCodec, nonNegativeInteger, option, taggedUnion } from "../../recording/json_values.ts";
 import { LOG_CODECS } from "./dialect.ts";
 import { Message } from "./message.ts";
@@ -22,22 +23,10 @@ type Variants<A extends Tagged<string>> = {
 
 const { entries, snapshot } = LOG_CODECS;
 
-const hardState: JsonCodec<core.HardState> = struct("a hard state", {
-  term: required(nonNegativeInteger),
-  vote: required(option(nonNegativeInteger)),
-  commit: required(nonNegativeInteger),
-});
-
 /** The codec of an effect: `outbox.map(Effect.encode)` is JSON. */
 export const Effect: t.Type<Effect, unknown> = unionCodec("an effect", {
-  Persist: {
-    hardState: required(option(hardState)),
-    entries: required(entries),
-    snapshot: required(option(snapshot)),
-    sync: required(t.boolean),
-    then: required(t.readonlyArray(restrictedMessageCodec<core.Persist["then"][number]>(isSendable))),
-  },
-  Send: { message: required(restrictedMessageCodec<core.Send["message"]>((message) => "from" in message)) },
+  Persist: persistFields(struct, { ...LOG_CODECS, message: Message }),
+  Send: { message: required(restrictedMessageCodec<core.Send["message"]>(Message, (message) => "from" in message)) },
   Apply: { entries: required(entries) },
   RestoreSnapshot: { snapshot: required(snapshot) },
   SnapshotWanted: { to: required(nonNegativeInteger) },
@@ -60,16 +49,35 @@ export const Effect: t.Type<Effect, unknown> = unionCodec("an effect", {
   Fault: { reason: required(reasonCodec(FAULT_REASON)) },
 });
 
+/** The fields of a `Persist`, in the dialect that `object` and `codecs` belong to. */
+export function persistFields(object: typeof struct, codecs: MessageCodecs): Variants<Effect>["Persist"] {
+  const hardState = object<core.HardState>("a hard state", {
+    term: required(nonNegativeInteger),
+    vote: required(option(nonNegativeInteger)),
+    commit: required(nonNegativeInteger),
+  });
+  return {
+    hardState: required(option(hardState)),
+    entries: required(codecs.entries),
+    snapshot: required(option(codecs.snapshot)),
+    sync: required(t.boolean),
+    then: required(t.readonlyArray(restrictedMessageCodec<core.Persist["then"][number]>(codecs.message, isSendable))),
+  };
+}
+
 function isSendable(message: Message): boolean {
   return "from" in message || message.type === "Persisted";
 }
 
-/** The message codec, restricted to messages that satisfy `is`. */
-function restrictedMessageCodec<A extends Message>(is: (message: Message) => boolean): JsonCodec<A> {
-  return Message.pipe(
+/** A message codec, restricted to messages that satisfy `is`. */
+function restrictedMessageCodec<A extends Message>(
+  codec: JsonCodec<Message>,
+  is: (message: Message) => boolean,
+): JsonCodec<A> {
+  return codec.pipe(
     new t.Type<A, Message, Message>(
       "message",
-      (value): value is A => Message.is(value) && is(value),
+      (value): value is A => codec.is(value) && is(value),
       (message, context) =>
         is(message)
           ? t.success(message as A)

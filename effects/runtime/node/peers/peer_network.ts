@@ -9,6 +9,7 @@ import type { Append, Heartbeat, HeartbeatResponse, PeerMessage } from "../../..
 import type { Cancel, Clock } from "../../clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
+import { isForwarded } from "../../wire/message_table.ts";
 import type { SystemState } from "../state/system_state.ts";
 
 /** How long to try one of a moved member's addresses before switching to the other. */
@@ -231,11 +232,6 @@ export class PeerNetwork {
   isConnected(id: NodeId): boolean {
     return this.transport?.counters().get(id)?.connected === true;
   }
-}
-
-/** Whether a message is a client request forwarded by the reducer. */
-export function isForwarded({ type }: PeerMessage): boolean {
-  return type === "ForwardedPropose" || type === "ForwardedReadIndex" || type === "ForwardedTransferLeader";
 }
 
 // ---- Flush timing ----

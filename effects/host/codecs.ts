@@ -1,0 +1,71 @@
+// The JSON codecs of a host's network and disk. They write what `Message` and `Effect` of /log write, but they fill in
+// nothing: a default would turn a truncated rejection into an acknowledgement, or a damaged write into an empty one.
+import * as E from "fp-ts/lib/Either.js";
+import * as t from "io-ts";
+import { isWhole, type NodeId } from "../../core/entry.ts";
+import type { Message, PeerMessage } from "../../core/message.ts";
+import type * as core from "../../core/outbox.ts";
+import { LOG_DIALECT, sizedEntry, sizedProposal } from "../replay/message_log/native/dialect.ts";
+import { persistFields } from "../replay/message_log/native/effect.ts";
+import { type MessageCodecs, messageCodecs } from "../replay/recording/json_message.ts";
+import { completeStruct, required } from "../replay/recording/json_struct.ts";
+import { mapCodec } from "../replay/recording/json_values.ts";
+import { isForwarded } from "../runtime/wire/message_table.ts";
+
+const CODECS: MessageCodecs = messageCodecs({
+  ...LOG_DIALECT,
+  struct: completeStruct,
+  payload: LOG_DIALECT.bytes, // a log may give only the length of a command
+  entry: sizedEntry,
+  proposal: sizedProposal,
+});
+
+/**
+ * The codec of the messages that node `id` may receive from the network. Send `JSON.stringify(codec.encode(message))`,
+ * and read it with `codec.decode(JSON.parse(text))`.
+ *
+ * Decoding fails for a host message, a missing field, another addressee or an invalid term. It drops unknown fields. It
+ * cannot tell whether `from` is true, so authenticate the sender. Encoding accepts any addressee.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import * as E from "fp-ts/lib/Either.js";
+ * import { peerMessageFor } from "@raftfold/raftfold/host";
+ *
+ * const json = { type: "RequestVoteResponse", from: 2, to: 1, term: 1, granted: true };
+ * assertEquals(E.isRight(peerMessageFor(1).decode(json)), true);
+ * assertEquals(E.isRight(peerMessageFor(3).decode(json)), false);
+ * ```
+ */
+export function peerMessageFor(id: NodeId): t.Type<PeerMessage, unknown> {
+  return mapCodec<Message, PeerMessage>(
+    `a peer message for node ${id}`,
+    CODECS.message,
+    (value): value is PeerMessage => CODECS.message.is(value) && E.isRight(checkHeader(value, id)),
+    (message) => checkHeader(message, id),
+    (message) => message,
+  );
+}
+
+function checkHeader(message: Message, id: NodeId): E.Either<string, PeerMessage> {
+  if (!("from" in message)) return E.left(`${message.type} is a host message, which no peer may send`);
+  const { from, term, to, type } = message;
+  // `step` ignores `to`, so a vote for one candidate would count for every candidate that receives it.
+  if (to !== id) return E.left(`"to" must be ${JSON.stringify(id)}, got ${to}`);
+  if (from === 0) return E.left('"from" must be a positive integer, got 0');
+  // `step` skips the term check for term 0, which only forwarded requests have.
+  const isValidTerm = (term > 0 || isForwarded(message)) && isWhole(term + 1);
+  return isValidTerm ? E.right(message) : E.left(`the term of ${type} must be from 1 to 2^53 - 2, got ${term}`);
+}
+
+/** The effect that writes to the disk. */
+export type Persist = core.Persist;
+
+/**
+ * The codec of a `Persist`, for storing it whole: append `JSON.stringify(Persist.encode(effect))` to a file as one line.
+ * Decoding fails if a field is missing.
+ */
+export const Persist: t.Type<Persist, unknown> = completeStruct<Persist>("a Persist", {
+  type: required(t.literal("Persist")),
+  ...persistFields(completeStruct, CODECS),
+});
