@@ -1,5 +1,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { longTest } from "../../support/long.ts";
+import { runDeno } from "../../support/process.ts";
 import { isGranted } from "../../support/permissions.ts";
 
 const ELECTION_2AA = [
@@ -99,8 +101,8 @@ describe("The TinyKV port", { ignore: !isGranted("read") }, () => {
     const found: string[] = [];
     for (const { name: file } of Deno.readDirSync(new URL(".", import.meta.url))) {
       if (!file.endsWith("_test.ts")) continue;
-      for (const suite of Deno.readTextFileSync(new URL(file, import.meta.url)).split(/^(?=describe\()/m)) {
-        for (const [, name, part] of suite.matchAll(/(?:it|describe)\("(Test\w+(\d[A-C]+))/g)) {
+      for (const suite of Deno.readTextFileSync(new URL(file, import.meta.url)).split(/^(?=describe\(|suite\()/m)) {
+        for (const [, name, part] of suite.matchAll(/(?:it|describe|suite)\("(Test\w+(\d[A-C]+))/g)) {
           assertStringIncludes(suite.split("\n")[0], part);
           found.push(name);
         }
@@ -110,4 +112,16 @@ describe("The TinyKV port", { ignore: !isGranted("read") }, () => {
     assertEquals(expected.length, 75);
     assertEquals(found.sort(), expected.sort());
   });
+});
+
+longTest("`deno task test:2aa` passes the 26 election tests under their 2AA names, and can select one", async () => {
+  const passed = async (...args: string[]) => {
+    const { code, stdout } = await runDeno(["task", "test:2aa", ...args], {
+      cwd: new URL("../../../", import.meta.url),
+    });
+    assertEquals(code, 0, stdout);
+    return Array.from(stdout.matchAll(/^(\S+) \.\.\. ok/gm), ([, name]) => name).sort();
+  };
+  assertEquals(await passed(), [...ELECTION_2AA, ...RENAMED_2AB.map((name) => name.replace("2AB", "2AA"))].sort());
+  assertEquals(await passed("--filter", "TestVoter2AA"), ["TestVoter2AA"]);
 });

@@ -8,4 +8,5 @@ export * from "./harness/member.ts";
 export * from "./harness/messages.ts";
 export * from "./harness/raw_node.ts";
 export * from "./harness/roles.ts";
+export * from "./harness/suite.ts";
 export * from "./harness/views.ts";

@@ -18,6 +18,7 @@ import {
   NOBODY,
   propose,
   requestVote,
+  suite,
   voteResponse,
 } from "./harness.ts";
 
@@ -31,7 +32,7 @@ const DRAWS = [0, 0.5, 1 - Number.EPSILON];
 // The timeouts that must occur within 500 rounds.
 const TIMEOUTS = [11, 12, 13, 14, 15, 16, 17, 18, 19];
 
-describe("TinyKV 2AA: elections (raft_paper_test.go)", () => {
+suite("TinyKV 2AA: elections (raft_paper_test.go)", () => {
   it("TestFollowerUpdateTermFromMessage2AA", () => {
     const member = new Member(1, { members: THREE });
     becomeFollower(member, 1, 2);

@@ -22,12 +22,13 @@ import {
   Member,
   propose,
   requestVote,
+  suite,
   voteResponse,
 } from "./harness.ts";
 
 const THREE = [1, 2, 3];
 
-describe("TinyKV 2AB: replication (raft_paper_test.go)", () => {
+suite("TinyKV 2AB: replication (raft_paper_test.go)", () => {
   it("TestLeaderStartReplication2AB", () => {
     const member = new Member(1, { members: THREE });
     becomeLeader(member);
@@ -218,7 +219,7 @@ function appendsOf(member: Member): readonly Append[] {
   return messages.filter(isAppend);
 }
 
-describe("TestVoter2AB (formerly in 2AA)", () => {
+suite("TestVoter2AB (formerly in 2AA)", () => {
   // Each row: the voter's log, the candidate's last entry and whether the vote is refused.
   const rows = [
     { log: ["1:1"], last: at(1, 1), refused: false },

@@ -20,13 +20,14 @@ import {
   Member,
   messagesIn,
   requestVote,
+  suite,
   voteResponse,
 } from "./harness.ts";
 
 const THREE = [1, 2, 3];
 const IN_TERM_1 = { disks: { 1: { term: 1 }, 2: { term: 1 }, 3: { term: 1 } } };
 
-describe("TinyKV 2AA: elections (raft_test.go)", () => {
+suite("TinyKV 2AA: elections (raft_test.go)", () => {
   describe("TestLeaderElection2AA", () => {
     const rows = [
       { size: 3, down: [], wins: true },

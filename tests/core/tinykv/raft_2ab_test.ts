@@ -26,6 +26,7 @@ import {
   rejections,
   rejectionsIn,
   requestVote,
+  suite,
   voteResponse,
 } from "./harness.ts";
 
@@ -34,7 +35,7 @@ const THREE = [1, 2, 3];
 const FIVE = [1, 2, 3, 4, 5];
 const EMPTY = { commit: 0, applied: 0, entries: [] };
 
-describe("TinyKV 2AB: replication (raft_test.go)", () => {
+suite("TinyKV 2AB: replication (raft_test.go)", () => {
   it("TestProgressLeader2AB", () => {
     const member = new Member(1, { members: TWO, options: { electionTick: 5 } });
     becomeLeader(member);
@@ -209,7 +210,7 @@ describe("TinyKV 2AB: replication (raft_test.go)", () => {
   });
 });
 
-describe("TestRecvMessageType_MsgRequestVote2AB (formerly in 2AA)", () => {
+suite("TestRecvMessageType_MsgRequestVote2AB (formerly in 2AA)", () => {
   const follower = (node: Node) => asFollower(node, 0);
   // Each row: the voter's role and vote, the candidate's last entry and whether the vote is refused.
   const rows = [
