@@ -78,6 +78,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     }
     for (const { code, name } of readFragments()) await Deno.writeTextFile(`${project}/${name}`, code);
     cpSync(new URL("docs/deploy/app", ROOT), `${project}/app`, { recursive: true });
+    cpSync(new URL("docs/examples/host.ts", ROOT), `${project}/host.ts`);
     reference = await readReference();
     await Deno.mkdir(`${project}/reference`);
     for (const { code, name } of reference.examples) await Deno.writeTextFile(`${project}/reference/${name}.ts`, code);
@@ -125,6 +126,27 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
       for (const { seen, done } of started) if (seen.exited) assertEquals(await done, 0, seen.stderr);
     });
   }
+
+  it("replays the log that the README's shell saves", async () => {
+    const cwd = `${project}/${examples.findIndex(({ code }) => code.includes("election.jsonl"))}`;
+    const [, leader] = /node (\d) leads/.exec(await run(["run", "-W", "main.ts"], cwd))!;
+    assertStringIncludes(
+      await run(["run", "-R", "@raftfold/raftfold/cli", "replay", "election.jsonl"], cwd),
+      `${leader} won`,
+    );
+  });
+
+  it("checks and runs ordinary fp-ts code with the guide's deno.json", async () => {
+    const guide = await Deno.readTextFile(new URL("docs/guides/installing.md", ROOT));
+    const cwd = `${directory}/fp-ts`;
+    await Deno.mkdir(cwd);
+    await Deno.writeTextFile(`${cwd}/deno.json`, /^```json\r?\n(\{\s+"nodeModulesDir".*?)^```/ms.exec(guide)![1]);
+    cpSync(new URL("tests/installing/fp_ts_program.txt", ROOT), `${cwd}/main.ts`);
+    cpSync(new URL("docs/examples/host.ts", ROOT), `${cwd}/host.ts`);
+    await run(["add", "--min-dep-age=0", "jsr:@raftfold/raftfold"], cwd);
+    await run(["check", "."], cwd);
+    assertEquals(await run(["run", "main.ts"], cwd), "2 nodes, no leader; unknown message type\n");
+  });
 
   it("replays a message log", async () => {
     const vote = { type: "RequestVoteResponse", from: 2, to: 1, term: 1, granted: true };

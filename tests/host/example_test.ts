@@ -1,0 +1,175 @@
+// Tests docs/examples/host.ts: its logic under simulated faults, and its processes with real files and sockets.
+import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
+import { fileURLToPath } from "node:url";
+import { NO_CHANGE, proposal, proposeConfChange } from "../../core/mod.ts";
+import { Host } from "../../docs/examples/host.ts";
+import { fuzzRaft } from "../../effects/testing/sim/mod.ts";
+import { tempDirectory } from "../support/directory.ts";
+import { longTest } from "../support/long.ts";
+import { freeAddresses } from "../support/ports.ts";
+import { runDeno, spawnProcess } from "../support/process.ts";
+import { times } from "../support/times.ts";
+import { waitFor } from "../support/wait.ts";
+
+const command = (text: string) => proposal(new TextEncoder().encode(text));
+
+function stop(error: unknown): never {
+  throw error;
+}
+
+Deno.test("the example host passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
+  const { coverage, unchecked } = await fuzzRaft(({ apply, id, peers, random, send, store }) => {
+    // The host snapshots only its latest state, so that state is the fuzzer's snapshot and the commands after it.
+    let state: [index: number, command: unknown][] = [];
+    let isAsked = false;
+    const host = new Host({
+      id,
+      voters: [id, ...peers],
+      stored: Array.from({ length: store.get<number>("count") ?? 0 }, (_, i) => store.get(`${i}`)),
+      write(json, replacesAll) {
+        const position = replacesAll ? 0 : store.get<number>("count") ?? 0;
+        store.set(`${position}`, json);
+        store.set("count", position + 1);
+      },
+      send,
+      apply: (command, index) => (state.push([index, command]), apply(index, command)),
+      save: () => (isAsked = false, JSON.stringify(state)),
+      restore(text) {
+        const last = state.at(-1)?.[0] ?? 0;
+        state = JSON.parse(text);
+        for (const [index, command] of state) if (index > last) apply(index, command);
+      },
+      get snapshotEvery() {
+        return isAsked ? 1 : Infinity;
+      },
+      stop,
+    });
+    return {
+      receive: (json) => assert(host.receive(json), "a correct peer's message was refused"),
+      tick: () => host.tick(random()),
+      propose: (text) => void host.propose([command(text)]),
+      compact(index, snapshot) {
+        state = [[index, { snapshot }], ...state.filter(([later]) => later > index)];
+        isAsked = true;
+      },
+    };
+  }, { seeds: times(1_000, 4), exerciseSnapshots: true });
+  assertEquals(unchecked, []);
+  assertMatch(coverage ?? "", /restarts, snapshots \([1-9]/);
+});
+
+Deno.test("the example host reports each outcome, also if its peers answer from inside its effects", async () => {
+  const down = new Set<number>();
+  const hosts: Host[] = [1, 2, 3].map((id) =>
+    new Host({
+      ...{ id, voters: [1, 2, 3], stored: [], write() {}, apply() {}, save: () => "", restore() {} },
+      send: (to, json) => down.has(to) || hosts[to - 1]?.receive(json),
+      snapshotEvery: 3,
+      stop,
+    })
+  );
+  const [leader, follower] = hosts;
+  const tick = (count: number) => Array.from({ length: count }, () => leader.tick(0));
+  const removing = (id: number) => [proposeConfChange({ ...NO_CHANGE, changes: [{ type: "removeNode", id }] })];
+  tick(10);
+  assertEquals([await leader.propose([command("a=1")]), await leader.read()], ["OK", "OK"]);
+  assertEquals([await follower.propose([command("a=2")]), await follower.read()], ["ForwardingDisabled", "NoLeader"]);
+
+  down.add(2).add(3);
+  const outcomes = [leader.propose(removing(3)), leader.propose(removing(2))];
+  down.clear();
+  tick(1);
+  assertEquals(await Promise.all(outcomes), ["OK", "ConfChangePending"]);
+
+  assertEquals([await leader.propose(removing(2)), await leader.read()], ["OK", "OK"]);
+  assertEquals(await leader.propose(removing(1)), "Vetoed");
+
+  assertEquals(
+    await leader.propose([proposeConfChange({ ...NO_CHANGE, changes: [{ type: "addNode", id: 4 }] })]),
+    "OK",
+  );
+  const withoutQuorum = leader.propose([command("a=3")]);
+  tick(51);
+  assertEquals(await withoutQuorum, "OutcomeUnknown");
+});
+
+longTest("processes of the example host survive kills and a torn write, and new members catch up", async () => {
+  const cwd = tempDirectory();
+  const addresses = freeAddresses(5);
+  const ports = Object.fromEntries(addresses.map((address, i) => [`PORT_${i + 1}`, address.split(":")[1]]));
+  const path = (name: string) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
+  const program = ["run", "-qA", "--config", path("deno.json"), path("docs/examples/host.ts")];
+  const running = new Map<number, Deno.ChildProcess>();
+  const start = (id: number, ...flags: string[]) => {
+    const env = { ...ports, SNAPSHOT_EVERY: "25000" };
+    running.set(id, spawnProcess(Deno.execPath(), [...program, `${id}`, ...flags], { cwd, env, stderr: "null" }));
+  };
+  const kill = async (id: number) => {
+    running.get(id)!.kill("SIGKILL");
+    await running.get(id)!.status;
+    running.delete(id);
+  };
+  /** Repeats a request until it succeeds. Returns the text, and the node that answered. */
+  const ask = (id: number, route: string, init?: RequestInit) =>
+    waitFor(`${route} on node ${id}`, async () => {
+      const response = await fetch(`http://${addresses[id - 1]}${route}`, init).catch(() => null);
+      const text = await response?.text().catch(() => "");
+      return response?.ok && { text: text?.trim(), leader: addresses.indexOf(new URL(response.url).host) + 1 };
+    });
+  const write = (id: number, body: string) => ask(id, "/kv", { method: "POST", body });
+  const fill = async (from: number, to: number) => {
+    for (let n = from; n < to; n += 1_000) {
+      await write(1, Array.from({ length: 1_000 }, (_, i) => `key${n + i}=${n + i}`).join("\n"));
+    }
+  };
+  const file = (id: number) => `${cwd}/node-${id}.jsonl`;
+  const stored = (id: number) => Deno.readTextFileSync(file(id));
+  const hasSnapshot = (id: number) => stored(id).includes('"snapshot":{"index"');
+  const join = async (id: number) => {
+    start(id, "--new");
+    await ask(1, `/members/${id}`, { method: "PUT" });
+    await write(id, `joined=${id}`);
+    await waitFor(`node ${id} to catch up`, () => stored(id).includes(`joined=${id}`));
+  };
+
+  for (const id of [1, 2, 3]) start(id, "--new");
+  for (const round of [1, 2, 3]) {
+    const { leader } = await write(1, `round=${round}`);
+    await kill(leader);
+    const last = stored(leader).trimEnd().split("\n").at(-1)!;
+    Deno.writeTextFileSync(file(leader), last.slice(0, last.length / 2), { append: true });
+    assertEquals((await ask(leader % 3 + 1, "/kv/round")).text, `${round}`);
+    start(leader);
+    await ask(leader, "/kv/round");
+  }
+
+  await fill(0, 20_000);
+  await join(4);
+  assertGreater(stored(4).match(/"key\d+=/g)!.length, 19_999, "node 4 catches up from the log");
+  await fill(20_000, 26_000);
+  await waitFor("snapshots", () => [1, 2, 3, 4].every((id) => hasSnapshot(id)));
+  for (const id of [1, 2, 3, 4]) await kill(id);
+  for (const id of [1, 2, 3, 4]) start(id);
+  await join(5);
+  assert(hasSnapshot(5) && !stored(5).includes('"key0=0"'), "node 5 catches up from a snapshot");
+
+  // Only the new members remain, so they must have everything, also after all nodes were killed.
+  for (const id of [1, 2, 3]) await ask(4, `/members/${id}`, { method: "DELETE" });
+  await write(4, "shrunk=yes");
+  for (const id of [...running.keys()]) await kill(id);
+  for (const id of [4, 5]) start(id);
+  const values = [];
+  for (const key of ["round", "key0", "key19999", "key25999"]) values.push((await ask(5, `/kv/${key}`)).text);
+  assertEquals(values, ["3", "0", "19999", "25999"]);
+
+  const page = await fetch(`http://${addresses[4]}/kv/round`, { headers: { origin: "http://localhost:8000" } });
+  assertEquals([page.status, await page.text()], [403, "Forbidden\n"]);
+  for (const id of [4, 5]) await kill(id);
+
+  Deno.removeSync(file(5));
+  assertEquals(
+    (await runDeno([...program, "5"], { cwd, env: ports })).code,
+    1,
+    "a node without its file must not start",
+  );
+});
