@@ -42,7 +42,7 @@ describe("peerMessageFor()", () => {
       const json = sent(codec.encode(message));
       assertEquals(json, sent(Message.encode(message)));
       assertEquals(right(codec.decode(json)), right(Message.decode(json)));
-      assert(codec.is(message) && !peerMessageFor(message.to + 1).is(message));
+      assertEquals([codec.is(message), peerMessageFor(message.to + 1).is(message)], [true, false]);
       for (const less of withoutOneField(json)) whyRefused(codec, less);
     });
 
@@ -93,7 +93,7 @@ describe("Persist", () => {
   it("writes the JSON that Effect writes, and refuses it without any one field", () => {
     const json = sent(Persist.encode(EFFECTS.Persist));
     assertEquals(json, sent(Effect.encode(EFFECTS.Persist)));
-    assert(json.snapshot !== null && json.entries.length > 0);
+    assert(json.snapshot !== null && json.entries.length > 0, "the sample must have a snapshot and entries");
     assertEquals(right(Persist.decode(json)), right(Effect.decode(json)));
     for (const less of withoutOneField(json)) whyRefused(Persist, less);
     whyRefused(Persist, sent(Effect.encode(EFFECTS.Apply)));

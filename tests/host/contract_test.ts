@@ -1,6 +1,6 @@
 // Each of these rules of the contract for hosts is needed: without it, correct reducers elect two leaders in one term or
 // report a lost change as done. `tests/core/properties/host_duties_test.ts` has the rules on timing and snapshots.
-import { assert, assertEquals, assertThrows } from "@std/assert";
+import { assertEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -167,8 +167,8 @@ describe("A node that restarts with its log but without its hard state", () => {
 
   it("does not get past foldPersists", () => {
     const persists = afterSecondElection().persists.get(3)!;
-    assert(E.isRight(foldPersists([1, 2, 3], persists)));
-    assert(E.isLeft(foldPersists([1, 2, 3], persists.map((persist) => ({ ...persist, hardState: O.none })))));
+    const logOnly = persists.map((persist) => ({ ...persist, hardState: O.none }));
+    assertEquals([persists, logOnly].map((stored) => E.isRight(foldPersists([1, 2, 3], stored))), [true, false]);
   });
 });
 

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
@@ -78,7 +78,7 @@ describe("foldPersists()", () => {
   for (const [why, writes] of Object.entries(inconsistent)) {
     it(`refuses a write if ${why}`, () => {
       const folded = fold(...writes);
-      assert(E.isLeft(folded));
+      assert(E.isLeft(folded), "the writes were accepted");
       assertStringIncludes(folded.left.message, why);
       assertEquals(folded.left.position, writes.length - 1);
     });
@@ -107,6 +107,6 @@ describe("foldPersists()", () => {
       const world = new World(setup, [recovers]);
       for (const action of actions) world.act(action);
     }, setups.map((setup) => ({ ...setup, genesis: 0 })));
-    assert(snapshots > 0);
+    assertGreater(snapshots, 0);
   });
 });

@@ -40,7 +40,7 @@ describe("the page of parts", { ignore: !isGranted("read") }, () => {
     const shell = /\/effects\/(kv|testing|cli|runtime\/(node|disk|storage|transport|platform|http|clock))\//;
     const loaded = loadedBy("effects/host/mod.ts");
     assert(loaded.some((file) => file.endsWith("/dialect.ts")), "/host shares the codecs of /log");
-    assertEquals(loaded.filter((file) => shell.test(file) || /"node:|\bDeno\./.test(read(file))), []);
+    assertEquals(loaded.filter((file) => shell.test(file) || /from "node:|\bDeno\./.test(read(file))), []);
   });
 
   it("says how much a program loads", () => {

@@ -1,7 +1,7 @@
 // What `step` guarantees in a reachable state, whatever well-typed message a peer sends.
 //
 // Heartbeats, snapshots and false claims within the log are trusted, because the node cannot check them.
-import { assert, assertEquals, AssertionError } from "@std/assert";
+import { assert, assertEquals, AssertionError, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
@@ -83,7 +83,7 @@ describe("Whatever a peer sends, a node", () => {
 describe("The generator of peer messages shows that a node with etcd's trust breaks the guarantee that it", () => {
   const trusting = NODES.map((node) => ({ ...node, options: withEtcdTrust(node.options) }));
   for (const name of NEWER) {
-    it(name, () => assert(findFailure(trusting, GUARANTEES[name], 1, 2_000)?.includes("AssertionError")));
+    it(name, () => assertMatch(findFailure(trusting, GUARANTEES[name], 1, 2_000) ?? "", /AssertionError/));
   }
 });
 
