@@ -5,6 +5,7 @@ import { keyError, READONLY, toNumber, toText } from "./arguments.ts";
 import { load, OPCODES, type Untyped } from "./fengari_modules.ts";
 import { patchInstructions } from "./instruction.ts";
 import { meter } from "./meter.ts";
+import { patchCompiler } from "./packing.ts";
 import { pow } from "./portable_math.ts";
 import { instructionLoop, LuaString, modulo, NIL, NUMBER, pushFrame, readSlot, USERDATA, writeSlot } from "./vm.ts";
 import { Table, type Value } from "./table.ts";
@@ -42,18 +43,26 @@ export async function loadFengari({ onPause, onException }: Hooks): Promise<Feng
     ldebug: await load("ldebug"),
     ldo: await load("ldo"),
     lfunc: await load("lfunc"),
+    llex: await load("llex"),
     lobject: await load("lobject"),
+    lparser: await load("lparser"),
     lstate: await load("lstate"),
     ltable: await load("ltable"),
     ltm: await load("ltm"),
     lvm: await load("lvm"),
   };
+  const { TValue } = modules.lobject;
+  const toSlot = (value: Value): Untyped => {
+    const slot = new TValue(NIL, null);
+    writeSlot(slot, value);
+    return slot;
+  };
   patchValues(modules);
-  patchTables(modules);
+  patchTables(modules, toSlot);
+  patchCompiler(modules, toSlot);
   patchMetamethods(modules);
   modules.lstate.luaE_extendCI = pushFrame;
   modules.lvm.luaV_execute = reportingExceptions(instructionLoop(modules, onPause), onException);
-  const { TValue } = modules.lobject;
   return {
     api: { ...await load("lua"), ...await load("lauxlib") },
     push: (thread, value) => writeSlot(thread.stack[thread.top++] ??= new TValue(NIL, null), value),
@@ -126,14 +135,9 @@ function patchValues({ lobject }: Untyped): void {
   };
 }
 
-function patchTables({ ldebug, lobject: { TValue }, ltable }: Untyped): void {
+function patchTables({ ldebug, ltable }: Untyped, toSlot: (value: Value) => Untyped): void {
   // The lexer interns strings through this field of fengari's tables. Interning is optional.
   Object.defineProperty(Table.prototype, "strong", { value: new Map() });
-  const toSlot = (value: Value): Untyped => {
-    const slot = new TValue(NIL, null);
-    writeSlot(slot, value);
-    return slot;
-  };
   Object.assign(ltable, {
     luaH_new: () => new Table(),
     luaH_get: (_: Untyped, table: Table, key: Untyped) => toSlot(table.get(fromKey(key))),

@@ -1,5 +1,4 @@
-// Instructions that decode their operands on demand. fengari stores each operand in a field, which takes almost three times
-// the memory, and far more than a script is charged for compiling.
+// The fields of an instruction, which is one word.
 //
 // ```text
 // bits  31–23  22–14  13–6  5–0
@@ -11,42 +10,53 @@ const [A_SHIFT, C_SHIFT, B_SHIFT] = [6, 14, 23];
 /** A signed operand is stored with this number added. */
 const SIGN_OFFSET = 2 ** 17 - 1;
 
-/** The setters do nothing: the compiler changes `code`, and then assigns each field what its getter already returns. */
-class Instruction {
+export const opcodeOf = (word: number): number => word & 0x3f;
+export const fieldA = (word: number): number => word >>> A_SHIFT & 0xff;
+export const fieldB = (word: number): number => word >>> B_SHIFT;
+export const fieldC = (word: number): number => word >>> C_SHIFT & 0x1ff;
+export const fieldBx = (word: number): number => word >>> C_SHIFT;
+export const fieldSignedBx = (word: number): number => fieldBx(word) - SIGN_OFFSET;
+export const fieldAx = (word: number): number => word >>> A_SHIFT;
+
+/**
+ * An instruction as fengari expects it, but without a stored field for each operand. The setters do nothing: the compiler
+ * changes `code`, and then assigns each field what its getter already returns.
+ */
+export class Instruction {
   constructor(public code: number) {}
 
   get opcode(): number {
-    return this.code & 0x3f;
+    return opcodeOf(this.code);
   }
   set opcode(_: number) {}
 
   get A(): number {
-    return this.code >>> A_SHIFT & 0xff;
+    return fieldA(this.code);
   }
   set A(_: number) {}
 
   get B(): number {
-    return this.code >>> B_SHIFT;
+    return fieldB(this.code);
   }
   set B(_: number) {}
 
   get C(): number {
-    return this.code >>> C_SHIFT & 0x1ff;
+    return fieldC(this.code);
   }
   set C(_: number) {}
 
   get Bx(): number {
-    return this.code >>> C_SHIFT;
+    return fieldBx(this.code);
   }
   set Bx(_: number) {}
 
   get sBx(): number {
-    return this.Bx - SIGN_OFFSET;
+    return fieldSignedBx(this.code);
   }
   set sBx(_: number) {}
 
   get Ax(): number {
-    return this.code >>> A_SHIFT;
+    return fieldAx(this.code);
   }
   set Ax(_: number) {}
 }

@@ -16,6 +16,7 @@ import {
 import { type Fengari, loadFengari, withPortablePow } from "./fengari.ts";
 import type { Untyped } from "./fengari_modules.ts";
 import { type Meter, meter, metered } from "./meter.ts";
+import type { Prototype } from "./prototype.ts";
 import { type Reference, Table, type Value } from "./table.ts";
 
 /** How a script ended: with a return value, or with an error value raised at `line`. */
@@ -127,9 +128,7 @@ export class Interpreter<State> {
 
   /** The approximate memory of a compiled function. */
   sizeOf(compiled: Value): number {
-    const sizeOf = ({ code, k, p }: Untyped): number =>
-      p.reduce((sum: number, inner: Untyped) => sum + sizeOf(inner), 1_024 + 128 * (code.length + k.length));
-    return sizeOf(((compiled as Reference).value as Untyped).p);
+    return ((compiled as Reference).value as { p: Prototype }).p.chunk.bytes;
   }
 
   /** Runs a compiled function with additional globals. `finish` converts its outcome, still within the script's limits. */

@@ -55,6 +55,8 @@ export function* compile(sha: string, source: Bytes, journal: Journal): Steps<Sc
   }
   const { flags, body } = splitShebang(asLatin1(source));
   const lua = loaded ?? (yield* awaited(sandbox()));
+  // A script that is larger than the whole cache stays only until the next one is compiled.
+  makeRoom(0);
   const compiled = lua.compile(body, "@user_script");
   if (typeof compiled === "string") fail(`Error compiling script (new function): ${compiled}`);
   const script: Script = {
@@ -79,13 +81,16 @@ export function* compile(sha: string, source: Bytes, journal: Journal): Steps<Sc
     },
   };
   const size = source.length + lua.sizeOf(compiled);
-  if (cachedBytes + size > MAX_CACHED_BYTES) {
-    cache.clear();
-    cachedBytes = 0;
-  }
+  makeRoom(size);
   cachedBytes += size;
   cache.set(sha, script);
   return script;
+}
+
+function makeRoom(bytes: number): void {
+  if (cachedBytes + bytes <= MAX_CACHED_BYTES) return;
+  cache.clear();
+  cachedBytes = 0;
 }
 
 function sandbox(): Promise<Interpreter<State>> {
@@ -122,7 +127,7 @@ function splitShebang(source: string): { readonly flags?: readonly string[]; rea
   for (const flag of flags) {
     if (flag !== "" && !FLAGS.includes(flag)) fail(`Unexpected flag in script shebang: ${flag}`);
   }
-  return { flags, body: source.slice(end) };
+  return { flags: FLAGS.filter((flag) => flags.includes(flag)), body: source.slice(end) };
 }
 
 /** JavaScript keeps the subject of the latest match as `RegExp.input`, and a script's strings can take 16 MiB. */

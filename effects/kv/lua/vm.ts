@@ -6,8 +6,10 @@
 import { fromLatin1 } from "../engine/words.ts";
 import { toText } from "./arguments.ts";
 import type { Untyped } from "./fengari_modules.ts";
+import { fieldA, fieldAx, fieldB, fieldBx, fieldC, fieldSignedBx, opcodeOf } from "./instruction.ts";
 import { meter } from "./meter.ts";
 import { pow } from "./portable_math.ts";
+import { Header, type Prototype, UPVALUE_IS_LOCAL, UPVALUE_POSITION } from "./prototype.ts";
 import { MAX_FREE_KEY_LENGTH, type Reference, Table, type Value } from "./table.ts";
 
 /** The opcodes of Lua 5.3. The bitwise ones and `//` are missing, because they are syntax errors in 5.1. */
@@ -109,11 +111,12 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
     thread.ci.callstatus |= CIST_FRESH;
     frames: for (;;) {
       const frame = thread.ci;
-      const { l_base: base, l_code: code } = frame;
-      const { p: prototype, upvals: upvalues } = frame.func.value;
-      const constants: Slot[] = prototype.k;
+      const base = frame.l_base;
+      const { p: prototype, upvals: upvalues }: { p: Prototype; upvals: Slot[] } = frame.func.value;
+      const { words } = prototype;
+      const start = prototype.at + Header.Size;
       for (;;) {
-        const instruction = code[frame.l_savedpc++];
+        const instruction = words[start + frame.l_savedpc++];
         // The hook fires twice per pause: once to yield, and once after resuming to clear fengari's mark.
         if (thread.hookcount === 1 || meter.shouldPause()) pause(thread);
         meter.execute(1);
@@ -121,18 +124,18 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
           allocateObjects(stack.length - thread.chargedSlots);
           thread.chargedSlots = stack.length;
         }
-        const { A, B, C } = instruction;
-        const opcode: Op = instruction.opcode;
+        const A = fieldA(instruction), B = fieldB(instruction), C = fieldC(instruction);
+        const opcode: Op = opcodeOf(instruction);
         const at = base + A;
         switch (opcode) {
           case Op.Move:
             copy(stack[base + B], stack[at]);
             break;
           case Op.LoadConstant:
-            copy(constants[instruction.Bx], stack[at]);
+            copy(prototype.constant(fieldBx(instruction)), stack[at]);
             break;
           case Op.LoadFarConstant:
-            copy(constants[code[frame.l_savedpc++].Ax], stack[at]);
+            copy(prototype.constant(fieldAx(words[start + frame.l_savedpc++])), stack[at]);
             break;
           case Op.LoadBoolean:
             set(stack[at], BOOLEAN, B !== 0);
@@ -152,13 +155,13 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
           case Op.GetField: {
             const object = opcode === Op.GetGlobal ? upvalues[B] : stack[base + B];
             if (opcode === Op.Self) copy(object, stack[at + 1]);
-            getField(thread, object, operand(stack, base, constants, C), at);
+            getField(thread, object, operand(stack, base, prototype, C), at);
             break;
           }
           case Op.SetGlobal:
           case Op.SetField: {
             const object = opcode === Op.SetGlobal ? upvalues[A] : stack[at];
-            setField(thread, object, operand(stack, base, constants, B), operand(stack, base, constants, C));
+            setField(thread, object, operand(stack, base, prototype, B), operand(stack, base, prototype, C));
             break;
           }
           case Op.NewTable:
@@ -170,7 +173,7 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
           case Op.Modulo:
           case Op.Power:
           case Op.Divide:
-            calculate(thread, opcode, operand(stack, base, constants, B), operand(stack, base, constants, C), at);
+            calculate(thread, opcode, operand(stack, base, prototype, B), operand(stack, base, prototype, C), at);
             break;
           case Op.Negate: {
             const number = tonumber(stack[base + B]);
@@ -194,15 +197,15 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
           case Op.Less:
           case Op.LessOrEqual: {
             const compare = opcode === Op.Equal ? luaV_equalobj : opcode === Op.Less ? luaV_lessthan : luaV_lessequal;
-            const result = compare(thread, operand(stack, base, constants, B), operand(stack, base, constants, C));
-            const next = code[frame.l_savedpc++];
+            const result = compare(thread, operand(stack, base, prototype, B), operand(stack, base, prototype, C));
+            const next = words[start + frame.l_savedpc++];
             if (result === A) jump(thread, next);
             break;
           }
           case Op.Test:
           case Op.TestSet: {
             const tested = stack[opcode === Op.Test ? at : base + B];
-            const next = code[frame.l_savedpc++];
+            const next = words[start + frame.l_savedpc++];
             if (isTrue(tested) !== (C !== 0)) break;
             if (opcode === Op.TestSet) copy(tested, stack[at]);
             jump(thread, next);
@@ -216,11 +219,11 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
           case Op.TailCall:
             if (B !== 0) thread.top = at + B;
             if (!enter(thread, at, ALL_RESULTS)) break;
-            if (prototype.p.length > 0) luaF_close(thread, base);
+            if (prototype.hasInner) luaF_close(thread, base);
             replaceCaller(thread);
             continue frames;
           case Op.Return:
-            if (prototype.p.length > 0) luaF_close(thread, base);
+            if (prototype.hasInner) luaF_close(thread, base);
             leave(thread, at, B === 0 ? thread.top - at : B - 1);
             if (frame.callstatus & CIST_FRESH) return;
             if (frame.nresults !== ALL_RESULTS) setTop(thread, thread.ci.top);
@@ -229,7 +232,7 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
             toLoopNumber(thread, stack[at + 1], "limit");
             const step = toLoopNumber(thread, stack[at + 2], "step");
             set(stack[at], NUMBER, toLoopNumber(thread, stack[at], "initial value") - step);
-            frame.l_savedpc += instruction.sBx;
+            frame.l_savedpc += fieldSignedBx(instruction);
             break;
           }
           case Op.ForLoop: {
@@ -238,7 +241,7 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
             if (!(step > 0 ? index <= stack[at + 1].value : index >= stack[at + 1].value)) break;
             stack[at].value = index;
             set(stack[at + 3], NUMBER, index);
-            frame.l_savedpc += instruction.sBx;
+            frame.l_savedpc += fieldSignedBx(instruction);
             break;
           }
           case Op.IteratorCall:
@@ -247,14 +250,14 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
             luaD_call(thread, at + 3, C);
             setTop(thread, frame.top);
             // The next instruction is part of this one, and is metered only if the iterator paused.
-            repeatUnlessNil(thread, code[frame.l_savedpc++]);
+            repeatUnlessNil(thread, words[start + frame.l_savedpc++]);
             break;
           case Op.IteratorLoop:
             repeatUnlessNil(thread, instruction);
             break;
           case Op.SetList: {
             const table: Table = stack[at].value;
-            const offset = ((C || code[frame.l_savedpc++].Ax) - 1) * ITEMS_PER_SET_LIST;
+            const offset = ((C || fieldAx(words[start + frame.l_savedpc++])) - 1) * ITEMS_PER_SET_LIST;
             const count = B || thread.top - at - 1;
             if (count > 0) table.reserve(offset + count);
             for (let i = count; i > 0; i--) table.set(offset + i, readSlot(stack[at + i]));
@@ -262,7 +265,7 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
             break;
           }
           case Op.Closure:
-            set(stack[at], LUA_FUNCTION, closureOf(thread, prototype.p[instruction.Bx], upvalues));
+            set(stack[at], LUA_FUNCTION, closureOf(thread, prototype.inner(fieldBx(instruction)), upvalues));
             break;
           case Op.Vararg:
             copyVarargs(thread, at, B - 1);
@@ -329,9 +332,10 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
     setTop(thread, frame.top);
   }
 
-  function jump(thread: Untyped, { A, sBx }: Untyped): void {
+  function jump(thread: Untyped, instruction: number): void {
+    const A = fieldA(instruction);
     if (A !== 0) luaF_close(thread, thread.ci.l_base + A - 1);
-    thread.ci.l_savedpc += sBx;
+    thread.ci.l_savedpc += fieldSignedBx(instruction);
   }
 
   /** Calls the value at `at`. Returns true if it is a Lua function, which has yet to run, and false if it has run. */
@@ -389,14 +393,16 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
     return number;
   }
 
-  function closureOf(thread: Untyped, prototype: Untyped, enclosing: readonly Slot[]): unknown {
-    const { upvalues } = prototype;
-    allocateObjects(1 + upvalues.length);
-    const closure = new LClosure(thread, upvalues.length);
+  function closureOf(thread: Untyped, prototype: Prototype, enclosing: readonly Slot[]): unknown {
+    const first = prototype.header(Header.Upvalues);
+    const count = prototype.header(Header.Variables) - first;
+    allocateObjects(1 + count);
+    const closure = new LClosure(thread, count);
     closure.p = prototype;
-    for (let i = 0; i < upvalues.length; i++) {
-      const { idx, instack } = upvalues[i];
-      closure.upvals[i] = instack ? thread.stack[thread.ci.l_base + idx] : enclosing[idx];
+    for (let i = 0; i < count; i++) {
+      const upvalue = prototype.words[first + i];
+      const position = upvalue & UPVALUE_POSITION;
+      closure.upvals[i] = upvalue & UPVALUE_IS_LOCAL ? thread.stack[thread.ci.l_base + position] : enclosing[position];
     }
     return closure;
   }
@@ -418,8 +424,8 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
   return execute;
 }
 
-function operand(stack: readonly Slot[], base: number, constants: readonly Slot[], index: number): Slot {
-  return index < FIRST_CONSTANT ? stack[base + index] : constants[index - FIRST_CONSTANT];
+function operand(stack: readonly Slot[], base: number, prototype: Prototype, index: number): Slot {
+  return index < FIRST_CONSTANT ? stack[base + index] : prototype.constant(index - FIRST_CONSTANT);
 }
 
 function set(slot: Slot, type: number, value: unknown): void {
@@ -453,11 +459,11 @@ export function modulo(a: number, b: number): number {
   return a - Math.floor(a / b) * b;
 }
 
-function repeatUnlessNil({ ci: frame, stack }: Untyped, { A, sBx }: Untyped): void {
-  const at = frame.l_base + A;
+function repeatUnlessNil({ ci: frame, stack }: Untyped, instruction: number): void {
+  const at = frame.l_base + fieldA(instruction);
   if (stack[at + 1].type === NIL) return;
   copy(stack[at + 1], stack[at]);
-  frame.l_savedpc += sBx;
+  frame.l_savedpc += fieldSignedBx(instruction);
 }
 
 /** A table constructor's sizes are one-byte floats. */

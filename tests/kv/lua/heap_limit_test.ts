@@ -1,7 +1,9 @@
 // Every replica runs a script, and runs it again after a restart. So its memory limit must end it before the heap is full.
-import { assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { COMPILED_BYTES } from "../../../effects/kv/lua/meter.ts";
 import { longTest } from "../../support/long.ts";
 import { runProcess } from "../../support/process.ts";
+import { DENSE_SHAPES } from "./dense_sources.ts";
 
 /** The limits of a node in a container of 256 MiB. */
 const FLAGS = "--v8-flags=--max-heap-size=128";
@@ -27,3 +29,67 @@ for (const [name, source] of Object.entries(SOURCES)) {
     assertStringIncludes(stdout, "more than 64 MiB of memory", stderr);
   });
 }
+
+/** Runs `body` in a new process, where `used()` measures the live memory, and returns the JSON that it prints. */
+async function measure<A>(body: string): Promise<A> {
+  const program = `
+    import { denseSource } from ${JSON.stringify(import.meta.resolve("./dense_sources.ts"))};
+    import { Interpreter } from ${JSON.stringify(import.meta.resolve("../../../effects/kv/lua/interpreter.ts"))};
+    import { compile } from ${JSON.stringify(import.meta.resolve("../../../effects/kv/lua/mod.ts"))};
+    function used() {
+      /^/.test("");
+      // The second collection waits until the buffers that the first found dead are freed.
+      gc(), gc();
+      const { heapUsed, external } = Deno.memoryUsage();
+      return { heap: heapUsed, total: heapUsed + external };
+    }
+    ${body}`;
+  const { code, stderr, stdout } = await runProcess(Deno.execPath(), ["eval", `${FLAGS},--expose-gc`, program]);
+  assertEquals(code, 0, stderr);
+  return JSON.parse(stdout);
+}
+
+longTest("compiled source of every shape takes less than its charge, and little of that on the heap", async () => {
+  const bytes = 40_000;
+  const sizes = await measure<Record<string, { heap: number; total: number; estimate: number }>>(`
+    const [lua, sizes, kept] = [await Interpreter.load(), {}, []];
+    for (const shape of ${JSON.stringify(DENSE_SHAPES)}) {
+      lua.compile(denseSource(shape, 5_000), "");
+      const before = used();
+      kept.push(lua.compile(denseSource(shape, ${bytes}), ""));
+      const after = used();
+      sizes[shape] = { heap: after.heap - before.heap, total: after.total - before.total, estimate: lua.sizeOf(kept.at(-1)) };
+    }
+    console.log(JSON.stringify(sizes));
+  `);
+  // The heap also grows by the machine code of the compiler itself.
+  const slack = 512 << 10;
+  for (const shape of DENSE_SHAPES) {
+    const { estimate, heap, total } = sizes[shape];
+    const message = `${shape}: ${JSON.stringify(sizes[shape])}`;
+    assert(total <= estimate + slack && estimate <= COMPILED_BYTES * bytes, message);
+    assert(heap <= 16 * bytes + slack, message);
+  }
+});
+
+longTest("the cache of compiled scripts stays within 16 MiB", async () => {
+  const peaks = await measure<Record<string, number>>(`
+    function load(name, source) {
+      return compile(name, new TextEncoder().encode(source));
+    }
+    for (const step of load("first", "")) await step;
+    const [before, peaks] = [used().total, {}];
+    for (const [name, source, count] of [
+      ["tiny scripts", "return 1", 20_000],
+      ["flags", "#!lua flags=" + ",".repeat(200_000) + "\\n", 20],
+      ["local variables", denseSource("local variables", 20_000), 20],
+    ]) {
+      for (let i = 1; i <= count; i++) {
+        load(name + i, source).next();
+        if (i % (count / 10) === 0) peaks[name] = Math.max(peaks[name] ?? 0, used().total - before);
+      }
+    }
+    console.log(JSON.stringify(peaks));
+  `);
+  assert(Math.max(...Object.values(peaks)) <= 16 << 20, JSON.stringify(peaks));
+});

@@ -1,0 +1,216 @@
+// Packs the output of fengari's compiler while it runs, because one function of dense source would otherwise fill the heap
+// before it is complete. Instructions and constants stay exactly as they were emitted: what a script is charged depends on
+// them, and is part of the log's meaning.
+import { OPCODES, type Untyped } from "./fengari_modules.ts";
+import type { Instruction } from "./instruction.ts";
+import { Chunk, Header, type Prototype, UPVALUE_IS_LOCAL, UPVALUE_NAME_SHIFT, VARIABLE_WORDS } from "./prototype.ts";
+import type { Value } from "./table.ts";
+import { readSlot } from "./vm.ts";
+
+/** A list is swept when it has grown by this many items. */
+const SWEEP_ITEMS = 1_024;
+/** The compiler still reads or changes the last few instructions and their lines. */
+const RECENT_ITEMS = 4;
+/** Small functions share an array of up to this many words, because each array takes about 200 bytes of heap. */
+const MAX_SHARED_WORDS = 16_384;
+
+/** Makes the compiler return packed functions. */
+export function patchCompiler({ lfunc, llex, lparser }: Untyped, toSlot: (value: Value) => Untyped): void {
+  const [nextToken, parse] = [llex.luaX_next, lparser.luaY_parser];
+  let packer: Packer | undefined;
+  llex.luaX_next = (lexer: Untyped) => {
+    packer?.follow(lexer.fs);
+    nextToken(lexer);
+  };
+  lparser.luaY_parser = (...args: Untyped[]) => {
+    packer = new Packer(new Chunk(toSlot));
+    try {
+      const closure = parse(...args);
+      closure.p = packer.finish();
+      return closure;
+    } finally {
+      packer = undefined;
+    }
+  };
+  lfunc.luaF_getlocalname = (prototype: Prototype, number: number, pc: number) => prototype.variableName(number, pc);
+}
+
+/** A function that is being compiled. `state` is fengari's `FuncState`, and `state.f` its `Proto`. */
+interface Draft {
+  readonly state: Untyped;
+  readonly code: PackedList<Instruction>;
+  readonly lines: PackedList<number>;
+  readonly constants: PackedList<Untyped>;
+  readonly variables: PackedList<Untyped>;
+}
+
+/** Packs the functions of one source. */
+class Packer {
+  readonly #chunk: Chunk;
+  /** The function that is being compiled, preceded by those around it. */
+  readonly #drafts: Draft[] = [];
+  readonly #indexes = new Map<Value, number>();
+  #words = new Int32Array(0);
+  #usedWords = 0;
+
+  constructor(chunk: Chunk) {
+    this.#chunk = chunk;
+  }
+
+  /** Call before each token. Between two tokens, the compiler enters or leaves at most one function. */
+  follow(state: Untyped): void {
+    const drafts = this.#drafts;
+    const previous = drafts[drafts.length - 1]?.state;
+    if (state === previous?.prev) this.#close();
+    else if (state !== previous) this.#open(state);
+    const { code, constants, lines, variables } = drafts[drafts.length - 1];
+    const { f } = state;
+    if (code.isDue(f.code)) {
+      f.code = code.sweep(f.code, patchableIn(f.code));
+      f.lineinfo = lines.sweep(f.lineinfo, (_, pc) => pc >= state.pc - RECENT_ITEMS);
+    }
+    if (constants.isDue(f.k)) f.k = constants.sweep(f.k, () => false);
+    if (variables.isDue(f.locvars)) f.locvars = variables.sweep(f.locvars, ({ endpc }) => Number.isNaN(endpc));
+  }
+
+  /** Returns the main function. */
+  finish(): Prototype {
+    this.#chunk.source = this.#drafts[0].state.f.source;
+    while (this.#drafts.length > 1) this.#close();
+    return this.#chunk.functions[this.#close()];
+  }
+
+  #open(state: Untyped): void {
+    this.#drafts.push({
+      state,
+      code: new PackedList(1, ({ code }, words, at) => words[at] = code),
+      lines: new PackedList(1, (line, words, at) => words[at] = line),
+      constants: new PackedList(1, (slot, words, at) => words[at] = this.#indexOf(readSlot(slot))),
+      variables: new PackedList(VARIABLE_WORDS, ({ endpc, startpc, varname }, words, at) => {
+        words[at] = this.#indexOf(varname.text);
+        words[at + 1] = startpc;
+        words[at + 2] = endpc;
+      }),
+    });
+  }
+
+  /** Packs the innermost function, and returns its index. The index also replaces it in the function around it. */
+  #close(): number {
+    const [{ code, constants, lines, state, variables }] = this.#drafts.splice(-1);
+    const { f, nk, nlocvars, np, nups, pc, prev: outer } = state;
+    const start = this.#allocate(Header.Size + 2 * pc + nk + np + nups + VARIABLE_WORDS * nlocvars);
+    const words = this.#words;
+    words[start + Header.Parameters] = f.numparams;
+    words[start + Header.IsVararg] = Number(f.is_vararg);
+    words[start + Header.StackSize] = f.maxstacksize;
+    words[start + Header.FirstLine] = f.linedefined;
+    words[start + Header.LastLine] = f.lastlinedefined;
+    let at = words[start + Header.Lines] = code.finish(f.code, words, start + Header.Size);
+    at = words[start + Header.Constants] = lines.finish(f.lineinfo, words, at);
+    at = words[start + Header.Functions] = constants.finish(f.k, words, at);
+    for (const inner of f.p) words[at++] = inner;
+    words[start + Header.Upvalues] = at;
+    for (const { idx, instack, name } of f.upvalues) {
+      words[at++] = this.#indexOf(name.text) << UPVALUE_NAME_SHIFT | (instack ? UPVALUE_IS_LOCAL : 0) | idx;
+    }
+    words[start + Header.Variables] = at;
+    words[start + Header.End] = variables.finish(f.locvars, words, at);
+    const index = this.#chunk.addFunction(words, start);
+    if (outer !== null) outer.f.p[outer.np - 1] = index;
+    return index;
+  }
+
+  /** Returns the position of `count` free words in `#words`. */
+  #allocate(count: number): number {
+    if (this.#usedWords + count > this.#words.length) {
+      this.#words = new Int32Array(Math.max(count, Math.min(2 * this.#words.length, MAX_SHARED_WORDS)));
+      this.#usedWords = 0;
+      this.#chunk.bytes += this.#words.byteLength;
+    }
+    this.#usedWords += count;
+    return this.#usedWords - count;
+  }
+
+  #indexOf(value: Value): number {
+    let index = this.#indexes.get(value);
+    if (index === undefined) this.#indexes.set(value, index = this.#chunk.addValue(value));
+    return index;
+  }
+}
+
+/** Returns a test for the instructions that the compiler may still read or change. Call it for the newest first. */
+function patchableIn(code: readonly (Instruction | undefined)[]): (instruction: Instruction, pc: number) => boolean {
+  const tableRegisters = new Set<number>();
+  let pendingJump = -1;
+  return (instruction, pc) => {
+    // A table gets its size at the closing brace, and no later table can take its register until then.
+    if (instruction.opcode === OPCODES.OP_NEWTABLE && !tableRegisters.has(instruction.A)) {
+      tableRegisters.add(instruction.A);
+      return true;
+    }
+    // Until its target is known, a jump is part of a list: it points to the next jump in the list, or to itself.
+    const precedesPendingJump = pendingJump === pc + 1;
+    if (isJump(instruction) && isJump(code[pc + 1 + instruction.sBx])) pendingJump = pc;
+    // The test before a jump is patched with it.
+    return pendingJump === pc || precedesPendingJump || pc >= code.length - RECENT_ITEMS;
+  };
+}
+
+function isJump(instruction: Instruction | undefined): boolean {
+  return instruction?.opcode === OPCODES.OP_JMP || instruction?.opcode === OPCODES.OP_FORPREP;
+}
+
+/** The packed copy of an array that the compiler appends to. The array itself keeps only the items that it still needs. */
+class PackedList<A> {
+  readonly #width: number;
+  readonly #encode: (item: A, words: Int32Array, at: number) => void;
+  /** Each holds `SWEEP_ITEMS` items, so that growing copies nothing. */
+  readonly #pages: Int32Array[] = [];
+  #length = 0;
+  /** The indexes below `#length` that remain in the array, in ascending order. */
+  #kept: number[] = [];
+
+  /** `encode` writes an item as `width` words. */
+  constructor(width: number, encode: (item: A, words: Int32Array, at: number) => void) {
+    this.#width = width;
+    this.#encode = encode;
+  }
+
+  /** A sweep visits the kept items again, so it waits for as many new ones. */
+  isDue(items: readonly A[]): boolean {
+    return items.length - this.#length >= Math.max(SWEEP_ITEMS, this.#kept.length);
+  }
+
+  /** Packs the items, and returns a sparse array of those that are still needed. It asks about the newest first. */
+  sweep(items: readonly A[], isNeeded: (item: A, index: number) => boolean): A[] {
+    const indexes = this.#indexesIn(items);
+    this.#kept = [];
+    for (let i = indexes.length - 1; i >= 0; i--) {
+      const index = indexes[i];
+      const item = items[index];
+      const page = this.#pages[Math.floor(index / SWEEP_ITEMS)] ??= new Int32Array(SWEEP_ITEMS * this.#width);
+      this.#encode(item, page, index % SWEEP_ITEMS * this.#width);
+      if (isNeeded(item, index)) this.#kept.push(index);
+    }
+    this.#kept.reverse();
+    const rest: A[] = [];
+    for (const index of this.#kept) rest[index] = items[index];
+    return rest;
+  }
+
+  /** Writes the whole list to `words` from `at` on, and returns the position after it. */
+  finish(items: readonly A[], words: Int32Array, at: number): number {
+    const [width, pageWords] = [this.#width, SWEEP_ITEMS * this.#width];
+    for (const [i, page] of this.#pages.entries()) {
+      words.set(page.subarray(0, this.#length * width - i * pageWords), at + i * pageWords);
+    }
+    for (const index of this.#indexesIn(items)) this.#encode(items[index], words, at + index * width);
+    return at + this.#length * width;
+  }
+
+  /** Takes over the new items, and returns the indexes of all that are in the array. */
+  #indexesIn(items: readonly A[]): number[] {
+    while (this.#length < items.length) this.#kept.push(this.#length++);
+    return this.#kept;
+  }
+}
