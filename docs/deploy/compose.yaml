@@ -12,6 +12,8 @@ x-environment: &environment
   RAFTFOLD_ADMIN_TOKEN_FILE: /run/secrets/admin-token
   RAFTFOLD_CLIENT_TLS_CERT: /run/secrets/client-cert.pem
   RAFTFOLD_CLIENT_TLS_KEY: /run/secrets/client-key.pem
+  # Keep this equal to mem_limit. By default the heap gets half of it, which one script can fill.
+  DENO_V8_FLAGS: --max-heap-size=1024
 
 x-node: &node
   build: { context: ../.., dockerfile: docs/deploy/Dockerfile }

@@ -59,6 +59,8 @@ spec:
             - { name: RAFTFOLD_HTTP, value: "0.0.0.0:8080" }
             - { name: RAFTFOLD_ADVERTISE, value: "$(POD_NAME).raftfold-peers:7001" }
             - { name: RAFTFOLD_DATA, value: /data }
+            # Keep this equal to the memory limit. By default the heap gets half of it, which one script can fill.
+            - { name: DENO_V8_FLAGS, value: "--max-heap-size=1024" }
             - { name: RAFTFOLD_TOKEN_FILE, value: /secrets/token }
             - { name: RAFTFOLD_TLS_CA, value: /secrets/ca.pem }
             - { name: RAFTFOLD_TLS_CERT, value: /secrets/cert.pem }

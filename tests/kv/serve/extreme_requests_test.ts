@@ -1,5 +1,5 @@
 // Valid requests that would exhaust a node, against a process with the smallest memory budget.
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Redis } from "ioredis";
 import { fileURLToPath } from "node:url";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
@@ -66,11 +66,11 @@ function dense(shape: DenseShape, bytes: number): string {
   return denseSource(shape, shape === "nested functions" ? bytes / 16 : bytes);
 }
 
-function startNode(data: string, [peer, resp]: readonly string[]) {
+/** With this budget, every write must fit half the heap that the manual recommends. */
+function startNode(data: string, [peer, resp]: readonly string[], heapMib: number = BUDGET_MIB / 2) {
   const node = spawnProcess(
     Deno.execPath(),
-    // In a container as small as the budget, V8 limits its heap to half of it.
-    ["run", "-A", `--v8-flags=--max-heap-size=${BUDGET_MIB / 2}`, CLI, "serve", "--id", "1"]
+    ["run", "-A", `--v8-flags=--max-heap-size=${heapMib}`, CLI, "serve", "--id", "1"]
       .concat(["--cluster", `1=${peer}`, "--resp", resp, "--data", data])
       .concat(["--memory-mib", `${BUDGET_MIB}`, "--timeout-ms", "600000"]),
     { stdout: "null", stderr: "null" },
@@ -143,5 +143,13 @@ longTest("extreme requests do not exhaust a node with a budget of 256 MiB, also 
   await using node = startNode(data, addresses);
   assertEquals(await node.client.evalsha(sha, 0), "1");
   assertEquals(await node.client.llen("list"), 100_000);
+  await node.assertFitsContainer();
+});
+
+longTest("a read-only script, which may use more memory than a write, fits a heap as large as the budget", async () => {
+  await using node = startNode(tempDirectory(), freeAddresses(2), BUDGET_MIB);
+  await node.client.eval("return 1", 0);
+  const script = dense("distinct names", 400_000) + FILL;
+  await assertRejects(() => node.client.eval_ro(script, 0), Error, "more than 96 MiB of memory");
   await node.assertFitsContainer();
 });
