@@ -132,7 +132,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     const [, leader] = /node (\d) leads/.exec(await run(["run", "-W", "main.ts"], cwd))!;
     assertStringIncludes(
       await run(["run", "-R", "@raftfold/raftfold/cli", "replay", "election.jsonl"], cwd),
-      `${leader} won`,
+      `node ${leader} becomes leader`,
     );
   });
 
