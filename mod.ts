@@ -1,13 +1,51 @@
 /**
  * Raft as a fold: the protocol is one pure function, `(state, message) => [state, outbox]`, inside an effects shell.
  *
- * Most programs need one of four functions: {@linkcode runOnLeader}, {@linkcode replicate}, {@linkcode startNode} or
- * {@linkcode step}. They run in Deno, Node and Bun. Start an example with three addresses three times, with the ids 1
- * to 3. Some examples also need `deno add npm:fp-ts npm:io-ts jsr:@std/assert`.
+ * Elections are fp-ts `Option` and `Either` values, and io-ts checks what arrives. It runs in Deno, Node and Bun. Some
+ * examples need `deno add npm:fp-ts npm:io-ts jsr:@std/assert`.
  *
- * ## Run a job in exactly one process
+ * ## Use the reducer
  *
- * {@linkcode runOnLeader} starts the job on the leader, and aborts its signal before another process can start it.
+ * {@linkcode step} is the reducer, and {@linkcode bootstrap} returns its first state. Effects are data, which your own
+ * shell carries out. `/host` has the codecs and the recovery for one, and `docs/examples/host.ts` is a complete one.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import * as E from "fp-ts/lib/Either.js";
+ * import { bootstrap, DEFAULT_OPTIONS, step } from "@raftfold/raftfold";
+ *
+ * const follower = bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]);
+ * if (E.isLeft(follower)) throw new Error(follower.left.type);
+ * const [candidate, outbox] = step(follower.right, { type: "Campaign" });
+ * assertEquals(candidate.role, "candidate");
+ * assertEquals(outbox.filter((effect) => effect.type === "Persist").length, 1);
+ * ```
+ *
+ * ## Test and replay
+ *
+ * `/testing` has a pure cluster of reducers for `deno test`, and `/sim` runs your own Raft or state machine under seeded
+ * faults. `/log` records the messages of a run, and this command folds the reducer over them and checks them:
+ *
+ * ```sh
+ * deno run -R jsr:@raftfold/raftfold/cli replay messages.jsonl
+ * ```
+ *
+ * ## Run a job in one process
+ *
+ * {@linkcode startJob} is the shell ready-made. Of the processes that run this program in one directory, one runs the job.
+ *
+ * ```ts ignore
+ * import { setTimeout as delay } from "node:timers/promises";
+ * import { startJob } from "@raftfold/raftfold";
+ *
+ * const job = startJob({ local: "reports", closeOnSignal: true }, async (signal) => {
+ *   while (!signal.aborted) await delay(1_000, null, { signal }); // await your work here
+ * });
+ * await job.stopped;
+ * ```
+ *
+ * {@linkcode runOnLeader} replaces a hung leader sooner, but its job must not block. Start it and the next examples
+ * three times, with the ids 1 to 3.
  *
  * ```ts ignore
  * import { runOnLeader } from "@raftfold/raftfold";
@@ -16,8 +54,6 @@
  * const job = await runOnLeader({ id: 1, cluster }, (signal, fence) => console.log("leading", fence));
  * await job.stopped;
  * ```
- *
- * Inside a framework, or with several workers on one machine, use {@linkcode startJob} instead.
  *
  * ## Replicate your own reducer
  *
@@ -70,22 +106,17 @@
  * | log                         | {@linkcode textLogger}, {@linkcode jsonLogger}                       |
  * | test without disk or timers | {@linkcode memoryStorage}, {@linkcode memoryNetwork}, {@linkcode SimulatedClock} |
  *
- * ## Drive the protocol yourself
+ * ## Limits
  *
- * {@linkcode step} is the reducer, and {@linkcode bootstrap} returns its first state. `/testing` has a pure cluster of
- * reducers for `deno test`.
+ * - Surviving the loss of a machine takes three, one of which may be a small tie-breaker.
+ * - One Raft group holds all data, and every voter has a full copy. There is no sharding, no tolerance of malicious
+ *   nodes and no encryption on disk.
+ * - Without certificates or a token, ports listen only on loopback, unless you opt out.
+ * - It has been run on Linux, but not on a real Windows, on macOS or in Kubernetes.
  *
- * ```ts
- * import { assertEquals } from "@std/assert";
- * import * as E from "fp-ts/lib/Either.js";
- * import { bootstrap, DEFAULT_OPTIONS, step } from "@raftfold/raftfold";
+ * ## The manual
  *
- * const follower = bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]);
- * if (E.isLeft(follower)) throw new Error(follower.left.type);
- * const [candidate, outbox] = step(follower.right, { type: "Campaign" });
- * assertEquals(candidate.role, "candidate");
- * assertEquals(outbox.filter((effect) => effect.type === "Persist").length, 1);
- * ```
+ * The package contains the manual. Start with `README.md` and `docs/README.md`, which JSR shows under "Files".
  *
  * The reducer's messages, effects and rules are documented under `/core`, and exported here too. Exports that no
  * reference lists keep working, but are not meant for new programs.

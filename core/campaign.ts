@@ -1,4 +1,13 @@
-// Campaigns (§5.2): how a node tries to become leader.
+// Campaigns (§5.2): how a node tries to become leader. A campaign starts when
+//
+// - the election timer expires (`timeout.ts`);
+// - the host sends `Campaign` (`follower.ts`, `candidate.ts`);
+// - the leader sends `TimeoutNow`, in a transfer or when it nominates a successor (`transfer.ts`);
+// - the leader has closed its connection, all members are connected at the start, or a response has deposed this node.
+//   `early_election.ts` decides that, and a report, a tick or `Applied` starts it (`facts.ts`, `timeout.ts`, `durable.ts`);
+// - a node with a long election timeout has known no leader for about a second (`leaderless.ts`).
+//
+// A pre-vote that is won becomes an election (`candidate.ts`). `checkEligible` below lists what prevents a campaign.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,6 +1,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import project from "../../deno.json" with { type: "json" };
 import { main } from "../../effects/cli.ts";
+import { testsThatNeed } from "../support/permissions.ts";
 import { CapturedOutput } from "./captured_output.ts";
 
 type End = readonly [code: number, out: string, err: string];
@@ -18,6 +19,13 @@ Deno.test("--help and --version exit with 0", async () => {
   assertStringIncludes(help, "Usage: raftfold [options] [command]");
   assertEquals(await run("help"), [0, help, ""]);
   assertEquals(await run("help", "backup"), await run("backup", "--help"));
+});
+
+testsThatNeed("read")("the manual's list of commands has those of --help", async () => {
+  const [, help] = await run("--help");
+  const page = await Deno.readTextFile(new URL("../../docs/reference/commands.md", import.meta.url));
+  const listed = Array.from(page.slice(page.indexOf("| command")).matchAll(/`([a-z-]+)`/g), ([, name]) => name);
+  assertEquals(listed, Array.from(help.matchAll(/^ {2}([a-z-]+) \[options\]/gm), ([, name]) => name));
 });
 
 Deno.test("a missing or unknown command exits with 2", async () => {

@@ -23,6 +23,14 @@ function loadedBy(entry: string): string[] {
   return [...files];
 }
 
+describe("the comment of core/mod.ts", { ignore: !isGranted("read") }, () => {
+  it("names every file of the reducer", () => {
+    const named = new Set(Array.from(read("core/mod.ts").matchAll(/`(\w+\.ts)`/g), ([, name]) => name)).add("mod.ts");
+    const files = Array.from(Deno.readDirSync(new URL("core", ROOT))).filter(({ isFile }) => isFile);
+    assertEquals([...named].sort(), files.map(({ name }) => name).sort());
+  });
+});
+
 describe("the page of parts", { ignore: !isGranted("read") }, () => {
   it("gives the size of each part", async () => {
     const rows = [...read("docs/reference/parts.md").matchAll(/^\| `([\w/]+)(\S*)` +\|[^|]+\| +([\d,]+) /gm)];

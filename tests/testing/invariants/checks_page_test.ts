@@ -76,7 +76,7 @@ test("the verification page lists every check of the random schedules", async ()
 
 test("every invariant cited for a section of the paper exists", async () => {
   const core = await textOf("docs/reference/reducer.md");
-  const table = core.slice(core.indexOf("## Where the paper lives"), core.indexOf("## Glossary"));
+  const table = core.slice(core.indexOf("## Where the paper lives"));
   const guards = [...table.matchAll(/`([a-z]\w+)`/g)].map(([, name]) => name).filter((name) => name !== "core");
   assertGreater(guards.length, 20);
   for (const guard of guards) assert(MAKERS.has(guard), guard);
