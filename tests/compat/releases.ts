@@ -1,16 +1,23 @@
 // Earlier releases, taken from this repository's Git history.
 import { fileURLToPath } from "node:url";
 
-/** The commits of earlier releases by the cluster version that they support, oldest first. Add each release. */
-export const RELEASES: ReadonlyMap<number, string> = new Map([
-  [4, "9c287ce6"],
-  [5, "ec0f4964"],
-  [6, "247f0fe0"],
-  [7, "215da8bc"],
-  [8, "8c39b64a"],
-]);
+export interface ReleasedCommit {
+  readonly commit: string;
+  /** The highest cluster version that it supports. Several releases may share one. */
+  readonly clusterVersion: number;
+}
 
-export const PREVIOUS_RELEASE: string = [...RELEASES.values()][RELEASES.size - 1];
+/** Earlier releases by their version, oldest first. Add each release. */
+export const RELEASES = {
+  "0.3.0": { commit: "9c287ce6", clusterVersion: 4 },
+  "0.4.0": { commit: "ec0f4964", clusterVersion: 5 },
+  "0.5.0": { commit: "247f0fe0", clusterVersion: 6 },
+  "0.6.0": { commit: "215da8bc", clusterVersion: 7 },
+  "0.7.0": { commit: "8c39b64a", clusterVersion: 8 },
+  "0.8.0": { commit: "abd4f89d", clusterVersion: 8 },
+} as const satisfies Record<string, ReleasedCommit>;
+
+export const PREVIOUS_RELEASE: string = Object.values(RELEASES).at(-1)!.commit;
 
 /** Runs Git in this repository. Returns its output, or null if it fails. */
 export function git(...args: readonly string[]): string | null {

@@ -3,6 +3,8 @@ import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { foldLog } from "../../effects/replay/message_log/mod.ts";
@@ -27,6 +29,7 @@ import {
 import { bytes } from "../support/bytes.ts";
 import { right } from "../support/either.ts";
 import { longTest } from "../support/long.ts";
+import { runDeno } from "../support/process.ts";
 import { whileAdvancing } from "../support/time.ts";
 import { withStored } from "./archive.ts";
 import { waitFor } from "../support/wait.ts";
@@ -92,6 +95,7 @@ for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964", "247f0fe0",
 const RECORDINGS = [
   ...["ec0f4964/recordings-rare", "247f0fe0/recordings-rare", "247f0fe0/recordings-early"],
   ...["215da8bc/recordings-early", "215da8bc/recordings-reasons", "8c39b64a/recordings-short-lease"],
+  "abd4f89d/recordings-long-timeout",
 ];
 
 for (const name of RECORDINGS) {
@@ -332,6 +336,29 @@ for (const release of ["215da8bc", "8c39b64a"]) {
   );
 }
 
+interface StoredWorkers {
+  readonly jobs: readonly { readonly voters: readonly unknown[]; readonly fence: number }[];
+  readonly kept: readonly string[];
+}
+
+// Killed workers of `startJob`, with and without `dataDir`.
+for (const name of ["abd4f89d/workers-local", "abd4f89d/workers-cluster"]) {
+  longTest(
+    `the workers of ${name} find their data, and get a higher fence`,
+    () =>
+      withStored<StoredWorkers>(`${name}.tar.br`, async (folder, { jobs, kept }) => {
+        const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+        const args = ["run", "-Aq", `--config=${pathOf("../../deno.json")}`, pathOf("stored_workers.ts")];
+        const { code, stderr, stdout } = await runDeno(args, { cwd: folder });
+        assertEquals([code, stderr], [0, ""]);
+        const found: StoredWorkers["jobs"] = JSON.parse(stdout);
+        assertEquals(found.map(({ voters }) => voters), jobs.map(({ voters }) => voters));
+        for (const [i, { fence }] of jobs.entries()) assertGreater(found[i].fence, fence);
+        assertEquals(kept.filter((path) => !existsSync(`${folder}/${path}`)), []);
+      }),
+  );
+}
+
 interface Shop {
   readonly items: readonly unknown[];
   readonly migrations: readonly string[];
@@ -390,7 +417,7 @@ for (const release of ["9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a
   );
 }
 
-for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a"]) {
+for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a", "abd4f89d"]) {
   longTest(
     `message logs of ${release} fold to the same nodes`,
     () =>
@@ -409,11 +436,12 @@ for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"
   );
 }
 
-for (const release of ["215da8bc", "8c39b64a"]) {
+// `statements-fuzzed` has logs of `fuzz` with crashes and snapshots.
+for (const name of ["215da8bc/statements", "8c39b64a/statements", "abd4f89d/statements-fuzzed"]) {
   longTest(
-    `logs with the stated lines of ${release} get the same verdicts`,
+    `logs with the stated lines of ${name} get the same verdicts`,
     () =>
-      withStored<Record<string, unknown>>(`${release}/statements.tar.br`, async (folder, expected) => {
+      withStored<Record<string, unknown>>(`${name}.tar.br`, async (folder, expected) => {
         for (const [file, verdict] of Object.entries(expected)) {
           const output = new CapturedOutput();
           const code = await main(["replay", "--json", `${folder}/${file}`], output);

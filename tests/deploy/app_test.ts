@@ -116,7 +116,10 @@ Deno.test(
   async () => {
     await using platform = new Platform();
     const { directory } = platform;
-    assertEquals(git("archive", `--output=${directory}/old.tar`, RELEASES.get(6)!, "core", "effects", "mod.ts"), "");
+    assertEquals(
+      git("archive", `--output=${directory}/old.tar`, RELEASES["0.5.0"].commit, "core", "effects", "mod.ts"),
+      "",
+    );
     await run("tar", ["-xf", `${directory}/old.tar`, "-C", directory]);
     const removal = `import { removeStoppedOldVoters } from "${pathToFileURL(`${APP}/first_deploy.ts`)}";
     removeStoppedOldVoters(store, 3);`;

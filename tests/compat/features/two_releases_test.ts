@@ -15,7 +15,7 @@ import { CURRENT, loadRelease, type Release } from "./release.ts";
 import { isUsed } from "./scenarios.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
-for (const [version, commit] of RELEASES) {
+for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
   longTest(`the release ${commit} shares a cluster with the current code`, async (t) => {
     const directory = tempDirectory();
     const old = await loadRelease(commit, version, directory);

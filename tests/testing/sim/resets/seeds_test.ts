@@ -12,7 +12,8 @@ const OLD_VERSION = 7;
 
 longTest("jobs keep their guarantees under resets, whatever each member's lease and release", async (t) => {
   const directory = tempDirectory();
-  await loadRelease(RELEASES.get(OLD_VERSION)!, OLD_VERSION, directory);
+  const { commit } = Object.values(RELEASES).find(({ clusterVersion }) => clusterVersion === OLD_VERSION)!;
+  await loadRelease(commit, OLD_VERSION, directory);
   const old = await loadBuild(directory);
   const seeds = times(1_000, 30);
   const overlaps: number[] = [];
