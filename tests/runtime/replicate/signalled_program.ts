@@ -2,7 +2,11 @@
 import process from "node:process";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { systemRandom } from "../../../effects/runtime/random/random.ts";
+import { DUPLICATE_SIGNAL_MS } from "../../../effects/runtime/replicate/signals.ts";
 import { memoryNetwork, memoryStorage, runOnLeader, startJob } from "../../../mod.ts";
+
+/** The exit code of a run that a busy machine has delayed beyond its scenario. The test repeats it. */
+const TOO_SLOW = 75;
 
 const [scenario] = process.argv.slice(2);
 const terminate = (): void => void process.kill(process.pid, "SIGTERM");
@@ -43,12 +47,17 @@ if (scenario === "running") {
   if (scenario === "repeats when stopped") terminate();
   await wait(10_000, systemClock);
 } else if (scenario === "repeat in flight") {
-  process.once("SIGTERM", () => {});
+  let signalledAt = Infinity;
+  process.once("SIGTERM", () => signalledAt = performance.now());
   const member = await startAlone("a:0");
   terminate();
   await member.node.stopped;
   // The runtime has caught the repeat, and passes it to the listeners only after the close.
-  setTimeout(() => process.emit("SIGTERM", "SIGTERM"), 10);
+  setTimeout(() => {
+    // Timers count whole milliseconds from a cached time, so the window can end a little early.
+    if (performance.now() - signalledAt > DUPLICATE_SIGNAL_MS - 50) process.exit(TOO_SLOW);
+    process.emit("SIGTERM", "SIGTERM");
+  }, 10);
   await member.stopped;
   console.log("closed");
   await wait(10_000, systemClock);

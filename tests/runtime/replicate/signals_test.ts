@@ -35,6 +35,18 @@ const SCENARIOS: readonly Scenario[] = [
 // On Windows, a process cannot catch SIGTERM.
 const runtimes = Deno.build.os === "windows" ? [] : RUNTIME_NAMES;
 
+/** The program's exit code if the machine was too slow to set the scenario up. Such a run shows nothing. */
+const TOO_SLOW = 75;
+const MAX_ATTEMPTS = 20;
+
+async function runInTime(run: () => ReturnType<typeof runProcess>): ReturnType<typeof runProcess> {
+  for (let attempt = 1;; attempt++) {
+    const result = await run();
+    if (result.code !== TOO_SLOW || attempt === MAX_ATTEMPTS) return result;
+    console.warn(`Attempt ${attempt} missed its time window, and is repeated.`);
+  }
+}
+
 testInRuntimes("closeOnSignal beside a program's own handling of signals", async (runtime) => {
   const [command, ...args] = [...RUNTIMES[runtime](), await bundled("signalled_program")];
   const scenarios = SCENARIOS.filter(([, scenario]) => runtime === "deno" || scenario !== "deno listener");
@@ -44,7 +56,7 @@ testInRuntimes("closeOnSignal beside a program's own handling of signals", async
   // The programs mostly wait, so several run at once.
   await Promise.all(Array.from({ length: 5 }, async () => {
     for (const [claim, scenario] of queue) {
-      const { code, signal, stderr, stdout } = await runProcess(command, [...args, scenario], { cwd });
+      const { code, signal, stderr, stdout } = await runInTime(() => runProcess(command, [...args, scenario], { cwd }));
       outcomes[claim] = [stdout.trim(), signal ?? code, stderr.split("Await `close`").length - 1];
     }
   }));
