@@ -190,10 +190,11 @@ Deno.test("overlapping partitions each last for their duration", async () => {
   for (const name of ["partitions", "oneWayCuts", "partialCuts", "bridges", "slowLinks", "slowNodes"] as const) {
     assertEquals(counted(seen, name), 1, name);
   }
-  const heard = seen.steps.filter(({ at, id, type }) =>
-    id === 1 && at > 3_100 && at < 5_000 && ["Append", "Heartbeat"].includes(type)
-  );
-  assertEquals(heard, []);
+  const fromPeers = ["Append", "AppendResponse", "Heartbeat", "HeartbeatResponse"];
+  const heard = (from: number, to: number) =>
+    seen.steps.filter(({ at, id, type }) => id === 1 && at > from && at < to && fromPeers.includes(type));
+  assertEquals(heard(3_100, 5_000), [], "the end of the shorter fault must not heal the partition");
+  assertGreater(heard(5_000, 6_000).length, 0, "the partition must end before the next fault");
 });
 
 Deno.test("an event for a removed node is redirected or skipped", async () => {
