@@ -43,9 +43,6 @@ export type Call = HttpCall<Service>;
  */
 export type HttpResult = TaskEither<HttpProblem, Response>;
 
-/** Handles one method of one route. */
-export type HttpHandler = (call: Call) => HttpResult;
-
 /** Proposes a command and passes its reply to `use`. */
 export function propose<A>(
   call: Call,
