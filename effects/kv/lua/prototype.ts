@@ -35,18 +35,21 @@ export const UPVALUE_NAME_SHIFT = 9;
 
 /** A slot takes three times the memory of a short string, so further values get a new one whenever they are used. */
 const MAX_SLOTS = 4_096;
+/** The longest function that is ever decoded at once, and how many instructions that decodes in the time of one read. */
+const [MAX_DECODED, DECODED_PER_READ] = [32_768, 4];
 /** Upper bounds on memory. A chunk includes its closure and its entry in the script cache. */
-const BYTES = { chunk: 4_096, function: 128, value: 48, slot: 160 };
+const BYTES = { chunk: 4_096, function: 256, value: 48, slot: 160 };
 
 /** What the functions of one source share. */
 export class Chunk {
   readonly functions: Prototype[] = [];
+  /** The slots of the first values. They must not be changed. */
+  readonly slots: Untyped[] = [];
   /** The name of the source, for error messages. */
   source: Untyped;
   /** The approximate memory of the compiled source. */
   bytes = BYTES.chunk;
   readonly #values: Value[] = [];
-  readonly #slots: Untyped[] = [];
   readonly #toSlot: (value: Value) => Untyped;
 
   constructor(toSlot: (value: Value) => Untyped) {
@@ -56,9 +59,9 @@ export class Chunk {
   /** Adds a constant or a name, and returns its index. */
   addValue(value: Value): number {
     this.bytes += BYTES.value + (typeof value === "string" ? value.length : 0);
-    if (this.#slots.length < MAX_SLOTS) {
+    if (this.slots.length < MAX_SLOTS) {
       this.bytes += BYTES.slot;
-      this.#slots.push(this.#toSlot(value));
+      this.slots.push(this.#toSlot(value));
     }
     return this.#values.push(value) - 1;
   }
@@ -70,13 +73,13 @@ export class Chunk {
   }
 
   slot(index: number): Untyped {
-    return index < MAX_SLOTS ? this.#slots[index] : this.#toSlot(this.#values[index]);
+    return index < MAX_SLOTS ? this.slots[index] : this.#toSlot(this.#values[index]);
   }
 }
 
 /** A compiled function. The members without a comment decode the fields of fengari's `Proto`, for fengari's own use. */
 export class Prototype {
-  #code: Untyped;
+  #view: CodeView | undefined;
 
   constructor(readonly chunk: Chunk, readonly words: Int32Array, readonly at: number) {}
 
@@ -135,7 +138,7 @@ export class Prototype {
   }
 
   get code(): Untyped {
-    return this.#code ??= new Proxy(this, INSTRUCTIONS);
+    return (this.#view ??= new CodeView(this)).instructions;
   }
 
   get lineinfo(): Int32Array {
@@ -152,8 +155,37 @@ export class Prototype {
   }
 }
 
-const INSTRUCTIONS: ProxyHandler<Prototype> = {
-  get: ({ at, words }, pc) => new Instruction(words[at + Header.Size + Number(pc)]),
-};
+/** The instructions of the one function that is held as an array. It has no reference to the function or its chunk. */
+let decoded: { instructions?: readonly Instruction[] } = {};
+
+/**
+ * A function's instructions as fengari reads them. It scans them all to name the value in an error, which is slow through
+ * a proxy, so a function that is read often is decoded at once.
+ */
+class CodeView implements ProxyHandler<Prototype> {
+  readonly #proxy: Untyped;
+  #decoded: typeof decoded | undefined;
+  #reads = 0;
+
+  constructor(prototype: Prototype) {
+    this.#proxy = new Proxy(prototype, this);
+  }
+
+  get instructions(): Untyped {
+    return this.#decoded?.instructions ?? this.#proxy;
+  }
+
+  get(prototype: Prototype, pc: string | symbol): Instruction {
+    const [{ words }, start, end] = [prototype, prototype.at + Header.Size, prototype.header(Header.Lines)];
+    if (end - start <= MAX_DECODED && ++this.#reads * DECODED_PER_READ > end - start) {
+      this.#reads = 0;
+      decoded.instructions = undefined;
+      this.#decoded = decoded = {
+        instructions: Array.from(words.subarray(start, end), (word) => new Instruction(word)),
+      };
+    }
+    return new Instruction(words[start + Number(pc)]);
+  }
+}
 
 const CONSTANTS: ProxyHandler<Prototype> = { get: (prototype, index) => prototype.constant(Number(index)) };

@@ -70,7 +70,6 @@ class Frame {
   top = 0;
   next: Frame | null = null;
   l_base = 0;
-  l_code: unknown = null;
   l_savedpc = 0;
   nresults = 0;
   callstatus = 0;
@@ -80,6 +79,12 @@ class Frame {
   c_old_errfunc: unknown = null;
 
   constructor(readonly previous: Frame) {}
+
+  /** Not stored, because frames would keep the decoded instructions of every active function. */
+  get l_code(): unknown {
+    return this.func?.value.p?.code;
+  }
+  set l_code(_: unknown) {}
 }
 
 export function pushFrame(thread: Untyped): Frame {
@@ -115,6 +120,7 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
       const { p: prototype, upvals: upvalues }: { p: Prototype; upvals: Slot[] } = frame.func.value;
       const { words } = prototype;
       const start = prototype.at + Header.Size;
+      const constants = prototype.header(Header.Constants) - FIRST_CONSTANT;
       for (;;) {
         const instruction = words[start + frame.l_savedpc++];
         // The hook fires twice per pause: once to yield, and once after resuming to clear fengari's mark.
@@ -155,13 +161,18 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
           case Op.GetField: {
             const object = opcode === Op.GetGlobal ? upvalues[B] : stack[base + B];
             if (opcode === Op.Self) copy(object, stack[at + 1]);
-            getField(thread, object, operand(stack, base, prototype, C), at);
+            getField(thread, object, operand(stack, base, prototype, constants, C), at);
             break;
           }
           case Op.SetGlobal:
           case Op.SetField: {
             const object = opcode === Op.SetGlobal ? upvalues[A] : stack[at];
-            setField(thread, object, operand(stack, base, prototype, B), operand(stack, base, prototype, C));
+            setField(
+              thread,
+              object,
+              operand(stack, base, prototype, constants, B),
+              operand(stack, base, prototype, constants, C),
+            );
             break;
           }
           case Op.NewTable:
@@ -173,7 +184,13 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
           case Op.Modulo:
           case Op.Power:
           case Op.Divide:
-            calculate(thread, opcode, operand(stack, base, prototype, B), operand(stack, base, prototype, C), at);
+            calculate(
+              thread,
+              opcode,
+              operand(stack, base, prototype, constants, B),
+              operand(stack, base, prototype, constants, C),
+              at,
+            );
             break;
           case Op.Negate: {
             const number = tonumber(stack[base + B]);
@@ -197,7 +214,11 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
           case Op.Less:
           case Op.LessOrEqual: {
             const compare = opcode === Op.Equal ? luaV_equalobj : opcode === Op.Less ? luaV_lessthan : luaV_lessequal;
-            const result = compare(thread, operand(stack, base, prototype, B), operand(stack, base, prototype, C));
+            const result = compare(
+              thread,
+              operand(stack, base, prototype, constants, B),
+              operand(stack, base, prototype, constants, C),
+            );
             const next = words[start + frame.l_savedpc++];
             if (result === A) jump(thread, next);
             break;
@@ -349,14 +370,13 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
       return false;
     }
     if (callee.type !== LUA_FUNCTION || callee.value.p.is_vararg) return !luaD_precall(thread, at, results);
-    const { code, maxstacksize, numparams } = callee.value.p;
+    const { maxstacksize, numparams } = callee.value.p;
     luaD_checkstack(thread, maxstacksize);
     const firstMissing = thread.top;
     setTop(thread, at + 1 + maxstacksize);
     for (let i = firstMissing; i <= at + numparams; i++) set(thread.stack[i], NIL, null);
     const frame = openFrame(thread, at, results, thread.top);
     frame.l_base = at + 1;
-    frame.l_code = code;
     frame.callstatus = CIST_LUA;
     return true;
   }
@@ -380,7 +400,6 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
     for (let at = callee.funcOff; at < end; at++) copy(stack[at], stack[at - distance]);
     frame.top = thread.top -= distance;
     frame.l_base = callee.l_base - distance;
-    frame.l_code = callee.l_code;
     frame.l_savedpc = 0;
     frame.callstatus |= CIST_TAIL;
     frame.next = null;
@@ -424,8 +443,10 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
   return execute;
 }
 
-function operand(stack: readonly Slot[], base: number, prototype: Prototype, index: number): Slot {
-  return index < FIRST_CONSTANT ? stack[base + index] : prototype.constant(index - FIRST_CONSTANT);
+/** Reads the usual constants without a call, because V8 inlines too little into a function as long as `execute`. */
+function operand(stack: readonly Slot[], base: number, prototype: Prototype, constants: number, index: number): Slot {
+  if (index < FIRST_CONSTANT) return stack[base + index];
+  return prototype.chunk.slots[prototype.words[constants + index]] ?? prototype.constant(index - FIRST_CONSTANT);
 }
 
 function set(slot: Slot, type: number, value: unknown): void {
