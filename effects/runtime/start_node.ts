@@ -45,6 +45,7 @@ import {
 import { type RecoveredNode, RunningNode } from "./node/node.ts";
 import { describeFailedDepartures } from "./node/status.ts";
 import type { RaftNode } from "./node/contract/raft_node.ts";
+import { isSoleMember, takeOverAlone } from "./node/forming/sole_member.ts";
 import { reportMisplaced, reportOpened } from "./node/forming/start_over.ts";
 import {
   checkSettings,
@@ -106,6 +107,8 @@ export interface InternalSettings {
   readonly entry?: Partial<Config>;
   /** Whether `query` is a program's code, which needs the async context of its `read`. Keeping that takes time. */
   readonly hasProgramQuery?: boolean;
+  /** Whether a worker of `startJob` takes its directory over. See `takeOverAlone`. */
+  readonly isTakeover?: boolean;
   /** The loaded `monitor` option. If the process starts over, the caller must pass it on or close it. */
   readonly monitor?: Monitor;
 }
@@ -205,7 +208,7 @@ function startOn<Command, Reply, Query, Answer>(
   storage: OpenStorage,
   settings: CompleteSettings<Command, Reply, Query, Answer>,
   options: Options,
-  { commands = OPAQUE_COMMANDS, entry }: InternalSettings,
+  { commands = OPAQUE_COMMANDS, entry, isTakeover }: InternalSettings,
 ): TaskEither<StartFailure, RunningNode<Command, Reply, Query, Answer>> {
   const { logger, memoryBytes, stateMachine: { durability } } = settings;
   for (const notice of [...durability?.notices ?? [], ...storage.found.notices]) logger.log("warn", notice);
@@ -240,12 +243,19 @@ function startOn<Command, Reply, Query, Answer>(
         TE.mapLeft((message) => new StartFailure({ type: "StateMachine", message })),
       );
     }),
-    TE.bindW(
-      "reducer",
-      ({ applied, opened: { found } }) =>
-        TE.fromEither(startReducer(found, { id: settings.id, options }, { applied, system })),
-    ),
-    TE.flatMap(({ applied, identity, metadata, opened, reducer: [node, outbox] }) => {
+    TE.bindW("begun", ({ applied, metadata, opened: { found } }) => {
+      // These are one step, because each step lets a node on a simulated clock start a turn later.
+      const { clock, id } = settings;
+      const isAlone = isTakeover && isSoleMember(id, system.configuration, { found, metadata });
+      return TE.fromEither(pipe(
+        E.tryCatch(
+          () => isAlone ? takeOverAlone(storage, { found, metadata }, clock) : { found, metadata },
+          asStartFailure,
+        ),
+        E.bindW("reducer", ({ found }) => startReducer(found, { id, options }, { applied, system })),
+      ));
+    }),
+    TE.flatMap(({ applied, begun: { metadata, reducer: [node, outbox] }, identity, opened }) => {
       // Entries lost to corruption are not a rollback, because the node still votes as if it had them.
       const last = Math.max(node.log.last.index, storage.found.lost?.index ?? 0);
       const start = { metadata: withRecord(metadata, system.cluster, applied), last };

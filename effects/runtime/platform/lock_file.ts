@@ -20,22 +20,85 @@ const UV_FS_O_EXLOCK = 0x1000_0000;
 const CREATE = fs.constants.O_RDWR | fs.constants.O_CREAT;
 const IS_DENO = "Deno" in globalThis;
 
+/** How starting a program fails, and how `flock` exits, if the system has no usable one. */
+const FLOCK_IS_MISSING: readonly unknown[] = [
+  "ENOENT",
+  "ENOTDIR",
+  "EACCES",
+  "EPERM",
+  "ENOEXEC",
+  "ENOSYS",
+  64,
+  126,
+  127,
+];
+
+/** The kernel locks that a holder may have. Two processes that share one exclude each other, even across containers. */
+export type KernelLock = "native" | "sqlite";
+
+export interface HeldLock {
+  readonly kinds: readonly KernelLock[];
+  readonly release: () => void;
+}
+
+/** `flock` exists but gave no answer, for example at the limit of processes. Another process may hold the lock. */
+export class FlockFailure extends Error {}
+
+/** Callers poll, so a failing `flock` is reported only once. */
+let hasWarnedOfFlock = false;
+
 /** Locks the file at `path`, creating it with permissions `mode`. Only tests pass `isDeno`. */
 export function lockFile(path: string, mode: number, isDeno: boolean = IS_DENO): Lock {
-  const native = isDeno ? lockInDeno(path, mode) : lockInNode(path, mode);
-  if (native !== null && (O.isNone(native) || !usesFallbackLock(path))) return native;
-  // The fallback and the native lock do not exclude each other, so a directory that has used the fallback needs both.
-  const unlock = native === null ? closer(fs.openSync(path, CREATE, mode)) : native.value;
-  let fallback: Lock = O.none;
   try {
-    fallback = fallbackLock(path, mode, native !== null);
+    return O.map(({ release }: HeldLock) => release)(acquireLock(path, mode, isDeno));
+  } catch (error) {
+    if (!(error instanceof FlockFailure)) throw error;
+    if (!hasWarnedOfFlock) process.emitWarning(`The lock ${path} counts as held, because ${error.message}.`);
+    hasWarnedOfFlock = true;
+    return O.none;
+  }
+}
+
+/** Like `lockFile`, but also returns which locks it took, and throws a `FlockFailure`. */
+export function acquireLock(path: string, mode: number, isDeno: boolean = IS_DENO): Option<HeldLock> {
+  const native = isDeno ? lockInDeno(path, mode) : lockInNode(path, mode);
+  if (native !== null && O.isNone(native)) return native;
+  const unlock = native === null ? closer(fs.openSync(path, CREATE, mode)) : native.value;
+  let fallback: Option<HeldLock> = O.none;
+  try {
+    // The fallback and the native lock do not exclude each other, so a directory that has used the fallback needs both.
+    fallback = native === null || usesFallbackLock(path) ? fallbackLock(path, mode, native !== null) : O.some(NO_LOCK);
   } finally {
     if (O.isNone(fallback)) unlock();
   }
-  return O.map((release: () => void) => () => {
-    release();
-    unlock();
-  })(fallback);
+  return O.map(({ kinds, release }: HeldLock): HeldLock => ({
+    kinds: native === null ? kinds : ["native", ...kinds],
+    release(): void {
+      release();
+      unlock();
+    },
+  }))(fallback);
+}
+
+const NO_LOCK: HeldLock = { kinds: [], release: () => {} };
+
+/** An open lock file, whose lock can be tested even after the file was deleted or replaced. */
+export interface LockProbe {
+  /** Once it has returned false, the probe holds a shared lock and must be closed. */
+  isHeld(): boolean;
+  close(): void;
+}
+
+/** Returns undefined if this runtime cannot test the lock of an open file. */
+export function openLockProbe(path: string): LockProbe | undefined {
+  if (process.platform === "win32") return undefined; // it cannot delete a locked file
+  if (IS_DENO) {
+    const file = Deno.openSync(path, { read: true });
+    return { isHeld: () => !file.tryLockSync(false), close: () => file.close() };
+  }
+  if (process.platform !== "linux") return undefined;
+  const file = fs.openSync(path, fs.constants.O_RDONLY);
+  return { isHeld: () => runFlock(["-s", "-n", "0"], file) === "held", close: closer(file) };
 }
 
 function lockInDeno(path: string, mode: number): Lock {
@@ -68,19 +131,36 @@ function tryOpen(path: string, flags: number, mode: number): Lock {
   try {
     return O.some(closer(fs.openSync(path, flags, mode)));
   } catch (error) {
-    if (isInstance(error, Error) && "code" in error && (error.code === "EAGAIN" || error.code === "EBUSY")) {
-      return O.none;
-    }
+    if (codeOf(error) === "EAGAIN" || codeOf(error) === "EBUSY") return O.none;
     throw error;
   }
 }
 
 function lockWithFlock(path: string, mode: number): Lock | null {
+  // A system on which `flock` never works has used the fallback since it created the file.
+  const mayFallBack = !exists(path) || usesFallbackLock(path);
   const file = fs.openSync(path, CREATE, mode);
-  const { status } = childProcess.spawnSync("flock", ["-n", "0"], { stdio: [file, "ignore", "ignore"] });
-  if (status === 0) return O.some(ownedByThread(file));
-  fs.closeSync(file);
-  return status === 1 ? O.none : null;
+  let isLocked = false;
+  try {
+    const result = runFlock(["-n", "0"], file);
+    if (result !== "locked") return result === "held" ? O.none : null;
+    const unlock = ownedByThread(file);
+    isLocked = true;
+    return O.some(unlock);
+  } catch (error) {
+    if (mayFallBack && error instanceof FlockFailure && !isOutOfFiles(error.cause)) return null;
+    throw error;
+  } finally {
+    if (!isLocked) fs.closeSync(file);
+  }
+}
+
+function runFlock(args: readonly string[], file: number): "locked" | "held" | "missing" {
+  const { error, signal, status } = childProcess.spawnSync("flock", args, { stdio: [file, "ignore", "ignore"] });
+  if (status === 0 || status === 1) return status === 0 ? "locked" : "held";
+  const outcome = codeOf(error) ?? signal ?? status;
+  if (FLOCK_IS_MISSING.includes(outcome)) return "missing";
+  throw new FlockFailure(`the program \`flock\` failed (${outcome})`, { cause: error });
 }
 
 /**
@@ -89,13 +169,14 @@ function lockWithFlock(path: string, mode: number): Lock | null {
  */
 function ownedByThread(file: number): () => void {
   const bun = Reflect.get(globalThis, "Bun");
-  const path = bun?.isMainThread === false ? linkTarget(`/proc/self/fd/${file}`) : null;
-  if (path === null) return closer(file);
+  const path = bun?.isMainThread === false ? inspect(() => fs.readlinkSync(`/proc/self/fd/${file}`)) : undefined;
+  if (path === undefined) return closer(file);
   const writer = bun.file(file).writer();
   const holdsLock = (link: string): boolean =>
     O.toNullable(O.tryCatch(() => fs.readFileSync(link.replace("/fd/", "/fdinfo/"), "utf8").includes("FLOCK"))) ??
       false;
-  const isDuplicated = descriptorsOf(process.pid, path).filter(holdsLock).length > 1;
+  const links = O.toNullable(O.tryCatch(() => descriptorsOf(process.pid, path))) ?? [];
+  const isDuplicated = links.filter(holdsLock).length > 1;
   if (isDuplicated) fs.closeSync(file);
   return () => {
     writer.end();
@@ -107,6 +188,19 @@ function closer(file: number): () => void {
   return () => fs.closeSync(file);
 }
 
+/** Unlike `existsSync`, it does not take a failure for a missing file. */
+function exists(path: string): boolean {
+  return fs.statSync(path, { throwIfNoEntry: false }) !== undefined;
+}
+
+function codeOf(error: unknown): unknown {
+  return isInstance(error, Error) && "code" in error ? error.code : undefined;
+}
+
+function isOutOfFiles(error: unknown): boolean {
+  return codeOf(error) === "EMFILE" || codeOf(error) === "ENFILE";
+}
+
 // ---- Fallback lock ----
 // Locking for systems without `flock`, such as distroless images. It combines two partial checks:
 //
@@ -114,28 +208,28 @@ function closer(file: number): () => void {
 // - `/proc` shows which processes have the lock file open, in any runtime, but only within one container.
 
 /** Whether any process has ever locked `path` with the fallback. */
-function usesFallbackLock(path: string): boolean {
-  return fs.existsSync(`${path}.db`);
+export function usesFallbackLock(path: string): boolean {
+  return exists(`${path}.db`);
 }
 
-/** Locks `path`, which the caller must keep open. Returns the unlock function, or none if the lock is held. */
-function fallbackLock(path: string, mode: number, hasNativeLock: boolean): Option<() => void> {
+/** Locks `path`, which the caller must keep open. Returns none if the lock is held. */
+function fallbackLock(path: string, mode: number, hasNativeLock: boolean): Option<HeldLock> {
   // Closing an existing file would release the POSIX lock that SQLite may hold on it in this process.
   if (!usesFallbackLock(path)) fs.closeSync(fs.openSync(`${path}.db`, "a", mode));
   const descriptors = countDescriptors(fs.realpathSync(path));
   if (descriptors > 1) return O.none;
   const sqlite = process.getBuiltinModule?.("node:sqlite");
   if (sqlite === undefined) {
-    if (hasNativeLock) return O.some(() => {});
+    if (hasNativeLock) return O.some(NO_LOCK);
     const advice = "Install `flock` or use Node 22.13 or later";
     if (descriptors === 0) throw new Error(`file locking is not available. ${advice}`);
     process.emitWarning(`The lock ${path} does not exclude other containers or users. ${advice}.`);
-    return O.some(() => {});
+    return O.some(NO_LOCK);
   }
   const database = new sqlite.DatabaseSync(`${path}.db`);
   try {
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
-    return O.some(() => database.close());
+    return O.some({ kinds: ["sqlite"], release: () => database.close() });
   } catch (error) {
     database.close();
     if (reasonOf(error).includes("is locked")) return O.none;
@@ -148,15 +242,25 @@ function countDescriptors(path: string): number {
   return list("/proc").filter((name) => /^\d+$/.test(name)).flatMap((pid) => descriptorsOf(Number(pid), path)).length;
 }
 
-/** The links in `/proc` of the descriptors with which a process has opened the real path `path`. */
+/** The links in `/proc` of a process's descriptors for the real path `path`, except the read-only ones of probes. */
 export function descriptorsOf(pid: number, path: string): readonly string[] {
-  return list(`/proc/${pid}/fd`).map((file) => `/proc/${pid}/fd/${file}`).filter((link) => linkTarget(link) === path);
+  return list(`/proc/${pid}/fd`).map((file) => `/proc/${pid}/fd/${file}`).filter((link) =>
+    inspect(() => fs.readlinkSync(link)) === path && inspect(() => fs.lstatSync(link).mode & OWNER_WRITE) !== 0
+  );
 }
 
-export function linkTarget(link: string): string | null {
-  return O.toNullable(O.tryCatch(() => fs.readlinkSync(link)));
-}
+const OWNER_WRITE = 0o200;
 
 function list(directory: string): readonly string[] {
-  return O.toNullable(O.tryCatch(() => fs.readdirSync(directory))) ?? [];
+  return inspect(() => fs.readdirSync(directory)) ?? [];
+}
+
+/** Reads from `/proc`. Returns undefined for what is gone or forbidden, but a lack of resources must hide no holder. */
+export function inspect<A>(read: () => A): A | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (isOutOfFiles(error) || codeOf(error) === "ENOMEM") throw error;
+    return undefined;
+  }
 }

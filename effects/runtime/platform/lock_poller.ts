@@ -2,16 +2,15 @@
 // holder writes its process id into the file, and no attempt is made while that process still has the file open. The id
 // only saves attempts: the lock alone decides who holds it.
 import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import process from "node:process";
 import { type Clock, wait } from "../clock/clock.ts";
-import { descriptorsOf, linkTarget } from "./lock_file.ts";
+import { descriptorsOf } from "./lock_file.ts";
 
 const IS_LINUX = process.platform === "linux";
 const IS_ATTEMPT_COSTLY = IS_LINUX && !("Deno" in globalThis);
 
-/** Both intervals keep a waiting process under 0.2 % of a core. A look at `/proc` costs less than any attempt. */
+/** These trade a standby's CPU time for the delay of a takeover. A look at `/proc` costs less than any attempt. */
 const ATTEMPT_MS = 250;
 const LOOK_MS = 200;
 
@@ -22,33 +21,29 @@ const LOOK_MS = 200;
 const MIN_RETRY_MS = 20;
 const MAX_RETRY_MS = 2_000;
 
-/** The holder's descriptor in `/proc`, and the real path of the lock file. */
+/** The holder's descriptor in `/proc`, and the `fileId` of the file that it refers to. */
 interface Holder {
   readonly link: string;
-  readonly target: string;
+  readonly id: string;
 }
 
 export class LockPoller {
   readonly #path: string;
-  readonly #tryLock: () => Option<() => void>;
   readonly #isAttemptCostly: boolean;
   #blindAttempts = 0;
 
   /** Only tests pass `isAttemptCostly`. */
-  constructor(path: string, tryLock: () => Option<() => void>, isAttemptCostly: boolean = IS_ATTEMPT_COSTLY) {
+  constructor(path: string, isAttemptCostly: boolean = IS_ATTEMPT_COSTLY) {
     this.#path = path;
-    this.#tryLock = tryLock;
     this.#isAttemptCostly = isAttemptCostly;
   }
 
-  /** Returns the unlock function, or none if the lock is still held. */
-  attempt(): Option<() => void> {
-    const lock = this.#tryLock();
-    if (IS_LINUX && O.isSome(lock)) O.tryCatch(() => fs.writeFileSync(this.#path, `${process.pid}\n`));
-    return lock;
+  /** Call after taking the lock. */
+  announce(): void {
+    if (IS_LINUX) O.tryCatch(() => fs.writeFileSync(this.#path, `${process.pid}\n`));
   }
 
-  /** Resolves when the lock may have been released or deleted, or when `signal` aborts. */
+  /** Resolves when the lock may have been released, or when `signal` aborts. */
   untilAttemptDue(clock: Clock, signal: AbortSignal): Promise<void> {
     if (!this.#isAttemptCostly) return wait(ATTEMPT_MS, clock, signal);
     const holder = findHolder(this.#path);
@@ -58,21 +53,39 @@ export class LockPoller {
   }
 }
 
+/** Distinguishes the file at `path` from one that replaces it. Undefined if there is none. */
+export function fileId(path: string): string | undefined {
+  const file = fs.statSync(path, { throwIfNoEntry: false });
+  return file && `${file.dev}:${file.ino}`;
+}
+
 function findHolder(path: string): Holder | undefined {
   return O.toUndefined(O.tryCatch(() => {
     const target = fs.realpathSync(path);
     const [link] = descriptorsOf(Number(fs.readFileSync(target, "utf8")), target);
-    return link === undefined ? undefined : { link, target };
+    const id = link && fileId(link);
+    return id === undefined ? undefined : { link, id };
   }));
 }
 
-/** A timer that starts over until the file is closed or deleted. A promise for each look would cost more CPU time. */
-function repeatingWhileHeld({ link, target }: Holder, clock: Clock): Pick<Clock, "after"> {
+/**
+ * A timer that starts over until the holder has closed the file, even a deleted one. A promise for each look would cost
+ * more CPU time.
+ */
+function repeatingWhileHeld({ id, link }: Holder, clock: Clock): Pick<Clock, "after"> {
+  const isClosed = (): boolean => {
+    try {
+      return fileId(link) !== id;
+    } catch (error) {
+      // The process may have become invisible. Any other failure says nothing, and a deleted file cannot be found again.
+      return ["EACCES", "EPERM", "ESRCH"].includes(Object(error).code);
+    }
+  };
   return {
     after(ms, callback) {
       const look = (): void => {
-        if (linkTarget(link) === target) cancel = clock.after(ms, look);
-        else callback();
+        if (isClosed()) callback();
+        else cancel = clock.after(ms, look);
       };
       let cancel = clock.after(ms, look);
       return () => cancel();

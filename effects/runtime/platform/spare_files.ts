@@ -27,6 +27,8 @@ const RETRY_MS = 10;
 /** SQLite does not say why it cannot open a file, so its error is retried only briefly. */
 const MAX_RETRIES = { outOfFiles: 6_000, sqlite: 200 };
 
+let mayWait = !isMainThread;
+
 /** Keeps descriptors in reserve until the returned function is called. */
 export function holdSpareFiles(directory: string): () => void {
   // Windows has no practical limit, and an open directory would block the renaming of its parents.
@@ -70,9 +72,20 @@ export function withSpareFiles<A>(operation: () => A): A {
       if (retries >= maxRetriesOf(error)) throw error;
       const spare = HOLDERS.at(0)?.spares.pop();
       if (spare !== undefined) closeSync(spare);
-      else if (isMainThread) throw error;
+      else if (!mayWait) throw error;
       else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MS);
     }
+  }
+}
+
+/** For a caller that retries later. Its thread may be the only one that can free a descriptor, so it must not block. */
+export function withoutWaitingForFiles<A>(operation: () => A): A {
+  const before = mayWait;
+  mayWait = false;
+  try {
+    return operation();
+  } finally {
+    mayWait = before;
   }
 }
 

@@ -3,6 +3,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, wait } from "../clock/clock.ts";
+import { MAX_COUNTED_TERM } from "../node/forming/sole_member.ts";
 import { supports } from "../node/state/cluster_record.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { Codec, StateMachine } from "../node/contract/state_machine.ts";
@@ -20,9 +21,6 @@ const RETRY_DELAY_MS = 20;
 
 /** How long the job of a restored cluster waits for the dated fence. A member that is down may not support it. */
 const MAX_VERSION_WAIT_MS = 1_000;
-
-/** A higher term is a date, at which a restore or recovery has resumed the terms. */
-const MAX_COUNTED_TERM = 1e12;
 
 /** The fence for `term`, in which `node` leads. The result is meaningless once `leading` has aborted. */
 export async function fenceFor(
@@ -50,9 +48,9 @@ export async function fenceFor(
 }
 
 /**
- * Twice the date at which the cluster was last created, restored or recovered, plus the elections since. Each of those
- * events therefore raises it, in any order. It is doubled to exceed `base + term`, the fence of older releases, in
- * which both numbers can be dates.
+ * Twice the date at which the cluster was last created, restored, recovered or taken over by a sole member, plus the
+ * elections since. Each of those events therefore raises it, in any order. It is doubled to exceed `base + term`, the
+ * fence of older releases, in which both numbers can be dates.
  */
 function datedFence(base: number, term: number): number {
   return term > MAX_COUNTED_TERM ? Math.max(base, term) + term : 2 * base + term;

@@ -5,6 +5,7 @@ import { readdirSync, realpathSync } from "node:fs";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { adaptStorage } from "../node/contract/later_members.ts";
+import { mayRead } from "../platform/permissions.ts";
 import type { Storage } from "../storage/storage.ts";
 import { defaultDirectory, type DiscoveringMemberOptions, type MemberOptions, membersById } from "./member_options.ts";
 import { decodeNodeOptions, MEMBER_OPTIONS } from "../node/contract/option_table.ts";
@@ -82,11 +83,6 @@ function holdsLog(location: Location): boolean {
   }
   const identity = adaptStorage(location).peekIdentity?.();
   return identity === undefined || O.isSome(identity);
-}
-
-/** Deno must not prompt for a directory that the program may never have used. */
-function mayRead(path: string): boolean {
-  return !("Deno" in globalThis) || Deno.permissions.querySync({ name: "read", path }).state === "granted";
 }
 
 function ignore(options: AnyOptions, name: string): void {

@@ -2,6 +2,7 @@
 // `core/leadership/claim.ts` decides whether the job moves to another process.
 import * as E from "fp-ts/lib/Either.js";
 import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
+import { withAnySignal } from "../abortable.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
 import { causeChain, errorFields } from "../logging/error_fields.ts";
 import type { LogFields, Logger } from "../logging/logger.ts";
@@ -9,7 +10,7 @@ import { errorLogger } from "../logging/writers.ts";
 import type { NodeHandle } from "../node/api.ts";
 import type { JobRecord } from "../node/leadership/job_record.ts";
 import { type FenceBase, fenceFor } from "./fence.ts";
-import type { MemberOptions } from "./member_options.ts";
+import type { JobGraceOptions, MemberOptions } from "./member_options.ts";
 import { SaveWindow } from "./save_window.ts";
 import { isRolloutTimeout } from "./store_request.ts";
 
@@ -47,13 +48,18 @@ export class JobRunner {
   readonly #record: JobRecord;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #graceMs: number;
   readonly #closing = new AbortController();
+  /** Resolves when `close` has stopped waiting for the run. */
+  #graceEnded: Promise<void> | undefined;
   /** Gives up the lease. */
   readonly #closed = new AbortController();
   /** The term of the latest run, and the last log index when it ended. */
   #previous = { term: 0, last: 0 };
 
-  constructor(node: JobNode, job: Job, { clock = systemClock, logger = errorLogger }: Omit<MemberOptions, "id">) {
+  constructor(node: JobNode, job: Job, options: Omit<MemberOptions, "id"> & JobGraceOptions) {
+    const { clock = systemClock, jobGraceMs = ABORT_GRACE_MS, logger = errorLogger } = options;
+    this.#graceMs = jobGraceMs;
     this.#node = node;
     this.#job = job;
     this.#record = node.recordJob();
@@ -64,10 +70,17 @@ export class JobRunner {
     void this.#runWhileLeader();
   }
 
-  /** Aborts the job, and gives it a moment to return. */
+  /** Aborts the job, and gives it `jobGraceMs` to return. */
   async close(): Promise<void> {
+    const { latestRun: { returned }, priorityBonus } = this.#job;
+    const isFinishing = !returned.aborted && this.#node.status().role === "leader";
+    this.#record.setClosing(isFinishing);
+    // A process with a higher priority would otherwise take the job from the run that is finishing.
+    if (isFinishing) void this.#node.notifyLeadership({ type: "JobAdded", bonus: Number.MAX_SAFE_INTEGER });
     this.#closing.abort();
-    await wait(ABORT_GRACE_MS, this.#clock, this.#job.latestRun.returned);
+    await (this.#graceEnded = wait(this.#graceMs, this.#clock, returned));
+    if (isFinishing) void this.#node.notifyLeadership({ type: "JobAdded", bonus: priorityBonus });
+    this.#record.setClosing(false);
     this.#closed.abort();
   }
 
@@ -148,15 +161,22 @@ export class JobRunner {
 
   /** No second run starts beside a stuck one, so this process must not keep the leadership meanwhile. */
   async #reportIfStuck(returned: AbortSignal, graceMs = ABORT_GRACE_MS): Promise<void> {
-    await wait(graceMs, this.#clock, returned);
+    await withAnySignal([returned, this.#closed.signal], (stop) => wait(graceMs, this.#clock, stop));
+    await this.#graceEnded;
     if (returned.aborted) return;
-    this.#logger.log("error", STUCK_RUN, { id: this.#node.id });
+    const { id } = this.#node;
+    if (this.#graceEnded === undefined) this.#logger.log("error", STUCK_RUN, { id });
+    else this.#logger.log("error", ABANDONED_RUN, { id, jobGraceMs: this.#graceMs });
     void this.#node.notifyLeadership({ type: "RunStuck", isStuck: true });
     await new Promise((resolve) => returned.addEventListener("abort", resolve));
     void this.#node.notifyLeadership({ type: "RunStuck", isStuck: false });
-    this.#logger.log("info", "The stuck run of the leader job has returned.", { id: this.#node.id });
+    this.#logger.log("info", "The stuck run of the leader job has returned.", { id });
   }
 }
 
 const STUCK_RUN = "The leader job has not returned five seconds after its abort. This process cannot run the job " +
   "again until it does. Pass `signal` or a timeout to everything that the job awaits, and restart the process.";
+
+const ABANDONED_RUN =
+  "The leader job has not returned in time, so `close` continues without it, and the next run may " +
+  "overlap with it. Pass `signal` to everything that the job awaits, or increase jobGraceMs.";

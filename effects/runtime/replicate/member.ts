@@ -29,6 +29,7 @@ import {
   membersById,
 } from "./member_options.ts";
 import { OutageWatch, type WatchedNode } from "./outage_watch.ts";
+import { ignoredByGit } from "./own_directory.ts";
 import { waitingForPredecessor } from "./predecessor.ts";
 
 /**
@@ -55,6 +56,8 @@ export interface Start {
   readonly signal?: AbortSignal;
   /** The node that this start replaces. Its monitor is still open. */
   readonly previous?: ClusterMember["node"];
+  /** See `InternalSettings`. */
+  readonly isTakeover?: boolean;
   /** Creates the transport, unless the options have one. */
   readonly tcp?: typeof tcpTransport;
 }
@@ -67,7 +70,7 @@ export async function startMember<Command, Reply, Query, Answer>(
   kind: "job" | "store" | "tie-breaker",
   options: MemberOptions | DiscoveringMemberOptions,
   stateMachine: StateMachine<Command, Reply, Query, Answer>,
-  { canReadState, previous, signal, tcp = tcpTransport }: Start & StateReader = {},
+  { canReadState, isTakeover, previous, signal, tcp = tcpTransport }: Start & StateReader = {},
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const { closeOnSignal: _, dataDir, insecure, listen: _listen, tls, ...settings } = options;
   const { id } = options;
@@ -76,7 +79,7 @@ export async function startMember<Command, Reply, Query, Answer>(
   // Without buffering, a killed process finds the commit index of every state that it has shown.
   const ownStorage = options.storage ?? fileStorage(logDirectory(directory), { recordBytes: 0 });
   const { storage, transport } = waitingForPredecessor(
-    ownStorage,
+    dataDir === undefined && !options.storage ? ignoredByGit(ownStorage, directory) : ownStorage,
     options.transport ?? tcp({ listen: bound ?? "", advertise: address, tls, insecure, signal }),
     options,
     signal,
@@ -97,6 +100,7 @@ export async function startMember<Command, Reply, Query, Answer>(
     return await startDecodedNode({ ...settings, ...placed, acceptJoins, recorder, stateMachine }, {
       commands: { ...PROGRAM_COMMANDS, canReadState },
       entry: { ...entry, mayWait: mayListen },
+      isTakeover,
       monitor,
     });
   };

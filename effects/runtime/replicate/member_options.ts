@@ -68,6 +68,20 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
   readonly ephemeralMember?: boolean;
 }
 
+// A type of its own, because a new field would break values of the type `Required<MemberOptions>`.
+/**
+ * A further option of `startJob`, `runOnLeader` and `replicate`.
+ *
+ * @internal
+ */
+export interface JobGraceOptions {
+  /**
+   * How long `close` waits for an aborted run to return, in milliseconds. Meanwhile this process keeps the job, and the
+   * run can save its progress. Your process manager must wait longer before it kills the process. Default: 5,000.
+   */
+  readonly jobGraceMs?: number;
+}
+
 const URL_WITH_CREDENTIALS = /:\/\/[^"]*@/;
 
 interface Placement {

@@ -2,19 +2,21 @@
 // still holds the data directory and the port.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
 import { systemClock, wait } from "../clock/clock.ts";
 import { adaptStorage } from "../node/contract/later_members.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { mayWait } from "../start_node.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { MemberOptions } from "./member_options.ts";
+import type { JobGraceOptions, MemberOptions } from "./member_options.ts";
 
+/** With the default `jobGraceMs`. A longer one extends it. */
 const MAX_PREDECESSOR_MS = 30_000;
 const PREDECESSOR_POLL_MS = 100;
 
-const PREDECESSOR_REMEDY = "It was not released within 30 seconds. Stop the previous process, or call `close` on the " +
-  "previous handle before a hot reload. Processes that run side by side each need their own id, address and dataDir.";
+const PREDECESSOR_REMEDY = "Stop the previous process, or call `close` on the previous handle before a hot reload. " +
+  "Processes that run side by side each need their own id, address and dataDir.";
 
 /** How Deno, Node and Bun report a port that is taken. */
 const PORT_IN_USE = /in use|EADDRINUSE|os error 10048/i;
@@ -26,10 +28,12 @@ const PORT_IN_USE = /in use|EADDRINUSE|os error 10048/i;
 export function waitingForPredecessor(
   storage: Storage,
   transport: Transport,
-  options: Omit<MemberOptions, "id">,
+  options: Omit<MemberOptions, "id"> & JobGraceOptions,
   signal: AbortSignal | undefined,
 ): { readonly storage: Storage; readonly transport: Transport } {
-  const { clock = systemClock, logger = errorLogger } = options;
+  const { clock = systemClock, jobGraceMs = 0, logger = errorLogger } = options;
+  const limitMs = MAX_PREDECESSOR_MS + Math.max(0, jobGraceMs - ABORT_GRACE_MS);
+  const limit = `${Math.round(limitMs / 1_000)} seconds`;
   let deadline: number | undefined;
   async function whenFree<Failure extends { readonly message: string }, A>(
     open: () => Promise<Either<Failure, A>>,
@@ -39,9 +43,12 @@ export function waitingForPredecessor(
       const opened = await open();
       const busy = E.isLeft(opened) ? whatIsBusy(opened.left) : null;
       if (E.isRight(opened) || busy === null || !mayWait(options) || signal?.aborted) return opened;
-      if (deadline === undefined) logger.log("error", "Waiting up to 30 seconds for a predecessor to stop.", { busy });
-      if (clock.now() >= (deadline ??= clock.now() + MAX_PREDECESSOR_MS)) {
-        return E.left({ ...opened.left, message: `${busy} ${PREDECESSOR_REMEDY}` });
+      if (deadline === undefined) logger.log("error", `Waiting up to ${limit} for a predecessor to stop.`, { busy });
+      if (clock.now() >= (deadline ??= clock.now() + limitMs)) {
+        return E.left({
+          ...opened.left,
+          message: `${busy} It was not released within ${limit}. ${PREDECESSOR_REMEDY}`,
+        });
       }
     }
   }

@@ -7,7 +7,7 @@ import { attemptNow } from "../problem.ts";
 import { storeOptions } from "./inherited_options.ts";
 import { JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
-import { invalidSetting } from "./member_options.ts";
+import { invalidSetting, type JobGraceOptions } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 import type { SaveWindow } from "./save_window.ts";
 import { type DispatchOptions, type ReplicateOptions, Store } from "./store.ts";
@@ -69,7 +69,8 @@ export type StoreJob<State, Action> = (
  * If the reducer throws, that action is rejected and the state stays unchanged. Rejects with a `StartFailure` if the node
  * cannot start.
  *
- * If a `job` is given, it runs in exactly one of the processes that have it, as with `runOnLeader`.
+ * If a `job` is given, it runs in exactly one of the processes that have it, as with `runOnLeader`. `close` waits for
+ * its run for up to `jobGraceMs`, by default 5,000.
  *
  * @example
  * ```ts ignore
@@ -83,7 +84,7 @@ export type StoreJob<State, Action> = (
  * @category Start here
  */
 export async function replicate<State, Action>(
-  options: ReplicateOptions<NoInfer<State>> & LeaseOptions,
+  options: ReplicateOptions<NoInfer<State>> & LeaseOptions & JobGraceOptions,
   reducer: (state: State, action: Action) => State,
   initialState: State,
   job?: StoreJob<NoInfer<State>, NoInfer<Action>>,

@@ -4,13 +4,20 @@ import { FenceMachine } from "./fence.ts";
 import { jobOptions } from "./inherited_options.ts";
 import { JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
-import { type DiscoveringMemberOptions, invalidSetting, type MemberOptions } from "./member_options.ts";
+import {
+  type DiscoveringMemberOptions,
+  invalidSetting,
+  type JobGraceOptions,
+  type MemberOptions,
+} from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 
 /**
- * Work for the leader. It must stop when `signal` aborts, which happens before another process can take over. `fence` is
- * a 53-bit integer that increases with every new leader, even if the cluster is restored or recreated: a resource that rejects lower
- * values is safe even from a paused former leader.
+ * Work for the leader. It must stop when `signal` aborts. That happens before another process can take over, unless this
+ * one is paused, or `leaseEndsOnDisconnect` is set, as `startJob` does by default.
+ *
+ * `fence` is a 53-bit integer that increases with every new leader, even if the cluster is restored or recreated. A
+ * resource that rejects lower values is safe even when two runs overlap.
  *
  * @category Start here
  */
@@ -19,21 +26,25 @@ export type LeaderJob = (signal: AbortSignal, fence: number) => unknown;
 /**
  * Runs `job` in exactly one of your processes, as long as a majority of them is up.
  *
- * The job starts each time this process becomes the leader. It may return early and leave timers running until its signal
- * aborts. If it throws, the error is logged and the job restarts in the next process, and this one's `leaderPriority`
- * counts as 0 for a minute, or longer after repeated failures. A run that has not returned five seconds after its abort is
- * logged, and this process passes leadership on until it returns. Rejects with a `StartFailure` if the node cannot start.
+ * The job starts each time this process becomes the leader. `close` waits for it for up to `jobGraceMs`, by default 5,000,
+ * but not for work that the job has left to timers. If it throws, the error is logged and the job restarts in the next
+ * process, and this one's `leaderPriority` counts as 0 for a minute, or longer after repeated failures. A run that has not
+ * returned five seconds after any other abort is logged, and this process passes leadership on until it returns. Rejects
+ * with a `StartFailure` if the node cannot start.
  *
  * For a job that saves its progress, pass the job to `replicate` instead.
  *
  * @example
  * ```ts ignore
+ * import { setTimeout as delay } from "node:timers/promises";
  * import { runOnLeader } from "@raftfold/raftfold";
  *
  * const cluster = ["127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"];
- * await using job = await runOnLeader({ id: 1, cluster }, (signal, fence) => {
- *   const timer = setInterval(() => console.log("working under the fence", fence), 1_000);
- *   signal.addEventListener("abort", () => clearInterval(timer));
+ * await using job = await runOnLeader({ id: 1, cluster }, async (signal, fence) => {
+ *   while (!signal.aborted) {
+ *     console.log("working under the fence", fence); // await your work here
+ *     await delay(1_000, null, { signal });
+ *   }
  * });
  * await job.stopped;
  * ```
@@ -41,7 +52,7 @@ export type LeaderJob = (signal: AbortSignal, fence: number) => unknown;
  * @category Start here
  */
 export async function runOnLeader(
-  options: (MemberOptions | DiscoveringMemberOptions) & LeaseOptions,
+  options: (MemberOptions | DiscoveringMemberOptions) & LeaseOptions & JobGraceOptions,
   job: LeaderJob,
 ): Promise<ClusterMember> {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);

@@ -1,17 +1,22 @@
 // A singleton job inside an application that owns the start and the signals. One worker of each machine holds the job's
 // directory, and runs the member of `runOnLeader` there.
-import { systemClock } from "../clock/clock.ts";
+import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
+import { withAnySignal } from "../abortable.ts";
+import { systemClock, wait } from "../clock/clock.ts";
+import { limitRepeats } from "../logging/repeats.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { threadState } from "../platform/thread_state.ts";
 import { reasonOf } from "../problem.ts";
+import { noPeers } from "../transport/no_peers.ts";
 import { exclusiveTcpTransport } from "../transport/tcp/tcp_transport.ts";
 import { LatestRun } from "./job.ts";
+import { isSecondJob, type JobCall, recordCall } from "./job_call.ts";
 import type { ClusterMember, Start } from "./member.ts";
 import { invalidSetting } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 import { type LeaderJob, startJobMember } from "./run_on_leader.ts";
 import { SignalWatch } from "./signals.ts";
-import { holdDirectory } from "./standby.ts";
+import { type Hold, holdDirectory, isShortage } from "./standby.ts";
 import { type JobSettings, jobSettings, type StartJobOptions } from "./start_job_options.ts";
 
 /**
@@ -34,21 +39,25 @@ export interface JobHandle {
 
 /**
  * Runs `job` in one of your application's workers: on this machine with `local`, or on several with `cluster`. Any number
- * of processes and threads may make the same call. A second call in one thread replaces the first, as a hot reload needs.
+ * of processes and threads may make the same call. A second call for the same directory in one thread replaces the first,
+ * as a hot reload needs.
  *
  * It returns at once, and listens for signals only with `closeOnSignal`. Await `close` when your application shuts down.
  * The job behaves as in {@linkcode runOnLeader}. Throws a `StartFailure` if an option is invalid.
  *
  * @example
  * ```ts ignore
+ * import { setTimeout as delay } from "node:timers/promises";
  * import { startJob } from "@raftfold/raftfold";
  *
- * const job = startJob({ local: "reports" }, (signal, fence) => {
- *   const timer = setInterval(() => console.log("working under the fence", fence), 1_000);
- *   signal.addEventListener("abort", () => clearInterval(timer));
+ * await using job = startJob({ local: "reports" }, async (signal, fence) => {
+ *   while (!signal.aborted) {
+ *     console.log("working under the fence", fence); // await your work here
+ *     await delay(1_000, null, { signal });
+ *   }
  * });
- * await Deno.serve(() => new Response("Hello")).finished;
- * await job.close();
+ * await using server = Deno.serve(() => new Response("Hello"));
+ * await Promise.race([server.finished, job.stopped]);
  * ```
  *
  * @category Start here
@@ -56,15 +65,28 @@ export interface JobHandle {
 export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);
   const settings = jobSettings(options);
+  const { dataDir, logger = errorLogger } = settings;
   const jobs = threadState("closeJobByDirectory", new Map<string, () => Promise<void>>());
-  const worker = new JobWorker(settings, job, jobs.get(settings.dataDir)?.());
-  const stopped = worker.stopped.finally(() => jobs.get(settings.dataDir) === close && jobs.delete(settings.dataDir));
+  const calls = threadState("jobCallByDirectory", new Map<string, LatestCall>());
+  const [previous, call] = [calls.get(dataDir), recordCall(startJob, settings, job)];
+  if (previous?.closing.aborted === false && isSecondJob(previous.call, call, options.local !== undefined)) {
+    logger.log("error", SECOND_JOB, { dataDir, first: previous.call.site ?? null, second: call.site ?? null });
+  }
+  const latestRun = previous?.latestRun ?? new LatestRun();
+  const worker = new JobWorker(settings, job, latestRun, jobs.get(dataDir)?.());
+  const stopped = worker.stopped.finally(() => {
+    if (jobs.get(dataDir) === close) jobs.delete(dataDir);
+    const forget = (): unknown => calls.get(dataDir)?.call === call && calls.delete(dataDir);
+    if (latestRun.returned.aborted) forget();
+    else latestRun.returned.addEventListener("abort", forget);
+  });
   const settled = stopped.catch(() => {}); // awaiting `stopped` is optional, and the failure is logged
   const close = (): Promise<void> => {
     worker.closing.abort();
     return settled;
   };
-  jobs.set(settings.dataDir, close);
+  jobs.set(dataDir, close);
+  calls.set(dataDir, { call, closing: worker.closing.signal, latestRun });
   return {
     get node() {
       return worker.member?.node;
@@ -78,6 +100,16 @@ export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
   };
 }
 
+/** A thread's latest call for a directory. It is kept until its run has returned, which may be after `close`. */
+interface LatestCall {
+  readonly call: JobCall;
+  readonly closing: AbortSignal;
+  readonly latestRun: LatestRun;
+}
+
+/** The pause after a member has stopped for lack of descriptors or memory. A standby may take over meanwhile. */
+const SHORTAGE_PAUSE_MS = 2_500;
+
 /** Stands by, and runs a member while it holds the directory. */
 class JobWorker {
   readonly closing: AbortController = new AbortController();
@@ -85,44 +117,71 @@ class JobWorker {
   member: ClusterMember | undefined;
   readonly #settings: JobSettings;
   readonly #job: LeaderJob;
-  readonly #latestRun = new LatestRun();
+  readonly #latestRun: LatestRun;
 
   /** `replaced` resolves when this thread's earlier worker has stopped. */
-  constructor(settings: JobSettings, job: LeaderJob, replaced: Promise<void> | undefined) {
+  constructor(settings: JobSettings, job: LeaderJob, latestRun: LatestRun, replaced: Promise<void> | undefined) {
     this.#settings = settings;
     this.#job = job;
+    this.#latestRun = latestRun;
     const signals = settings.closeOnSignal ? new SignalWatch(() => this.closing.abort()) : undefined;
     signals?.started();
+    if (!latestRun.returned.aborted) void this.#reportSlowPredecessor(latestRun.returned);
     this.stopped = Promise.resolve(replaced).then(() => this.#run()).finally(() => signals?.end(settings.clock));
   }
 
   async #run(): Promise<void> {
     const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
+    const rarely = limitRepeats(logger, { clock, everyMs: 60_000 });
+    const { signal } = this.closing;
     try {
       for (;;) {
-        const hold = await holdDirectory(dataDir, clock, this.closing.signal);
+        const hold = await holdDirectory(dataDir, clock, signal, logger);
         if (hold === null) return;
-        hold.lost.addEventListener("abort", () => logger.log("error", DIRECTORY_DELETED, { dataDir }));
-        await this.#serve(hold.lost).finally(hold.release);
-        if (!hold.lost.aborted) return;
+        hold.lost.addEventListener("abort", () => logger.log("error", this.#describeLoss(), { dataDir }));
+        try {
+          await this.#serve(hold).finally(hold.release);
+          if (!hold.lost.aborted) return;
+        } catch (error) {
+          if (!isShortage(error)) throw error;
+          rarely.log("error", SHORTAGE, { dataDir, reason: reasonOf(error) });
+          await wait(SHORTAGE_PAUSE_MS, clock, signal);
+        }
       }
     } catch (error) {
       logger.log("error", "This worker cannot run its job until it is restarted.", {
         dataDir,
         reason: reasonOf(error),
       });
+      this.closing.abort(); // a later call displaces nothing
       throw error;
     }
   }
 
-  /** Runs a member until it stops, this worker closes, or `lost` aborts. */
-  async #serve(lost: AbortSignal): Promise<void> {
+  #describeLoss(): string {
+    const isAlone = this.#settings.transport === noPeers || this.member?.node.status().members.length === 1;
+    return isAlone ? JOB_STARTS_AGAIN : MEMBER_LOST_DATA;
+  }
+
+  async #reportSlowPredecessor(returned: AbortSignal): Promise<void> {
+    const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
+    await withAnySignal([returned, this.closing.signal], (stop) => wait(ABORT_GRACE_MS, clock, stop));
+    if (!returned.aborted && !this.closing.signal.aborted) logger.log("error", RELOAD_WAITS, { dataDir });
+  }
+
+  /** Runs a member until it stops, this worker closes, or the directory is lost. */
+  async #serve(hold: Hold): Promise<void> {
     if (this.closing.signal.aborted) return;
+    const { lost } = hold;
     const ending = new AbortController();
     const { signal } = ending;
     const end = (): void => ending.abort();
     const start = (start: Start): Promise<ClusterMember> =>
-      startJobMember(this.#settings, this.#job, this.#latestRun, { ...start, tcp: exclusiveTcpTransport });
+      startJobMember(this.#settings, this.#job, this.#latestRun, {
+        ...start,
+        isTakeover: true,
+        tcp: exclusiveTcpTransport,
+      });
     for (const cause of [this.closing.signal, lost]) cause.addEventListener("abort", end);
     try {
       this.member = new Rejoining(await start({ signal }), this.#settings, start, ending).handle({});
@@ -130,7 +189,7 @@ class JobWorker {
       await this.member.stopped;
     } catch (error) {
       const isCancelledStart = signal.aborted && this.member === undefined;
-      if (!isCancelledStart && !lost.aborted) throw error;
+      if (!isCancelledStart && !hold.check()) throw error;
     } finally {
       // After a failure too, the run gets time to return before a standby starts the next one.
       await this.member?.close();
@@ -140,5 +199,23 @@ class JobWorker {
   }
 }
 
-const DIRECTORY_DELETED = "The job's directory was deleted, so the job stops and starts again in a new one. " +
-  "Set dataDir to a path that builds and deploys leave alone.";
+const DATA_DIR_REMEDY = "Set dataDir to a path that builds and deploys leave alone.";
+
+const JOB_STARTS_AGAIN =
+  "The job's directory was deleted or replaced, so the job stops and starts again in the new one. " +
+  DATA_DIR_REMEDY;
+
+const MEMBER_LOST_DATA =
+  "The job's directory was deleted or replaced, so this member stops. It can rejoin only while a " +
+  "majority of the cluster has its data. Otherwise the job stays stopped until you stop every worker, delete this " +
+  `directory on every machine, and start them again. ${DATA_DIR_REMEDY}`;
+
+const SECOND_JOB =
+  "startJob was called for a second job with the same directory, which stops the first job. Run both " +
+  "as tasks of one job, or give each its own name with local, or its own ports and dataDir with cluster. If this " +
+  "replacement is intended, close the first job before it.";
+
+const RELOAD_WAITS = "startJob has replaced a job whose run has not returned yet, and the new job waits for it. Pass " +
+  "`signal` to everything that the job awaits, or restart the process.";
+
+const SHORTAGE = "This worker lacks file descriptors or memory, so it passes the job's directory on and stands by.";

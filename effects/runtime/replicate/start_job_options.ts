@@ -14,6 +14,7 @@ import {
   type DiscoveringMemberOptions,
   entryOf,
   invalidSetting,
+  type JobGraceOptions,
   type MemberOptions,
 } from "./member_options.ts";
 import { decodeNodeOptions, START_JOB_OPTIONS } from "../node/contract/option_table.ts";
@@ -25,15 +26,17 @@ import { decodeNodeOptions, START_JOB_OPTIONS } from "../node/contract/option_ta
  * @category Start here
  */
 export type StartJobOptions =
-  | Pick<MemberOptions, "clock" | "closeOnSignal" | "electionMs" | "heartbeatMs" | "logger" | "monitor"> & {
-    /** The name of a job that the workers of one machine share: up to 100 letters, digits, `.`, `_` and `-`. */
-    readonly local: string;
-    /** The directory in which each local job gets a subdirectory. Default: `.raftfold` in the working directory. */
-    readonly dataDir?: string;
-    /** Leave it out. */
-    readonly cluster?: undefined;
-  }
-  | (Omit<MemberOptions, "storage"> | Omit<DiscoveringMemberOptions, "storage">) & LeaseOptions & {
+  | Pick<MemberOptions, "clock" | "closeOnSignal" | "electionMs" | "heartbeatMs" | "logger" | "monitor">
+    & JobGraceOptions
+    & {
+      /** The name of a job that the workers of one machine share: up to 100 letters, digits, `.`, `_` and `-`. */
+      readonly local: string;
+      /** The directory in which each local job gets a subdirectory. Default: `.raftfold` in the working directory. */
+      readonly dataDir?: string;
+      /** Leave it out. */
+      readonly cluster?: undefined;
+    }
+  | (Omit<MemberOptions, "storage"> | Omit<DiscoveringMemberOptions, "storage">) & LeaseOptions & JobGraceOptions & {
     /** Leave it out. */
     readonly local?: undefined;
   };

@@ -1,7 +1,7 @@
 // The polling of Node and Bun on Linux.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { lockFile } from "../../../effects/runtime/platform/lock_file.ts";
+import { lockFile, openLockProbe } from "../../../effects/runtime/platform/lock_file.ts";
 import { LockPoller } from "../../../effects/runtime/platform/lock_poller.ts";
 import { SimulatedClock } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
@@ -12,9 +12,10 @@ const test = O.isSome(O.tryCatch(() => Deno.readLinkSync("/proc/self/cwd"))) ? D
 /** Holds a lock, and records when a second poller would attempt it. */
 function setUp({ isVisible }: { isVisible: boolean }) {
   const [clock, closing, path] = [new SimulatedClock(), new AbortController(), `${tempDirectory()}/holder`];
-  const [holder, standby] = [1, 2].map(() => new LockPoller(path, () => lockFile(path, 0o600), true));
+  const [holder, standby] = [1, 2].map(() => new LockPoller(path, true));
   const lock = new DisposableStack();
-  lock.defer(O.toUndefined(holder.attempt())!);
+  lock.defer(O.toUndefined(lockFile(path, 0o600))!);
+  holder.announce();
   if (!isVisible) Deno.writeTextFileSync(path, "");
   const due: number[] = [];
   void (async () => {
@@ -26,14 +27,16 @@ function setUp({ isVisible }: { isVisible: boolean }) {
   return { clock, closing, due, lock, path };
 }
 
-for (const event of ["released", "deleted"]) {
-  test(`a lock is attempted only once it is ${event}, and retried quickly`, async () => {
+for (const event of ["kept", "deleted", "probed by another thread"]) {
+  test(`a lock whose file is ${event} is attempted only once it is released, and retried quickly`, async () => {
     const { clock, due, lock, path } = setUp({ isVisible: true });
     using _ = lock;
+    const probe = event.startsWith("probed") ? openLockProbe(path) : undefined;
+    if (event === "deleted") Deno.removeSync(path);
     await clock.advance(10_000);
-    if (event === "released") lock.dispose();
-    else Deno.removeSync(path);
+    lock.dispose();
     await clock.advance(300);
+    probe?.close();
     assertEquals(due, [10_200, 10_220, 10_260]);
   });
 }

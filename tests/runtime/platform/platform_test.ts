@@ -55,6 +55,7 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
     const proc = (path: string) => path === "/proc" ? ["1", "self"] : [...open.keys()].map(String);
     replace(fs, "readdirSync", (path: string) => platform === "linux" ? proc(path) : []);
     replace(fs, "readlinkSync", (link: string) => open.get(Number(link.split("/").at(-1)))?.path);
+    replace(fs, "lstatSync", () => ({ mode: 0o700 }));
     return synced;
   }
 
@@ -89,6 +90,17 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
     replace(process, "emitWarning", (text: string) => warnings.push(text));
     assertExclusive();
     assert(warnings[0].includes("other containers"), warnings[0]);
+  });
+
+  it("a flock that cannot start means held, except in a directory that is new or has used the fallback", () => {
+    const warnings: string[] = [];
+    model("linux");
+    replace(childProcess, "spawnSync", () => ({ status: null, error: Object.assign(new Error(), { code: "EAGAIN" }) }));
+    replace(process, "emitWarning", (text: string) => warnings.push(text));
+    assertExclusive();
+    Deno.removeSync(`${folder}/lock.db`);
+    assertEquals(lockFile(`${folder}/lock`, 0o600, false), O.none);
+    assert(warnings.at(-1)?.includes("`flock` failed (EAGAIN)"), `${warnings}`);
   });
 
   it("locking fails if no mechanism is available", () => {

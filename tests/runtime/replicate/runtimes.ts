@@ -15,7 +15,10 @@ export type Runtime = keyof typeof RUNTIMES;
 
 export const RUNTIME_NAMES: readonly Runtime[] = ["deno", "node", "bun"];
 
-const INSTALLED = runsLongTests ? ["deno", await find(["node"]), await find(["bun"])] : [];
+const FOUND = runsLongTests ? ["deno", await find(["node"]), await find(["bun"])] : [];
+
+/** Empty unless this run includes the long tests. */
+export const INSTALLED_RUNTIMES: readonly Runtime[] = RUNTIME_NAMES.filter((runtime) => FOUND.includes(runtime));
 
 /** Registers a long test for each runtime. It is ignored if the runtime is missing. */
 export function testInRuntimes(
@@ -24,7 +27,7 @@ export function testInRuntimes(
   runtimes: readonly Runtime[] = RUNTIME_NAMES,
 ): void {
   for (const runtime of runtimes) {
-    (INSTALLED.includes(runtime) ? longTest : Deno.test.ignore)(`${name} (${runtime})`, () => test(runtime));
+    (INSTALLED_RUNTIMES.includes(runtime) ? longTest : Deno.test.ignore)(`${name} (${runtime})`, () => test(runtime));
   }
 }
 

@@ -1,9 +1,21 @@
-import { assertEquals, assertGreater, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { existsSync } from "node:fs";
+import {
+  assertEquals,
+  assertGreater,
+  assertLess,
+  assertRejects,
+  assertStringIncludes,
+  assertThrows,
+} from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import fs, { existsSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+import { stub } from "@std/testing/mock";
 import { holdDirectory } from "../../../effects/runtime/replicate/standby.ts";
 import { jobSettings } from "../../../effects/runtime/replicate/start_job_options.ts";
 import {
   type Clock,
+  DiskError,
+  type JobHandle,
   type LeaderJob,
   memoryNetwork,
   memoryStorage,
@@ -15,6 +27,7 @@ import {
   textLogger,
 } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { longTest } from "../../support/long.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { waitFor } from "../../support/wait.ts";
@@ -23,6 +36,12 @@ const test = testsThatNeed("read", "write");
 
 function setUp() {
   const [clock, dataDir] = [new SimulatedClock(), tempDirectory()];
+  const at = (date: number): Clock => ({
+    now: () => clock.now(),
+    date: () => date + clock.now(),
+    after: (ms, callback) => clock.after(ms, callback),
+    soon: (callback) => clock.soon(callback),
+  });
   const [events, logged, fences]: [string[], string[], number[]] = [[], [], []];
   const shared = { clock, dataDir, logger: textLogger((line) => logged.push(line), { level: "warn" }) };
   const work = (name: string): LeaderJob => async (signal, fence) => {
@@ -35,6 +54,8 @@ function setUp() {
   const runs = (count: number) => settle(waitFor(`run ${count}`, () => fences.length >= count));
   const directory = `${dataDir}/local-reports`;
   return {
+    /** The same clock with another date. */
+    at,
     clock,
     directory,
     events,
@@ -174,6 +195,219 @@ test("a later failure is logged, rejects stopped, and frees the directory", asyn
   const next = startJob(local, work("next"));
   await runs(1);
   await settle(next.close());
+});
+
+// ---- Reloads and second jobs ----
+
+test("a reload waits for a run that outlasts close, and says so", async () => {
+  const { clock, events, local, logged, runs, settle, work } = setUp();
+  const { promise: step, resolve: finishStep } = Promise.withResolvers<void>();
+  const slow: LeaderJob = async (signal, fence) => {
+    await work("job")(signal, fence);
+    await step;
+  };
+  const first = startJob({ ...local, jobGraceMs: 100 }, slow);
+  await runs(1);
+  const second = startJob(local, slow);
+  await settle(first.stopped);
+  await settle(waitFor("the new member", () => second.isLeader));
+  await clock.advance(6_000);
+  assertEquals(events, ["job runs", "job returns"]);
+  assertStringIncludes(logged.join(), "the new job waits for it");
+  finishStep();
+  await runs(2);
+  await settle(second.close());
+});
+
+test("a second job is reported, but no reload of an edited module is", async () => {
+  const { local, logged, runs, settle, work } = setUp();
+  let loads = 0;
+  let last: JobHandle | undefined;
+  const load = async (file: string, source?: string): Promise<number> => {
+    const path = `${local.dataDir}/${file}.mjs`;
+    if (source !== undefined) Deno.writeTextFileSync(path, `export default (startJob, options, work) => ${source}`);
+    last = (await import(`${pathToFileURL(path)}?${++loads}`)).default(startJob, local, work("job"));
+    await runs(loads);
+    return logged.splice(0).filter((line) => line.includes("second job")).length;
+  };
+  Deno.writeTextFileSync(`${local.dataDir}/mail.mjs`, "export default (s, o, mail) => s(o, (a, b) => mail(a, b))");
+  Deno.utimeSync(`${local.dataDir}/mail.mjs`, 0, 0);
+  assertEquals(await load("reports", "startJob(options, (signal, fence) => work(signal, fence))"), 0);
+  assertEquals(await load("reports"), 0, "unchanged");
+  assertEquals(await load("reports", "startJob(options, (signal, fence) => work(signal, +fence))"), 0, "edited");
+  Deno.utimeSync(`${local.dataDir}/reports.mjs`, 0, 0);
+  assertEquals(await load("reports"), 0, "a dependency was edited");
+  assertEquals(await load("mail"), 1, "another module");
+  assertEquals(await load("named", "startJob(options, function a(signal, fence) { return work(signal, fence) })"), 0);
+  assertEquals(await load("named", "startJob(options, function b(signal, fence) { return work(signal, fence) })"), 1);
+  await settle(last!.close());
+});
+
+test("a second job of a cluster is reported if it has another address, or starts in the same turn", async () => {
+  const { clock, logged, runs, settle, shared, work } = setUp();
+  const network = memoryNetwork(clock, seededRandom(1));
+  const on = (address: string) => ({
+    ...shared,
+    address,
+    cluster: [address],
+    electionMs: 300,
+    id: 1,
+    transport: network.transport(address),
+  });
+  const reports = (): number => logged.splice(0).filter((line) => line.includes("second job")).length;
+  startJob(on("a:1"), work("reports"));
+  startJob(on("a:1"), work("mail"));
+  assertEquals(reports(), 1);
+  await runs(1);
+  startJob(on("a:1"), work("mail"));
+  assertEquals(reports(), 0);
+  await runs(2);
+  await settle(startJob(on("a:2"), work("mail")).close());
+  assertEquals(reports(), 1);
+});
+
+// ---- Failing system calls ----
+
+/** Makes every attempt at the lock fail with `code`, until it is disposed of. */
+function failingLock(code: string): Disposable {
+  const { statSync } = fs;
+  const stat = (path: string, options: fs.StatSyncOptions) => {
+    if (path.endsWith("/holder")) throw Object.assign(new Error(code), { code });
+    return statSync(path, options);
+  };
+  return stub(fs, "statSync", stat as typeof statSync);
+}
+
+test("a standby outlasts any shortage, and reports it once", async () => {
+  const { clock, directory, local, logged, runs, settle, work } = setUp();
+  const hold = await holdDirectory(directory, clock, new AbortController().signal);
+  const job = startJob(local, work("standby"));
+  {
+    using _ = failingLock("EMFILE");
+    await clock.advance(120_000);
+  }
+  assertEquals(logged.map((line) => line.includes("too many files open")), [true]);
+  hold?.release();
+  await runs(1);
+  await settle(job.close());
+});
+
+test("another error rejects stopped if it lasts, or at once if the worker is misconfigured", async () => {
+  const { clock, directory, local, work } = setUp();
+  const hold = await holdDirectory(directory, clock, new AbortController().signal);
+  let hasStopped = false;
+  const job = startJob(local, work("standby"));
+  job.stopped.catch(() => hasStopped = true);
+  await clock.advance(1_000);
+  using _ = failingLock("EACCES");
+  await clock.advance(9_000);
+  assertEquals(hasStopped, false);
+  await clock.advance(4_000);
+  await assertRejects(() => job.stopped, DiskError, "permission denied");
+  await assertRejects(() => startJob(local, work("new")).stopped, DiskError, "permission denied");
+  hold?.release();
+});
+
+test("a member that cannot start for lack of descriptors is started again", async () => {
+  const { clock, logged, runs, settle, shared, work } = setUp();
+  const working = memoryNetwork(clock, seededRandom(1)).transport("a:1");
+  const failures = [E.left({ type: "Bind", message: "Cannot listen: EMFILE" } as never)];
+  const open: typeof working.open = async (...args) => failures.pop() ?? await working.open(...args);
+  const job = startJob({ ...shared, cluster: ["a:1"], electionMs: 300, id: 1, transport: { open } }, work("job"));
+  await runs(1);
+  assertStringIncludes(logged.join(), "lacks file descriptors");
+  await settle(job.close());
+});
+
+test("a failed member keeps the lock until its run has returned", async () => {
+  const { clock, directory, events, local, settle } = setUp();
+  const { promise: step, resolve: finishStep } = Promise.withResolvers<void>();
+  let signal: AbortSignal | undefined;
+  const job = startJob(local, (given) => (signal = given, step));
+  await settle(waitFor("the run", () => signal));
+  using _ = stub(fs, "writeSync", () => {
+    throw Object.assign(new Error("EIO"), { code: "EIO" });
+  });
+  void job.node?.changeMembers({ add: new Map([[2, "b:1"]]) });
+  await settle(waitFor("the failure", () => signal?.aborted));
+  const next = holdDirectory(directory, clock, new AbortController().signal).finally(() => events.push("free"));
+  await clock.advance(3_000);
+  assertEquals(events, []);
+  finishStep();
+  (await settle(next))?.release();
+  await assertRejects(() => job.stopped);
+});
+
+// ---- Older directories ----
+
+const [DATE, HOUR_MS] = [Date.UTC(2030, 0), 3_600_000];
+
+test("a sole member's fence falls only if both its directory and its clock go back", async () => {
+  const { at, directory, fences, local, runs, settle, work } = setUp();
+  const runAt = async (hours: number): Promise<void> => {
+    const job = startJob({ ...local, clock: at(DATE + hours * HOUR_MS) }, work("job"));
+    await runs(fences.length + 1);
+    await settle(job.close());
+  };
+  const rollBack = (): void => {
+    fs.rmSync(directory, { recursive: true });
+    fs.cpSync(`${directory}.copy`, directory, { recursive: true });
+  };
+  await runAt(0);
+  fs.cpSync(directory, `${directory}.copy`, { recursive: true });
+  await runAt(2);
+  await runAt(1);
+  rollBack();
+  await runAt(3);
+  fs.rmSync(directory, { recursive: true });
+  await runAt(4);
+  rollBack();
+  await runAt(1);
+  assertEquals(fences.slice(1).map((fence, i) => fence > fences[i]), [true, true, true, true, false]);
+});
+
+test("a local job does not wait for its election timeout after its log was rebuilt", async () => {
+  const { at, clock, directory, local, logged, runs, settle, work } = setUp();
+  for (const count of [1, 2]) {
+    const job = startJob({ ...local, clock: at(DATE) }, work("job"));
+    await runs(count);
+    await settle(job.close());
+  }
+  const segment = `${directory}/${fs.readdirSync(directory).filter((name) => name.endsWith(".seg")).sort()[0]}`;
+  const bytes = Deno.readFileSync(segment);
+  bytes[bytes.findLastIndex((byte) => byte !== 0) >> 1] ^= 0xff;
+  Deno.writeFileSync(segment, bytes);
+  const startedAt = clock.now();
+  const job = startJob({ ...local, clock: at(DATE) }, work("job"));
+  await runs(3);
+  assertStringIncludes(logged.join(), "corrupt");
+  assertLess(clock.now() - startedAt, 29_000);
+  await settle(job.close());
+});
+
+longTest("the fence of three members falls with older directories, and rises once all are deleted", async () => {
+  const { at, clock, fences, runs, settle, shared, work } = setUp();
+  const [cluster, data] = [["a:1", "b:1", "c:1"], `${shared.dataDir}/data`];
+  const runAt = async (hours: number): Promise<number> => {
+    const network = memoryNetwork(clock, seededRandom(hours));
+    const common = { ...shared, clock: at(DATE + hours * HOUR_MS), cluster, electionMs: 300 };
+    const jobs = cluster.map((address, i) =>
+      startJob({ ...common, address, dataDir: `${data}/${i}`, transport: network.transport(address) }, work("job"))
+    );
+    const first = fences.length;
+    await runs(first + 1);
+    await settle(Promise.all(jobs.map((job) => job.close())));
+    return fences[first];
+  };
+  await runAt(0);
+  fs.cpSync(data, `${data}.copy`, { recursive: true });
+  assertLess(await runAt(1) - fences[0], HOUR_MS, "members with peers must not raise the term");
+  const highest = await runAt(2);
+  fs.rmSync(data, { recursive: true });
+  fs.renameSync(`${data}.copy`, data);
+  assertLess(await runAt(3), highest + 1);
+  fs.rmSync(data, { recursive: true });
+  assertGreater(await runAt(4), highest);
 });
 
 // Windows cannot delete a directory with open files.

@@ -1,10 +1,12 @@
 // `startJob` in real processes and threads.
 import { assert, assertEquals, assertGreater } from "@std/assert";
+import { existsSync } from "node:fs";
 import { tempDirectory } from "../../support/directory.ts";
+import { longTest } from "../../support/long.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { runProcess } from "../../support/process.ts";
 import { JobWorkers } from "./job_workers.ts";
-import { bundled, testInRuntimes } from "./runtimes.ts";
+import { bundled, RUNTIMES, testInRuntimes } from "./runtimes.ts";
 
 function assertRisingFences(workers: JobWorkers, count: number): void {
   const fences = workers.events("run").map(({ value }) => value);
@@ -65,3 +67,14 @@ testInRuntimes("startJob: peers do not keep a worker of node:cluster from discon
   const { stderr, stdout } = await runProcess(runtime, args, { cwd: tempDirectory() });
   assertEquals(stdout, "closed\nclosed\n", stderr);
 }, ["node", "bun"]);
+
+longTest("Git ignores the default directory of runOnLeader, but not a dataDir", async () => {
+  const cwd = tempDirectory();
+  const [command, ...args] = [...RUNTIMES.deno(), await bundled("job_worker")];
+  for (const dataDir of [undefined, "own"]) {
+    const options = JSON.stringify({ cluster: ["127.0.0.1:0"], dataDir, entry: "runOnLeader", id: 1 });
+    const { code, stderr } = await runProcess(command, [...args, options], { cwd });
+    assertEquals(code, 0, stderr);
+  }
+  assertEquals(["raftfold-data/job-1-0", "own"].map((path) => existsSync(`${cwd}/${path}/.gitignore`)), [true, false]);
+});

@@ -87,6 +87,12 @@ export const NODE_SETTINGS = {
   mostCommandBytes: { inherited: isNumber },
 } satisfies OptionTable;
 
+const JOB_GRACE: OptionRow = {
+  type: satisfying("a non-negative number of milliseconds", (ms) => isNumber(ms) && ms >= 0),
+  ifInvalid: "log",
+  inherited: isNumber,
+};
+
 /** The options of `runOnLeader` and `replicate`. */
 export const MEMBER_OPTIONS = {
   ...NODE_SETTINGS,
@@ -96,6 +102,7 @@ export const MEMBER_OPTIONS = {
   ephemeralMember: { type: BOOLEAN, ifInvalid: "log" },
   expect: { inherited: isNumber },
   insecure: {}, // `tcpTransport` takes only `true`
+  jobGraceMs: JOB_GRACE,
   listen: {},
   tls: {},
 } satisfies OptionTable;
@@ -109,6 +116,7 @@ export const START_JOB_OPTIONS: OptionTable = {
   appVersion: { ...NODE_SETTINGS.appVersion, type: COUNT },
   closeOnSignal: STRICT_BOOLEAN,
   insecure: STRICT_BOOLEAN,
+  jobGraceMs: JOB_GRACE, // it came after `startJob`, so a program may own this name
   join: STRICT_BOOLEAN,
   leaseReads: STRICT_BOOLEAN,
   local: {},

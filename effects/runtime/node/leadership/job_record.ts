@@ -57,6 +57,7 @@ export class JobRecord {
   readonly #parts: JobRecordParts;
   readonly #lost: LostRuns;
   #run: Run | undefined;
+  #isClosing = false;
   /** Oldest first, with monotonic times. */
   readonly #failures: Setback[] = [];
   readonly #aborts: Setback[] = [];
@@ -109,6 +110,11 @@ export class JobRecord {
   ended(): void {
     this.#checkOverrun();
     if (this.#run) this.#run.endedAt ??= this.#parts.clock.now();
+  }
+
+  /** While `close` waits for the run, that run is still at work, and is not stuck. */
+  setClosing(isClosing: boolean): void {
+    this.#isClosing = isClosing;
   }
 
   tick(now: number): void {
@@ -171,8 +177,8 @@ export class JobRecord {
       const count = setbacks.filter(({ at }) => now - at <= RECENT_MS).length;
       return { ...last, at: toDate(last.at), ageMs: Math.round(now - last.at), count };
     };
-    const run = this.#activeRun;
     const { endedAt = -Infinity, hasReturned = this.#run === undefined } = this.#run ?? {};
+    const run = this.#isClosing && !hasReturned ? this.#run : this.#activeRun;
     const isLate = !run && node.role === "leader" && now - Math.max(endedAt, this.#followedAt) > START_GRACE_MS;
     return {
       run: run && { term: run.term, since: toDate(run.startedAt) },

@@ -1,0 +1,43 @@
+// Starts the only member of a `startJob` cluster. No peer can tell it that a rollback has brought back an older directory,
+// and no peer relies on its promises.
+import * as O from "fp-ts/lib/Option.js";
+import type { ConfigurationIds } from "../../../../core/configuration.ts";
+import { isConfChange, type NodeId } from "../../../../core/entry.ts";
+import { type Clock, dateOf } from "../../clock/clock.ts";
+import type { Found, OpenStorage } from "../../storage/storage.ts";
+import { type NodeMetadata, saveMetadata } from "../state/metadata.ts";
+import { raiseTerm } from "./start_over.ts";
+
+/** A higher term is a date, to which the terms were raised. */
+export const MAX_COUNTED_TERM = 1e12;
+
+/** What a node starts from. */
+interface Stored {
+  readonly found: Found;
+  readonly metadata: NodeMetadata;
+}
+
+/**
+ * Whether node `id` has run before, and has no other member. The configuration is the one before the log. The log may
+ * have changed it, but a node knows the peers that it has gained or kept.
+ */
+export function isSoleMember(id: NodeId, { learners, voters }: ConfigurationIds, { found, metadata }: Stored): boolean {
+  const { hardState, log } = found;
+  const isOwn = (member: NodeId): boolean => member === id;
+  if (O.isNone(hardState) || hardState.value.term === 0 || ![...metadata.peers.keys()].every(isOwn)) return false;
+  return [...voters, ...learners].every(isOwn) || log.slice(log.first, log.lastIndex).some(isConfChange);
+}
+
+/**
+ * Raises the term to the date, so that the fence exceeds those of every other copy of the directory, and lifts the
+ * promise that a repaired log would imply. Both are durable with the first election.
+ *
+ * A node with peers must not do this: the jump would depose their leader, and `core/leaderless.ts` would count it as
+ * failed elections.
+ */
+export function takeOverAlone(storage: OpenStorage, stored: Stored, clock: Clock): Stored {
+  const metadata = { ...stored.metadata, unpromisedStart: stored.metadata.starts };
+  saveMetadata(storage, { ...metadata, stoppedAt: null });
+  // A lower date, as of a test's clock, would count as elections, and exceed the fence of a later cluster.
+  return { found: dateOf(clock) > MAX_COUNTED_TERM ? raiseTerm(storage, clock) : stored.found, metadata };
+}

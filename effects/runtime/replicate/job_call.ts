@@ -1,0 +1,61 @@
+// Distinguishes a hot reload of `startJob` from a second job that displaces the first by mistake. No runtime says which it
+// is, so the result only decides whether an error is logged.
+import * as O from "fp-ts/lib/Option.js";
+import fs from "node:fs";
+import { fileURLToPath } from "node:url";
+import { mayRead } from "../platform/permissions.ts";
+import type { LeaderJob } from "./run_on_leader.ts";
+import type { JobSettings } from "./start_job_options.ts";
+
+/** A call of `startJob`. Copies of the package share these, so a new form needs a new name in `threadState`. */
+export interface JobCall {
+  readonly job: LeaderJob;
+  /** The member's id and addresses. */
+  readonly placement: string;
+  /** The caller's `file:line:column`, if the stack shows it. */
+  readonly site: string | undefined;
+  /** Unix milliseconds. */
+  readonly at: number;
+  /** Whether the synchronous code that made the call is still running. */
+  isInTurn: boolean;
+}
+
+/** `entry` is the function whose caller is recorded. */
+export function recordCall(
+  entry: (...args: never[]) => unknown,
+  { address, id, listen }: JobSettings,
+  job: LeaderJob,
+): JobCall {
+  const trace: { stack?: unknown } = {};
+  Error.captureStackTrace(trace, entry);
+  const site = /^\s+at (?:.*? \()?(.+:\d+:\d+)\)?$/m.exec(`${trace.stack}`)?.[1];
+  const call = { job, placement: JSON.stringify([id, address, listen]), site, at: Date.now(), isInTurn: true };
+  void Promise.resolve().then(() => call.isInTurn = false);
+  return call;
+}
+
+/** Whether `next` is a different job from `previous`, which has the same directory and is still open. */
+export function isSecondJob(previous: JobCall, next: JobCall, isLocal: boolean): boolean {
+  if (previous.placement !== next.placement) return true;
+  if (previous.job === next.job) return false;
+  if (previous.job.name && next.job.name && previous.job.name !== next.job.name) return true;
+  // No reload is that quick. But a local job has a name, which says that similar calls mean the same job.
+  if (previous.isInTurn && !isLocal) return true;
+  if (`${previous.job}` === `${next.job}` || previous.site === undefined || next.site === undefined) return false;
+  // A reload repeats the call at the same place, unless the calling file was edited.
+  return withoutQuery(previous.site) !== withoutQuery(next.site) && isUnchangedSince(next.site, previous.at);
+}
+
+/** Development servers append a query or a fragment, so that the runtime loads a module again. */
+function withoutQuery(site: string): string {
+  return site.replace(/[?#].*(?=:\d+:\d+$)/, "");
+}
+
+/** False if it is unknown, as for a bundler's virtual file. */
+function isUnchangedSince(site: string, at: number): boolean {
+  return O.exists((modifiedAt: number) => modifiedAt < at)(O.tryCatch(() => {
+    const file = withoutQuery(site).replace(/:\d+:\d+$/, "");
+    const path = file.startsWith("file:") ? fileURLToPath(file) : file;
+    return mayRead(path) ? fs.statSync(path).mtimeMs : Infinity;
+  }));
+}

@@ -1,0 +1,49 @@
+// Holders that share no kernel lock, and cannot see each other.
+import { assertEquals } from "@std/assert";
+import { HolderNote } from "../../../effects/runtime/platform/holder_note.ts";
+import type { KernelLock } from "../../../effects/runtime/platform/lock_file.ts";
+import { SimulatedClock } from "../../../mod.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { testsThatNeed } from "../../support/permissions.ts";
+
+const test = Deno.build.os === "linux" ? testsThatNeed("read", "write") : Deno.test.ignore;
+
+/** The locks of a killed holder in another container, those of its successor, and how long the successor waits. */
+const CASES: readonly (readonly [readonly KernelLock[], readonly KernelLock[], number])[] = [
+  [["native"], ["native"], 0],
+  [["native", "sqlite"], ["sqlite"], 0],
+  [["native"], ["sqlite"], 30_000],
+  [["native"], [], 30_000],
+  [[], ["native"], 30_000],
+  [[], [], 3_000],
+];
+
+function setUp(kinds: readonly KernelLock[]) {
+  const [clock, lock] = [new SimulatedClock(), `${tempDirectory()}/holder`];
+  Deno.writeTextFileSync(`${lock}.db`, "");
+  Deno.writeTextFileSync(`${lock}.note`, JSON.stringify({ kinds, pid: 1, pidNamespace: "another" }));
+  return { clock, lock, note: new HolderNote(lock, clock) };
+}
+
+for (const [theirs, own, expectedMs] of CASES) {
+  test(`a worker with the locks [${own}] waits ${expectedMs} ms for a silent holder with [${theirs}]`, async () => {
+    const { clock, note } = setUp(theirs);
+    const startedAt = clock.now();
+    while (!note.claim(own)) await clock.advance(1_000);
+    assertEquals(clock.now() - startedAt, expectedMs);
+  });
+}
+
+test("a note does not expire while its holder renews it, and is free once removed", async () => {
+  const { clock, lock, note } = setUp(["native"]);
+  const holder = new HolderNote(lock, clock);
+  for (let second = 0; second < 100; second += 20) {
+    Deno.utimeSync(`${lock}.note`, second, second);
+    assertEquals(note.claim([]), false);
+    await clock.advance(40_000);
+    holder.renew();
+    assertEquals(note.claim([]), false);
+  }
+  holder.remove();
+  assertEquals(note.claim([]), true);
+});
