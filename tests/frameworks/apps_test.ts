@@ -3,6 +3,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
 import { runsLongTests } from "../support/long.ts";
+import { runProcess } from "../support/process.ts";
 import { isFullRun } from "../support/times.ts";
 import { type App, Fleet, INSTANCES } from "./fleet.ts";
 import { install, runIn } from "./install.ts";
@@ -30,6 +31,17 @@ Deno.test("CommonJS", light, async (t) => {
     assertEquals(await runIn(directory, [Deno.execPath(), "run", "-A", "imported.mjs"]), "one copy");
     assertEquals(await runIn(directory, ["node", "--no-experimental-require-module", "imported.mjs"]), "two copies");
   });
+});
+
+Deno.test("a plain HTTP server", heavy, async (t) => {
+  const directory = await install("http");
+  await t.step("it exits with 1 if the job cannot start", async () => {
+    const env = { HOST: "127.0.0.1", JOB: JSON.stringify({ dataDir: "main.js", local: "reports" }), PORT: "0" };
+    const { code, stderr } = await runProcess("node", ["main.js"], { cwd: directory, env });
+    assertEquals(code, 1, stderr);
+    assertMatch(stderr, /cannot run its job/);
+  });
+  await operate(t, { directory, command: () => ["node", "main.js"] });
 });
 
 Deno.test("NestJS", heavy, async (t) => {

@@ -50,6 +50,7 @@ export class Fleet {
     return {
       ...QUIET,
       ...this.app.env,
+      HOST: HOSTNAME,
       HOSTNAME,
       PORT,
       DATA_DIR: dataDir,

@@ -19,10 +19,9 @@ async function example(block: number | string, edit = (source: string): string =
   const cwd = tempDirectory();
   await Deno.writeTextFile(
     `${cwd}/main.ts`,
-    source.replace(/\["127.*\]/, (list) => JSON.stringify(freeAddresses(JSON.parse(list).length))).replace(
-      "@raftfold/raftfold",
-      `${ROOT}mod.ts`,
-    ),
+    source.replace(/\["127.*\]/, (list) => JSON.stringify(freeAddresses(JSON.parse(list).length)))
+      .replace("@raftfold/raftfold", `${ROOT}mod.ts`)
+      .replace('"croner"', '"npm:croner@11.2.0"'),
   );
   const kills: (() => Promise<unknown>)[] = [];
   return {
@@ -122,6 +121,54 @@ longTest("the migration recipe runs no step again after a restart", async () => 
     assertEquals(new Set(processes.flatMap(({ output }) => output.match(/CREATE \w+/g) ?? [])).size, expected);
   }
 });
+
+longTest("the migration recipe starts no further step after its abort", async () => {
+  // Like most database drivers, this one ignores the signal.
+  const slow = (source: string): string =>
+    source.replace(/(const execute =).*/, "$1 (sql: string, _: unknown) => (console.log(sql), delay(1_500));")
+      .replace(/\["127.*\]/, '["127.0.0.1:1"]');
+  await using program = await example("A migration that runs once", slow);
+  const process = program.start(1);
+  await eventually(() => process.output.includes("CREATE TABLE"));
+  process.child.kill("SIGTERM");
+  await process.child.status;
+  await process.kill();
+  assertEquals(process.output.match(/CREATE \w+/g), ["CREATE TABLE"]);
+});
+
+for (const [form, count] of [["local", 2], ["cluster", 3]] as const) {
+  longTest(`with ${form}, a task that throws disturbs no other, and close waits for a step`, async () => {
+    const tasks = `
+      const sendMail: LeaderJob = () => Promise.reject(new Error("no stamp"));
+      const sendReport: LeaderJob = async (signal, fence) => {
+        console.log("began", Date.now(), fence);
+        await new Promise((resolve) => signal.addEventListener("abort", resolve));
+        await delay(${form === "cluster" ? 5_500 : 300});
+        console.log("ended", Date.now(), fence);
+      };
+      const cluster = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];`;
+    const place = form === "local" ? "$&" : "cluster, address: cluster[Number(process.argv[2]) - 1]";
+    await using program = await example(
+      "Several tasks in one job",
+      (source) =>
+        source.replace(/const sendMail.*\n.*/, tasks).replace("30 2,14 * * *", "* * * * * *")
+          .replace('local: "tasks"', place),
+    );
+    const processes = [1, 2, 3].slice(0, count).map(program.start);
+    const timeOf = (event: string, { output }: { output: string }): number =>
+      Number(output.split(`${event} `)[1]?.split(" ")[0]);
+    const first = await eventually(() =>
+      processes.find((one) => timeOf("began", one) && /stamp[^]*stamp/.test(one.errors))
+    );
+    first.child.kill("SIGTERM");
+    assertEquals((await first.child.status).code, 0, first.errors);
+    await first.kill();
+    const next = await eventually(() => processes.find((one) => one !== first && timeOf("began", one)));
+    assertEquals(first.output.match(/began|ended/g), ["began", "ended"]);
+    assertGreater(timeOf("began", next), timeOf("ended", first));
+    assertEquals(first.errors.match(/leader job/g), null);
+  });
+}
 
 longTest("the reload recipe keeps its store, and runs the new reducer and work", async () => {
   const reload = `

@@ -10,9 +10,10 @@ const job = startJob({
   expect: 3,
   ephemeralMember: true,
   listen: "0.0.0.0:7001",
-  dataDir: DATA_DIR,
+  dataDir: DATA_DIR, // an absolute path
   tls: { ca: `${SECRETS_DIR}/ca.pem`, cert: `${SECRETS_DIR}/cert.pem`, key: `${SECRETS_DIR}/key.pem` },
   monitor: { listen: "0.0.0.0:8080", token: { file: `${SECRETS_DIR}/token` } },
 }, sendReports);
+job.stopped.catch(() => process.exit(1));
 
 process.once("SIGTERM", () => job.close().then(() => server.shutdown()));

@@ -6,6 +6,7 @@ import { sendReports } from "./report.cjs";
 const app = fastify().get("/", () => "Hello");
 
 const job = startJob({ local: "reports" }, sendReports);
+job.stopped.catch(() => process.exit(1));
 app.addHook("onClose", () => job.close());
 cluster.worker?.on("disconnect", () => job.close());
 

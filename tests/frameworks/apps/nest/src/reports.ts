@@ -9,6 +9,7 @@ export class Reports {
   private job?: JobHandle;
   start() {
     this.job = startJob({ local: "reports" }, (signal, fence) => this.run(signal, fence));
+    this.job.stopped.catch(() => process.exit(1));
   }
   onModuleDestroy = () => this.job?.close();
 
