@@ -52,6 +52,10 @@ export class Deploy {
     return this.workers.filter((worker) => worker !== holder);
   }
 
+  isIsolated(worker: string): boolean {
+    return this.#processOf(worker).traits.isIsolated === true;
+  }
+
   async start(traits: Traits): Promise<void> {
     const name = `w${++this.#count}`;
     const setup = JSON.stringify({ ...traits, name, root: this.root });
@@ -162,9 +166,11 @@ export function checkRuns(events: readonly Event[]): { readonly running: number;
     if (type === "reload" && running.has(worker)) overdue.add(worker);
     if (type === "killed") killed.add(worker);
     if (type === "returned" || type === "killed") { for (const set of [running, overdue]) set.delete(worker); }
-    if (type !== "run") continue;
-    const rivals = [...running].filter((other) => other === worker || !overdue.has(other));
-    assertEquals(rivals, [], `the run of ${worker} overlaps`);
+    if (type !== "run" && type !== "starting") continue;
+    // On a busy machine, a member that starts wrongly may need longer for its run than the fault lasts.
+    const rivals = [...running].filter((other) => other === worker ? type === "run" : !overdue.has(other));
+    assertEquals(rivals, [], `${worker} overlaps with a run`);
+    if (type === "starting") continue;
     assertGreater(Number(value), fence, `the fence of ${worker} does not rise`);
     excused += running.size;
     fence = Number(value);
@@ -178,10 +184,10 @@ export function checkRuns(events: readonly Event[]): { readonly running: number;
 export type Fault = (deploy: Deploy, random: Random) => Promise<void>;
 
 /** Longer than the pause after which a standby would assume that a deleted directory's holder has stopped. */
-const BLOCK_MS = 3_000;
+const BLOCK_MS = 4_000;
 
 /** Longer than the default `jobGraceMs`. */
-const OVERDUE_STEP_MS = 5_600;
+const OVERDUE_STEP_MS = 7_000;
 
 /** Long enough for the standbys' polls to meet a failing call. */
 const FAILING_MS = 700;
@@ -209,8 +215,10 @@ function whileBlocked(change: (deploy: Deploy) => void): Fault {
 
 /** Fails `call` in the standbys, first beside the holder, and then while they try to take over. */
 export function failing(call: string): Fault {
-  return (deploy, random) =>
-    deploy.replaceHolder(async (holder) => {
+  return async (deploy, random) => {
+    // Only the lock can exclude a standby that does not see the holder, so there must be such a standby.
+    if (deploy.isIsolated(deploy.holder)) await FAULTS.kill(deploy, random).then(() => deploy.settle());
+    await deploy.replaceHolder(async (holder) => {
       const code = call === "flock" ? "EAGAIN" : random.next() < 0.5 ? "EMFILE" : "EIO";
       const { standbys } = deploy;
       await Promise.all(standbys.map((one) => deploy.order(one, { type: "fail", call, code })));
@@ -221,6 +229,7 @@ export function failing(call: string): Fault {
       await delay(FAILING_MS);
       await Promise.all(standbys.map((one) => deploy.order(one, { type: "heal" })));
     });
+  };
 }
 
 export const SYSTEM_CALLS: readonly string[] =

@@ -14,6 +14,7 @@ Deno.test("the check of a deploy finds an overlap, a fence that does not rise, a
   assertEquals(checkRuns([run("a", 1), returned, run("b", 2)]), { excused: 0, running: 1 });
   assertEquals(checkRuns([run("a", 1), reload, run("b", 2)]), { excused: 1, running: 2 });
   assertThrows(() => checkRuns([run("a", 1), run("b", 2)]), Error, "overlaps");
+  assertThrows(() => checkRuns([run("a", 1), { type: "starting", worker: "b" }]), Error, "overlaps");
   assertThrows(() => checkRuns([run("a", 1), reload, run("a", 2)]), Error, "overlaps");
   assertThrows(() => checkRuns([run("a", 1), returned, run("b", 1)]), Error, "does not rise");
   assertThrows(() => checkRuns([{ type: "rejected", worker: "a" }]), Error, "gave up");
@@ -74,5 +75,5 @@ for (const role of Deno.build.os === "linux" ? ["standby", "holder"] : []) {
     const { holder } = deploy;
     await deploy.untilNextRun(() => deploy.order(holder, { type: "close" }));
     assertGreater(deploy.holder, holder);
-  }, isFullRun ? ["node", "bun"] : [role === "holder" ? "bun" : "node"]);
+  }, isFullRun ? ["node", "bun"] : ["node"]);
 }

@@ -25,8 +25,17 @@ export type Command =
   | { readonly type: "fail"; readonly call: string; readonly code: string };
 
 export interface Event {
-  /** `opened` has the lock file's inode as its value, and `run` its fence. The others confirm a command. */
-  readonly type: "opened" | "run" | "returned" | "rejected" | "injected" | "killed" | "done" | Command["type"];
+  /** `opened` has the lock file's inode as its value, and `run` its fence. `starting` is a member opening its log. */
+  readonly type:
+    | "opened"
+    | "starting"
+    | "run"
+    | "returned"
+    | "rejected"
+    | "injected"
+    | "killed"
+    | "done"
+    | Command["type"];
   readonly worker: string;
   readonly value?: number | string;
 }
@@ -70,6 +79,7 @@ function failing(name: string): Parameters<typeof intercept>[2] {
     const result = call();
     if (name === "open") lastOpened = path;
     if (name === "open" && path.endsWith("/holder")) report("opened", statSync(path, { throwIfNoEntry: false })?.ino);
+    if (name === "open" && path.endsWith("/lock")) report("starting");
     return result;
   };
 }
