@@ -26,7 +26,9 @@ const OUTCOMES: Readonly<Record<Outcome, readonly string[]>> = {
   refused:
     ("clock electionMs heartbeatMs integrityCheckMs leaderPriority logger maxCommandBytes maxWaiting memoryBytes " +
       "meters mostCommandBytes mostWaiting random recorder requestTimeoutMs skipEntries").split(" "),
-  ignored: "clients ephemeralMember fastFailover leaseEndsOnDisconnect monitor onLeaderChange tracer".split(" "),
+  ignored: "clients ephemeralMember fastFailover jobGraceMs leaseEndsOnDisconnect monitor onLeaderChange tracer".split(
+    " ",
+  ),
   parsed: ["acceptJoins", "leaseReads"],
   "passed on":
     ("address appVersion closeOnSignal cluster compaction dataDir expect id insecure join listen peers seeds " +
@@ -55,8 +57,9 @@ Deno.test("every option has its released outcome as a string", () => {
   }
 });
 
-Deno.test("startJob refuses a string for any boolean, and ignores no option", () => {
-  for (const name of [...OUTCOMES.ignored, ...OUTCOMES.parsed, "closeOnSignal", "insecure", "join"]) {
+Deno.test("startJob refuses a string for any boolean, and ignores only an option that is newer than itself", () => {
+  const ignored = OUTCOMES.ignored.filter((name) => name !== "jobGraceMs");
+  for (const name of [...ignored, ...OUTCOMES.parsed, "closeOnSignal", "insecure", "join"]) {
     assertThrows(() => startJob({ local: "reports", [name]: "false" }, () => {}), StartFailure, `\`${name}\` must be`);
   }
 });
