@@ -31,6 +31,7 @@ import "../replay/foreign/libraries_test.ts";
 import "../replay/foreign/pasted_test.ts";
 import "../replay/fork/fork_test.ts";
 import "../replay/hints/find_hints_test.ts";
+import "../replay/hints/host_test.ts";
 import "../replay/message_log/advice_test.ts";
 import "../replay/message_log/codecs_test.ts";
 import "../replay/message_log/driven_test.ts";

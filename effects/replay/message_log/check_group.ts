@@ -28,6 +28,7 @@ import { isStatement } from "./statements.ts";
 import { appointmentIn } from "./voters.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
 import { GAPS } from "./gaps.ts";
+import { HostCheck } from "./hints/host/host_check.ts";
 import { isStart, nodesOf } from "./groups.ts";
 import {
   type Events,
@@ -106,6 +107,8 @@ export interface GroupResult {
   readonly deviations: readonly Deviation[];
   /** The finding that would be a violation, had the log not suggested a membership change. */
   readonly hints: readonly Hint[];
+  /** The rules of the contract that the host of a recorded log has broken. */
+  readonly hostHints: readonly Hint[];
   /** The voters at the end. Null if they may have changed without a statement. */
   readonly voters: readonly NodeId[] | null;
   readonly leaders: readonly GroupLeader[];
@@ -123,8 +126,8 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   check.finish([...disorder, ...applied.violations]);
   check.notes.push(...applied.notes);
   // The evidence is as large as the log's entries, and nothing needs it any more.
-  const { deviations, gap, hints, leaders, nodes, notes, skippedRules, violations, voters } = check;
-  return { gap, violations, deviations, hints, voters, leaders, skippedRules, notes, nodes };
+  const { deviations, gap, hints, hostHints, leaders, nodes, notes, skippedRules, violations, voters } = check;
+  return { gap, violations, deviations, hints, hostHints, voters, leaders, skippedRules, notes, nodes };
 }
 
 /** The rules that rely on a node to keep its state. */
@@ -144,6 +147,7 @@ class GroupCheck implements GroupResult {
   readonly violations: GroupViolation[] = [];
   readonly deviations: Deviation[] = [];
   readonly hints: Hint[] = [];
+  hostHints: readonly Hint[] = [];
   readonly leaders: GroupLeader[] = [];
   readonly skippedRules: SkippedRules[] = [];
   readonly notes: string[] = [];
@@ -162,6 +166,7 @@ class GroupCheck implements GroupResult {
   readonly #stepped = new Set<NodeId>();
   readonly #sends = new LatestSends();
   readonly #reducerCheck: ReducerCheck | null;
+  readonly #hostCheck: HostCheck | null;
   #steps = new StepChecker();
   readonly #isTraced: boolean;
   readonly #reported = new Set<string>();
@@ -221,6 +226,7 @@ class GroupCheck implements GroupResult {
     };
     if (this.gap === null) this.#allowForGaps();
     this.#fold = new LogFold(native?.disk ?? "instant", options.step);
+    this.#hostCheck = native?.isRecorded ? new HostCheck() : null;
     this.#reducerCheck = native === null ? null : new ReducerCheck({
       ...native,
       isComplete: () => this.#evidence.assumptions.complete,
@@ -251,6 +257,8 @@ class GroupCheck implements GroupResult {
       if ("message" in happened) this.#checkDelivery(happened.message, line);
       if ("state" in happened) this.#checkRestart(happened.state, line);
       if ("state" in happened) this.#reducerCheck.started(happened.state, line);
+      if (!this.#reducerCheck.isInSync) this.#hostCheck?.stop();
+      if ("state" in happened) this.#hostCheck?.started(happened.state, line);
       return this.#apply(event);
     }
     if (this.nodes.size === 0) {
@@ -276,6 +284,7 @@ class GroupCheck implements GroupResult {
 
   finish(applied: readonly SafetyViolation[]): void {
     const { violations } = this;
+    if (this.#reducerCheck?.hasWrongStart === false) this.hostHints = this.#hostCheck?.finish() ?? [];
     // No set of voters makes a run correct that has such a violation anyway.
     if (applied.length > 0 || violations.some(({ rule }) => rule === "two-leaders" || MAJORITY_RULES.includes(rule))) {
       for (const [found, at] of this.#doubted.toReversed()) {
@@ -384,6 +393,7 @@ class GroupCheck implements GroupResult {
       this.#sends.add(step);
       this.#stepped.add(event.node);
       this.#reducerCheck?.stepped(step);
+      this.#hostCheck?.stepped(step);
       const { configuration } = step.after;
       if (this.#reducerCheck !== null && configuration !== step.before.configuration) {
         this.#majorities.addConfiguration(configuration);

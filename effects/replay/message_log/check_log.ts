@@ -100,6 +100,9 @@ const MAX_ROWS = 10;
 /** Servers show these problems for no good reason, even in a test that passes. */
 const ALWAYS_SHOWN: readonly string[] = ["campaigns-despite-heartbeats", "lost-data"];
 
+/** These describe what a host's mistake has led to, and blame no code of the reducer. */
+const SHOWN_TO_HOSTS: readonly string[] = ["split-votes", "no-quorum", "lost-data"];
+
 /** No working solution has these deviations by design, so they count even if tests pass with them. */
 const TELLING: readonly DeviationKind[] = [
   "majority-ignored",
@@ -305,9 +308,13 @@ function hintsOf(groups: readonly CheckedGroup[], tests: readonly LoggedTest[]):
     return result.deviations.filter(({ input }) => input.line === last).map((one) => ({ ...hintOf(one, ""), test }));
   });
   const explanations = [...suspects.values()].flatMap((rows) => {
-    const hints = explainFailure(rows, tolerated);
+    // What follows from a host's mistake would suggest a bug in the reducer.
+    const { hostHints } = rows[0].result;
+    const hints = explainFailure(rows, tolerated).filter(({ kind }) =>
+      hostHints.length === 0 || SHOWN_TO_HOSTS.includes(kind)
+    );
     const distinct = hints.filter(({ kind }, i) => hints.findIndex((other) => other.kind === kind) === i);
-    return distinct.slice(0, MAX_HINTS).map((hint) => ({ ...hint, test: rows[0].test }));
+    return [...hostHints, ...distinct].slice(0, MAX_HINTS).map((hint) => ({ ...hint, test: rows[0].test }));
   });
   // A test can fail before its first step, in a helper that inspects a node.
   const stepped = new Set(groups.map(({ test }) => test));

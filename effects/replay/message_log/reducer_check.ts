@@ -153,6 +153,11 @@ export class ReducerCheck {
     ]);
   }
 
+  /** Whether every message so far is one that its sender's reducer produced, or comes from a node without inputs. */
+  get isInSync(): boolean {
+    return !this.#hasNoted;
+  }
+
   started(node: Node, line: number): void {
     const host = this.#updateHost(node);
     this.#run(line, (check) => check.started?.(host, node, [], { hosts: this.#hosts }));

@@ -17,8 +17,8 @@ const MIN_REPEATS = 3;
 function inWords({ machines }: Cluster, suspects: readonly Breach[]): string {
   const stray = machines.transcript.misdelivered;
   const causes = [
-    ...stray === null ? [] : [`${stray} If it is not dropped there: ${BREACHES.receiver}`],
-    ...[...new Set(suspects)].map((breach) => BREACHES[breach]),
+    ...stray === null ? [] : [`${stray} If it is not dropped there: ${BREACHES.receiver.text}`],
+    ...[...new Set(suspects)].map((breach) => BREACHES[breach].text),
   ];
   return `${causes.join(" Otherwise: ")} ${CONTRACT_PAGE}`;
 }

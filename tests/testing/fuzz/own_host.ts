@@ -38,7 +38,6 @@ export type Mistake =
   | "does not truncate the log on disk"
   | "finishes writes out of order"
   | "makes up Persisted"
-  | "reports Applied for the commit index"
   | "drops the messages to peers in Persist.then"
   | "drops every Send";
 
@@ -55,6 +54,10 @@ export interface HostHabits {
   readonly isLazy?: boolean;
   readonly step?: typeof raft.step;
 }
+
+export type Surroundings = Pick<RaftHost, "apply" | "id" | "peers" | "random" | "send" | "store"> & {
+  readonly clock: Pick<RaftHost["clock"], "setTimeout">;
+};
 
 export interface OwnNode extends CompactingNode {
   give(message: raft.Message): void;
@@ -99,7 +102,7 @@ interface Disk {
 const EMPTY: Disk = { hardState: O.none, base: { index: 0, term: 0 }, entries: [], snapshot: O.none };
 const SNAPSHOT_TIMEOUT_MS = 50;
 
-export function ownHost(habits: HostHabits = {}): (host: RaftHost) => OwnNode {
+export function ownHost(habits: HostHabits = {}): (host: Surroundings) => OwnNode {
   return (host) => new OwnHost(host, habits);
 }
 
@@ -114,7 +117,7 @@ class OwnHost implements OwnNode {
   readonly #first: raft.ConfigurationIds;
   readonly #isRestart: boolean;
 
-  constructor(readonly host: RaftHost, readonly habits: HostHabits) {
+  constructor(readonly host: Surroundings, readonly habits: HostHabits) {
     this.#first = habits.configuration ?? raft.ofVoters(...[host.id, ...host.peers].sort());
     this.#isRestart = this.#disk !== EMPTY;
     if (this.#is("bootstraps after a restart")) this.#disk = EMPTY;
@@ -312,8 +315,7 @@ class OwnHost implements OwnNode {
       return this.#route(this.habits.isLazy ? { type: "SnapshotUnavailable" } : { type: "SnapshotAvailable", ...work });
     }
     const { data, index, term } = work;
-    const reported = this.#is("reports Applied for the commit index") ? this.#node.commit : index;
-    const reports: raft.Message[] = this.#is("never gives Applied") ? [] : [{ type: "Applied", index: reported }];
+    const reports: raft.Message[] = this.#is("never gives Applied") ? [] : [{ type: "Applied", index }];
     let { configuration } = this.#machine;
     if (raft.isConfChange(work)) {
       const decoded = raft.decodeConfChange(work);

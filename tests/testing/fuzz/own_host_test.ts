@@ -88,7 +88,7 @@ for (const [mistake, breach] of isFullRun ? MISTAKES : MISTAKES.slice(0, 5)) {
       () => fuzzRaft(create, { seeds: 20, exerciseSnapshots: true }),
       FuzzFailure,
     );
-    assertStringIncludes(/Usual cause.*?(?= Otherwise|$)/m.exec(message)?.[0] ?? message, BREACHES[breach]);
+    assertStringIncludes(/Usual cause.*?(?= Otherwise|$)/m.exec(message)?.[0] ?? message, BREACHES[breach].text);
     const isViolation = !["no-progress", "unstable-leader", "exception"].includes(rule);
     assertEquals(right(checkLog(log)).violations.at(0)?.rule, isViolation ? rule : undefined);
   });

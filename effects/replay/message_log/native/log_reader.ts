@@ -135,7 +135,8 @@ export class LogReader implements EventReader {
     const id = node ?? (isObject(json) && isId(json.to) ? json.to : this.#implicitNode());
     const [message, count] = this.#decode(id, json);
     if ("to" in message && message.to !== id) {
-      throw this.#failure(`"node" is ${id}, but the message is addressed to node ${message.to}`);
+      const rule = this.disk === "logged" ? ". A host must check `to` (rule 3 of the contract for hosts)" : "";
+      throw this.#failure(`"node" is ${id}, but the message is addressed to node ${message.to}${rule}`);
     }
     const events = this.#started.has(id) ? [] : [this.#addNode(id)];
     if (this.#soleNode !== null && "from" in message && message.from !== this.#soleNode) {

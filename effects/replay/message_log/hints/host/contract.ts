@@ -14,8 +14,8 @@ const TITLES = {
   10: "Restarts",
 } as const;
 
-function rule(number: keyof typeof TITLES, demand: string): string {
-  return `The host breaks rule ${number} of the contract (${TITLES[number]}). ${demand}`;
+function rule(number: keyof typeof TITLES, demand: string): { readonly rule: number; readonly text: string } {
+  return { rule: number, text: `The host breaks rule ${number} of the contract (${TITLES[number]}). ${demand}` };
 }
 
 export const CONTRACT_PAGE = 'See "The contract for hosts" in docs/reference/reducer.md.';
@@ -59,6 +59,8 @@ export const BREACHES = {
   ),
   compact: rule(7, "Compact only up to an index that Applied has reported and that SnapshotAvailable covers."),
   request: rule(8, "A proposal needs at least one entry. Build each with proposal or proposeConfChange."),
+  readContext: rule(8, "The context of a ReadIndex must be unique, also across restarts."),
+  fault: rule(9, "Stop a node after a Fault, because its disk or state machine contradicts it."),
   restart: rule(10, "After a crash, call start with everything that is durable. Call bootstrap only for a new node."),
   firstConfiguration: rule(10, "Start every new node with the first configuration of its cluster, or with a snapshot."),
 } as const;

@@ -1,0 +1,184 @@
+// Finds effects that a host never answers (rules 2 to 5 and 7).
+//
+// A slow disk looks like a forgotten report until the report arrives. So an effect counts only if it is still
+// unanswered at the end of the log, or if the node restarts and never gets a report of that kind at all.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../../core/entry.ts";
+import { listsMember } from "../../../../../core/install_snapshot.ts";
+import type { Message, PeerMessage } from "../../../../../core/message.ts";
+import type { Node } from "../../../../../core/node.ts";
+import type { Effect } from "../../../../../core/outbox.ts";
+import { entryOf } from "../../../common/entry_of.ts";
+import type { Breach } from "./contract.ts";
+import { type Finding, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
+
+/** The reports that a host owes: the effect that asks for one, and the breach if it is missing. */
+const REPORTS = {
+  "Persisted": ["a Persist", "persisted"],
+  "vote of its own": ["a Persist", "ownMessages"],
+  "pre-vote of its own": ["a Persist", "ownMessages"],
+  "acknowledgement of its own": ["a Persist", "ownMessages"],
+  "Applied": ["an Apply", "apply"],
+  "SnapshotAvailable or SnapshotUnavailable": ["a RestoreSnapshot", "restore"],
+  "new SnapshotAvailable": ["a SnapshotWanted", "snapshotWanted"],
+  "SnapshotStatus": ["an InstallSnapshot", "snapshotStatus"],
+} as const satisfies Record<string, readonly [string, Breach]>;
+
+type Report = keyof typeof REPORTS;
+
+/** These concern one peer of a leader, and end with its leadership. */
+const LEADER_REPORTS: readonly Report[] = ["new SnapshotAvailable", "SnapshotStatus"];
+
+interface Request {
+  readonly term: number;
+  /** The index that the report must reach, or the peer that it must name. */
+  readonly subject: number;
+  readonly line: number;
+  readonly tick: number;
+}
+
+/** One node between two starts. */
+interface Life {
+  node: Node;
+  ticks: number;
+  tickLine: number;
+  /** The unanswered requests, oldest first. */
+  readonly open: Map<Report, Request[]>;
+}
+
+export class OverdueReports implements Watcher {
+  readonly #lives = new Map<NodeId, Life>();
+  readonly #beforeRestarts: { readonly key: string; readonly finding: Finding }[] = [];
+  /** The kinds of report that each node has ever had, as `node report`. */
+  readonly #given = new Set<string>();
+
+  started(node: Node, line: number, isResumed: boolean): void {
+    const previous = this.#lives.get(node.id);
+    if (previous !== undefined) this.#beforeRestarts.push(...overdueIn(previous));
+    const life: Life = { node, ticks: 0, tickLine: 0, open: new Map() };
+    this.#lives.set(node.id, life);
+    if (!isResumed && node.applied < node.commit) open(life, "Applied", 0, node.commit, line);
+  }
+
+  stepped({ after, before, line, message, outbox }: HostStep): void {
+    const life = this.#lives.get(after.id);
+    if (life === undefined) return;
+    life.node = after;
+    if (message.type === "Tick") [life.ticks, life.tickLine] = [life.ticks + 1, line];
+    this.#takeReport(life, message);
+    if (before.role === "leader" && after.role !== "leader") {
+      // A request that is already overdue shows the mistake, whatever follows.
+      this.#beforeRestarts.push(...overdueIn(life, LEADER_REPORTS));
+      for (const report of LEADER_REPORTS) life.open.delete(report);
+    }
+    for (const effect of outbox) takeEffect(life, effect, line);
+  }
+
+  finish(): readonly Finding[] {
+    const earlier = this.#beforeRestarts.filter(({ key }) => !this.#given.has(key));
+    return [...earlier, ...[...this.#lives.values()].flatMap((life) => overdueIn(life))].map(({ finding }) => finding);
+  }
+
+  #takeReport(life: Life, message: Message): void {
+    const close = (report: Report, isAnswered: (request: Request) => boolean): void => {
+      this.#given.add(`${life.node.id} ${report}`);
+      const requests = life.open.get(report) ?? [];
+      if (LEADER_REPORTS.includes(report)) life.open.set(report, requests.filter((one) => !isAnswered(one)));
+      else while (requests.length > 0 && isAnswered(requests[0])) requests.shift();
+    };
+    // A host may merge reports, so each one also answers the earlier requests.
+    const closeUpTo = (report: Report, term: number, index: number): void =>
+      close(report, (one) => one.term < term || (one.term === term && one.subject <= index));
+    switch (message.type) {
+      case "Persisted":
+        return closeUpTo("Persisted", message.term, message.last.index);
+      case "Applied":
+        return closeUpTo("Applied", 0, message.index);
+      case "SnapshotAvailable":
+        close("new SnapshotAvailable", ({ subject }) => listsMember(message, subject));
+        return closeUpTo("SnapshotAvailable or SnapshotUnavailable", 0, message.index);
+      case "SnapshotUnavailable":
+        return close("SnapshotAvailable or SnapshotUnavailable", () => true);
+      case "SnapshotStatus":
+        return close("SnapshotStatus", ({ subject }) => subject === message.peer);
+      default: {
+        const report = "from" in message && message.from === message.to ? ownReportOf(message) : null;
+        if (report !== null && "from" in message) closeUpTo(report, message.term, indexOf(message));
+      }
+    }
+  }
+}
+
+function takeEffect(life: Life, effect: Effect, line: number): void {
+  const openOnce = (report: Report, peer: NodeId): void => {
+    if (!life.open.get(report)?.some(({ subject }) => subject === peer)) open(life, report, 0, peer, line);
+  };
+  switch (effect.type) {
+    case "Persist":
+      if (O.isSome(effect.snapshot)) {
+        life.open.delete("Applied");
+        life.open.delete("SnapshotAvailable or SnapshotUnavailable");
+      }
+      for (const message of effect.then) {
+        if (message.type === "Persisted") open(life, "Persisted", message.term, message.last.index, line);
+        else if (message.to === message.from) {
+          const report = ownReportOf(message);
+          if (report !== null) open(life, report, message.term, indexOf(message), line);
+        }
+      }
+      return;
+    case "Apply":
+      return open(life, "Applied", 0, effect.entries.at(-1)?.index ?? 0, line);
+    case "RestoreSnapshot":
+      return open(life, "SnapshotAvailable or SnapshotUnavailable", 0, effect.snapshot.index, line);
+    case "SnapshotWanted":
+      return openOnce("new SnapshotAvailable", effect.to);
+    case "Send":
+      if (effect.message.type === "InstallSnapshot") openOnce("SnapshotStatus", effect.message.to);
+  }
+}
+
+function open(life: Life, report: Report, term: number, subject: number, line: number): void {
+  const requests = entryOf(life.open, report, (): Request[] => []);
+  let request = { term, subject, line, tick: life.ticks };
+  // The new request stands for those of the same tick, which bounds the list, and for those whose entries it replaces.
+  for (let last = requests.at(-1); last?.term === term && !LEADER_REPORTS.includes(report); last = requests.at(-1)) {
+    if (last.tick !== life.ticks && last.subject <= subject) break;
+    request = { ...last, subject };
+    requests.pop();
+  }
+  requests.push(request);
+}
+
+function ownReportOf({ type }: PeerMessage): Report | null {
+  if (type === "AppendResponse") return "acknowledgement of its own";
+  return type === "RequestVoteResponse"
+    ? "vote of its own"
+    : type === "RequestPreVoteResponse"
+    ? "pre-vote of its own"
+    : null;
+}
+
+function indexOf(message: PeerMessage): number {
+  return message.type === "AppendResponse" ? message.index : 0;
+}
+
+function overdueIn(
+  { node, open, tickLine, ticks }: Life,
+  among: readonly Report[] = [...open.keys()],
+): readonly { readonly key: string; readonly finding: Finding }[] {
+  // Such a host knows that it is late, and has told the node.
+  if (node.election.status.stalled || node.election.status.corrupt) return [];
+  return among.flatMap((report) => {
+    const oldest = open.get(report)?.at(0);
+    if (oldest === undefined || ticks - oldest.tick <= toleratedTicks(node)) return [];
+    const [effect, breach] = REPORTS[report];
+    const peer = LEADER_REPORTS.includes(report) ? ` for node ${oldest.subject}` : "";
+    const message = `node ${node.id} gets no ${report} in the ${ticks - oldest.tick} ticks after ${effect}${peer}`;
+    const quotes = [[oldest.line, `the outbox of this line has ${effect}`], [
+      tickLine,
+      "the node still waits",
+    ]] as const;
+    return [{ key: `${node.id} ${report}`, finding: { breach, message, quotes, since: oldest.line } }];
+  });
+}

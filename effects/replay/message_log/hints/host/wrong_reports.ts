@@ -1,0 +1,144 @@
+// Finds inputs that contradict what the node has asked of its host, or that the reducer objects to.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../../core/entry.ts";
+import type { Applied, Persisted, ReadIndex, SnapshotAvailable } from "../../../../../core/message.ts";
+import type { Node } from "../../../../../core/node.ts";
+import type { Fault, Refused } from "../../../../../core/outbox.ts";
+import { describeObjection } from "../../../common/describe.ts";
+import { entryOf } from "../../../common/entry_of.ts";
+import { OBJECTIONS } from "./contract.ts";
+import { type Finding, Findings, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
+
+/** For at least this many lines after a write, a late `Persisted` is told apart from one that was made up. */
+const REMEMBERED_LINES = 10_000;
+
+/** One node between two starts. */
+interface Life {
+  readonly isResumed: boolean;
+  /** The line that asks for each `Persisted`, oldest first. */
+  readonly writes: Map<string, number>;
+  forgottenUpTo: number;
+  /** The latest of those lines whose `Persisted` has arrived, and the line on which it did. */
+  persisted: { readonly request: number; readonly line: number };
+  /** The highest index that the state machine was given. */
+  offered: number;
+  applied: { readonly index: number; readonly line: number };
+  fault: { readonly line: number; ticks: number } | null;
+}
+
+export class WrongReports implements Watcher {
+  readonly #findings = new Findings();
+  readonly #lives = new Map<NodeId, Life>();
+  /** For each node, its forwarded reads by their context. */
+  readonly #reads = new Map<NodeId, Map<string, { readonly ticket: number; readonly line: number }>>();
+
+  started({ commit, id }: Node, _line: number, isResumed: boolean): void {
+    const [persisted, applied] = [{ request: 0, line: 0 }, { index: 0, line: 0 }];
+    this.#lives.set(id, {
+      isResumed,
+      writes: new Map(),
+      forgottenUpTo: 0,
+      persisted,
+      offered: commit,
+      applied,
+      fault: null,
+    });
+  }
+
+  stepped(step: HostStep): void {
+    const { after, before, line, message, outbox } = step;
+    const life = this.#lives.get(after.id);
+    if (life === undefined) return;
+    const [head] = outbox;
+    if (head?.type === "Refused" || head?.type === "Fault") return this.#takeObjection(life, head, step);
+    if (message.type === "Persisted") this.#takePersisted(life, after.id, message, line);
+    if (message.type === "Applied") this.#takeApplied(life, before, message, line);
+    if (message.type === "SnapshotAvailable") this.#takeSnapshot(life, before, message, line);
+    if (message.type === "Tick" && life.fault !== null && ++life.fault.ticks > toleratedTicks(after)) {
+      const text = `node ${after.id} keeps running after a Fault`;
+      this.#findings.add("fault", text, [life.fault.line, "the Fault"], [line, "the node still gets ticks"]);
+    }
+    for (const effect of outbox) {
+      if (effect.type === "Apply") life.offered = Math.max(life.offered, effect.entries.at(-1)?.index ?? 0);
+      if (effect.type === "Persist" && O.isSome(effect.snapshot)) life.offered = effect.snapshot.value.index;
+      const asked = effect.type === "Persist" ? effect.then.at(-1) : undefined;
+      if (asked?.type === "Persisted") entryOf(life.writes, keyOf(asked), () => line);
+      if (message.type === "ReadIndex" && effect.type === "Send" && effect.message.type === "ForwardedReadIndex") {
+        this.#takeForwardedRead(after.id, message, line);
+      }
+    }
+  }
+
+  finish(): readonly Finding[] {
+    return this.#findings.all;
+  }
+
+  #takeObjection(life: Life, { reason, type }: Fault | Refused, { before, line, message }: HostStep): void {
+    if (type === "Fault") life.fault ??= { line, ticks: 0 };
+    const isUnreported = reason.type === "CompactBeyondApplied" && life.applied.line === 0;
+    const breach = isUnreported ? "apply" : OBJECTIONS[reason.type];
+    if (breach === undefined) return;
+    const text = `node ${before.id} answers ${message.type} with ${type}: ${describeObjection(reason)}`;
+    this.#findings.add(breach, isUnreported ? `${text}. It has had no Applied` : text, [line, "the input"]);
+  }
+
+  #takePersisted(life: Life, id: NodeId, message: Persisted, line: number): void {
+    const { persisted, writes } = life;
+    const request = writes.get(keyOf(message));
+    if (request === undefined) {
+      const text = `node ${id} gets a Persisted that no Persist has asked for since its start`;
+      if (!life.isResumed) this.#findings.add("writeOrder", text, [line, "the report"]);
+    } else if (request < persisted.request) {
+      this.#findings.add(
+        "writeOrder",
+        `node ${id} gets the Persisted of one write after that of a later write`,
+        [request, "the earlier write"],
+        [persisted.request, "the later write"],
+        [persisted.line, "the later write is reported first"],
+        [line, "the earlier write is reported"],
+      );
+    } else {
+      life.persisted = { request, line };
+      if (request < life.forgottenUpTo + 2 * REMEMBERED_LINES) return;
+      life.forgottenUpTo = request - REMEMBERED_LINES;
+      for (const [key, asked] of writes) {
+        if (asked > life.forgottenUpTo) break;
+        writes.delete(key);
+      }
+    }
+  }
+
+  #takeApplied(life: Life, { id }: Node, { index }: Applied, line: number): void {
+    const { applied, offered } = life;
+    if (index > offered) {
+      const text = `node ${id} gets Applied for index ${index}, but its Apply effects end at index ${offered}`;
+      this.#findings.add("apply", text, [line, "the report"]);
+    } else if (index < applied.index) {
+      const text = `node ${id} gets Applied for index ${index} after Applied for index ${applied.index}`;
+      this.#findings.add("apply", text, [applied.line, "the later entry"], [line, "the earlier entry"]);
+    } else life.applied = { index, line };
+  }
+
+  #takeSnapshot({ offered }: Life, { id, log }: Node, { index, term }: SnapshotAvailable, line: number): void {
+    const problem = index > offered
+      ? `its Apply effects end at index ${offered}`
+      : log.knows(index) && log.termAt(index) !== term
+      ? `that entry has term ${log.termAt(index)}`
+      : null;
+    if (problem === null) return;
+    const text = `node ${id} gets a snapshot at index ${index} of term ${term}, but ${problem}`;
+    this.#findings.add("snapshot", text, [line, "the snapshot"]);
+  }
+
+  #takeForwardedRead(id: NodeId, { context, ticket }: ReadIndex, line: number): void {
+    const first = entryOf(entryOf(this.#reads, id, () => new Map()), context.join(), () => ({ ticket, line }));
+    // With the same ticket, it may be a retry.
+    if (first.ticket === ticket) return;
+    const text = `node ${id} forwards two reads with the same context`;
+    this.#findings.add("readContext", text, [first.line, "the first read"], [line, "the second read"]);
+  }
+}
+
+function keyOf({ last, term }: Persisted): string {
+  return `${term} ${last.index} ${last.term}`;
+}

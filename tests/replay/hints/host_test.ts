@@ -1,0 +1,287 @@
+/** `replay` names the rule of the contract that a recorded host has broken, and blames no correct host. */
+import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import * as raft from "../../../core/mod.ts";
+import { type Breach, BREACHES } from "../../../effects/replay/message_log/hints/host/contract.ts";
+import { checkLog, type LogReport, type RecordedLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
+import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { fuzzRaft } from "../../../effects/testing/fuzz/fuzz_raft.ts";
+import type { RaftHost } from "../../../effects/testing/fuzz/host.ts";
+import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";
+import { clientWorkload, kvApp, makePlan, PROFILES, runPlan } from "../../../effects/testing/sim/mod.ts";
+import { run } from "../../cli/replay/command_line.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { right } from "../../support/either.ts";
+import { longTest } from "../../support/long.ts";
+import { times } from "../../support/times.ts";
+import {
+  type HostHabits,
+  type Mistake,
+  ownHost,
+  type OwnNode,
+  type Surroundings,
+} from "../../testing/fuzz/own_host.ts";
+
+const TICK_MS = 10;
+const IDS = [1, 2, 3];
+
+/** Three hosts that share one log. A host that throws stops. */
+class Hosts {
+  readonly clock = new SimulatedClock();
+  readonly log = recordLog();
+  readonly nodes = new Map<number, OwnNode>();
+  isolated = 0;
+  readonly #disks = new Map<string, unknown>();
+  readonly #random = seededRandom(1).next;
+
+  constructor(readonly habits: HostHabits) {
+    IDS.forEach((id) => this.start(id));
+  }
+
+  get leader(): number {
+    const states = [...this.nodes.values()].map((node) => node.state()).sort((a, b) => b.term - a.term);
+    return states.find(({ role }) => role === "leader")?.id ?? 1;
+  }
+
+  start(id: number): void {
+    let node: OwnNode | undefined;
+    const after = (work: () => unknown, ms = 0): number => {
+      this.clock.after(ms, () => this.nodes.get(id) === node && this.on(id, work));
+      return 0;
+    };
+    const send: RaftHost["send"] = (to, packet) => {
+      if (id === this.isolated || to === this.isolated) return;
+      this.clock.after(1, () => this.on(to, (peer) => peer.receive(packet, id)));
+    };
+    const host: Surroundings = {
+      id,
+      peers: IDS.filter((other) => other !== id),
+      send,
+      store: {
+        get: <Value>() => this.#disks.get(`${id}`) as Value,
+        set: (_, value) => void this.#disks.set(`${id}`, value),
+      },
+      clock: { setTimeout: after },
+      random: this.#random,
+      apply: (_index, _command) => {},
+    };
+    // A test may change the habits later.
+    this.nodes.set(id, node = ownHost(Object.assign(this.habits, { step: this.log.step }))(host));
+  }
+
+  on(id: number, work: (node: OwnNode) => unknown): void {
+    const node = this.nodes.get(id);
+    if (node !== undefined && E.isLeft(E.tryCatch(() => work(node), String))) this.nodes.delete(id);
+  }
+
+  async run(ticks: number): Promise<void> {
+    for (let i = 0; i < ticks; i++) {
+      for (const id of IDS) this.on(id, (node) => node.tick?.());
+      await this.clock.runUntil(() => false, TICK_MS);
+    }
+  }
+
+  async propose(count: number): Promise<void> {
+    for (let i = 0; i < count; i++) this.on(this.leader, (node) => node.propose(`cmd${i}`));
+    await this.run(6);
+  }
+}
+
+/** An election, a change, overwritten entries, restarts and a snapshot. */
+async function story(habits: HostHabits): Promise<RecordedLog> {
+  const hosts = new Hosts(habits);
+  const restartAll = (): void => IDS.forEach((id) => E.tryCatch(() => hosts.start(id), String));
+  await hosts.run(40);
+  await hosts.propose(3);
+  const change = { ...raft.NO_CHANGE, changes: [{ type: "addLearnerNode", id: 4 }] } as const;
+  hosts.on(
+    hosts.leader,
+    (node) => node.give({ type: "Propose", ticket: 1, entries: [raft.proposeConfChange(change)] }),
+  );
+  await hosts.run(6);
+  hosts.isolated = hosts.leader;
+  await hosts.propose(3);
+  await hosts.run(40);
+  hosts.isolated = 0;
+  await hosts.propose(1);
+  await hosts.propose(1);
+  restartAll();
+  await hosts.run(40);
+  hosts.isolated = hosts.leader % 3 + 1;
+  await hosts.propose(3);
+  for (const id of IDS) hosts.on(id, (node) => node.compact(node.state().applied, ""));
+  hosts.isolated = 0;
+  await hosts.run(90);
+  if (habits.mistake === "restarts with the first configuration") restartAll();
+  await hosts.run(1);
+  return hosts.log;
+}
+
+function hostHints(lines: readonly string[]): LogReport["hints"] {
+  return right(checkLog(lines)).hints.filter(({ kind }) => kind.startsWith("host-rule-"));
+}
+
+function assertNamed(lines: readonly string[], breach: Breach): void {
+  const [first] = hostHints(lines);
+  assertStringIncludes(first?.cause ?? "no hint", BREACHES[breach].text, first?.message);
+  assertEquals(first.kind, `host-rule-${BREACHES[breach].rule}`);
+  assertGreater(first.evidence.length, 0);
+  for (const { line, text } of first.evidence) assertStringIncludes(lines[line - 1], text.slice(0, 20));
+}
+
+/** The other mistakes of `own_host.ts` leave no trace in this story, and `fuzzRaft` names them. */
+const MISTAKES: readonly (readonly [Mistake, Breach])[] = [
+  ["never gives Persisted", "persisted"],
+  ["never gives Applied", "apply"],
+  ["never gives ApplyConfChange", "confChange"],
+  ["drops messages to its own node", "ownMessages"],
+  ["drops its own votes and acknowledgements", "ownMessages"],
+  ["has a constant random", "random"],
+  ["has a random out of range", "random"],
+  ["loses the vote in a restart", "hardState"],
+  ["loses the hard state", "hardState"],
+  ["steps an old state from inside an effect", "oldState"],
+  ["never gives SnapshotStatus", "snapshotStatus"],
+  ["ignores SnapshotWanted", "snapshotWanted"],
+  ["gives no SnapshotAvailable after a restore", "restore"],
+  ["never ticks", "tick"],
+  ["gives Applied before ApplyConfChange", "confChange"],
+  ["gives ApplyConfChange twice", "confChange"],
+  ["vetoes changes on one node", "veto"],
+  ["loses the commit index in a restart", "commit"],
+  ["loses entries in a restart", "entries"],
+  ["bootstraps after a restart", "restart"],
+  ["restarts with the first configuration", "storedConfiguration"],
+  ["compacts without a snapshot", "compact"],
+  ["gives a snapshot the current term", "snapshot"],
+  ["gives a snapshot the first configuration", "snapshot"],
+  ["does not truncate the log on disk", "truncation"],
+  ["finishes writes out of order", "writeOrder"],
+  ["makes up Persisted", "writeOrder"],
+];
+
+const IN_QUICK_RUN: readonly Mistake[] = [
+  "never gives Applied",
+  "loses the vote in a restart",
+  "vetoes changes on one node",
+];
+
+for (const [mistake, breach] of MISTAKES) {
+  (IN_QUICK_RUN.includes(mistake) ? Deno.test : longTest)(`replay names the rule if a host ${mistake}`, async () => {
+    assertNamed((await story({ mistake, isLazy: mistake === "ignores SnapshotWanted" })).lines, breach);
+  });
+}
+
+Deno.test("replay names the line and the rule if a host delivers to the wrong node", () => {
+  const checked = checkLog(logOf([HEARTBEAT, { ...HEARTBEAT, to: 3 }]));
+  assertMatch(E.isLeft(checked) ? checked.left.message : "", /3.*addressed to node.*rule 3/);
+});
+
+Deno.test("replay names a write that was acknowledged before a crash lost it", async () => {
+  const hosts = new Hosts({ mistake: "writes 30 ms after sending" });
+  await hosts.run(40);
+  hosts.on(hosts.leader, (node) => node.propose("lost"));
+  await hosts.run(1);
+  hosts.start(hosts.leader % 3 + 1);
+  await hosts.run(1);
+  assertNamed(hosts.log.lines, "entries");
+});
+
+Deno.test("replay names a follower that gets no ticks, also in the log of its own process", async () => {
+  const hosts = new Hosts({ mistake: "does not tick after a restart" });
+  await hosts.run(40);
+  const follower = hosts.leader % 3 + 1;
+  hosts.start(follower);
+  await hosts.run(60);
+  const { lines } = hosts.log;
+  assertNamed(lines, "tick");
+  assertNamed(lines.filter((line, i) => i === 0 || line.startsWith(`{"node":${follower},`)), "tick");
+});
+
+/** The log of one node of three. */
+function logOf(inputs: readonly raft.Message[], others: readonly (readonly number[])[] = []): readonly string[] {
+  const log = recordLog();
+  const boot = (id: number, voters: readonly number[]): raft.Node =>
+    right(raft.bootstrap({ id, options: raft.DEFAULT_OPTIONS }, voters));
+  inputs.reduce((node, message) => log.step(node, message)[0], boot(1, IDS));
+  others.forEach((voters, i) => log.step(boot(4 + i, voters), { type: "Tick", random: 0 }));
+  return log.lines;
+}
+
+const HEARTBEAT = { type: "Heartbeat", from: 2, to: 1, term: 1, commit: 0, read: { _tag: "None" } } as const;
+
+Deno.test("replay names an Applied for an entry that no Apply has had", () => {
+  const entries = [{ ...raft.proposal(new Uint8Array()), index: 1, term: 1 }];
+  const append = { type: "Append", from: 2, to: 1, term: 1, prev: { index: 0, term: 0 }, entries, commit: 1 } as const;
+  assertNamed(logOf([append, { type: "Applied", index: 1 }]), "apply");
+});
+
+Deno.test("replay names a host that never keeps the next state", () => {
+  const [log, node] = [recordLog(), right(raft.bootstrap({ id: 1, options: raft.DEFAULT_OPTIONS }, IDS))];
+  for (let i = 0; i < 20; i++) log.step(node, { type: "Tick", random: i / 20 });
+  assertNamed(log.lines, "oldState");
+});
+
+Deno.test("replay names a read context that is used twice, but not a retry", () => {
+  const read = (ticket: number): raft.Message => ({ type: "ReadIndex", ticket, context: Uint8Array.of(1) });
+  assertNamed(logOf([HEARTBEAT, read(1), read(2)]), "readContext");
+  assertEquals(hostHints(logOf([HEARTBEAT, read(1), read(1)])), []);
+});
+
+Deno.test("replay names a node that starts with another configuration", () => {
+  assertNamed(logOf([HEARTBEAT], [[1, 2, 3, 4]]), "firstConfiguration");
+  assertEquals(hostHints(logOf([HEARTBEAT], [IDS])), []);
+});
+
+Deno.test("replay names a node that keeps running after a Fault", () => {
+  const rest = Array.from({ length: 60 }, (_, i) => [HEARTBEAT, { type: "Tick", random: i / 60 } as const]).flat();
+  const hints = hostHints(logOf([{ type: "Applied", index: 7 }, ...rest]));
+  assertEquals(hints.map(({ kind }) => kind), ["host-rule-4", "host-rule-9"]);
+});
+
+longTest("a correct host gets no hint, wherever its log ends", async () => {
+  for (const habits of [{}, { isLazy: true, diskMs: 3, applyMs: 15, options: raft.NODE_OPTIONS }]) {
+    const { lines } = await story(habits);
+    for (const word of ["InstallSnapshot", "ApplyConfChange", '"state"']) assertStringIncludes(lines.join(), word);
+    for (let end = lines.length; end > 100; end -= times(97, 661)) assertEquals(hostHints(lines.slice(0, end)), []);
+  }
+});
+
+for (const field of ["diskMs", "applyMs"] as const) {
+  Deno.test(`a lag in ${field} gets a hint only from five election timeouts on, and until it ends`, async () => {
+    const habits = { diskMs: 0, applyMs: 0 };
+    const hosts = new Hosts(habits);
+    await hosts.run(40);
+    habits[field] = 60 * TICK_MS;
+    hosts.on(hosts.leader, (node) => node.propose("slow"));
+    const counts: number[] = [];
+    for (const ticks of [50, 5, 15]) {
+      await hosts.run(ticks);
+      counts.push(Math.min(1, hostHints(hosts.log.lines).length));
+    }
+    assertEquals(counts, [0, 1, 0]);
+  });
+}
+
+for (const habits of [{ diskMs: 15, applyMs: 30, isLazy: true }, { diskMs: 4, options: raft.NODE_OPTIONS }]) {
+  longTest(`a correct host gets no hint under the faults of fuzzRaft (disk of ${habits.diskMs} ms)`, async () => {
+    const logs: RecordedLog[] = [];
+    await fuzzRaft((host) => {
+      if (host.id === 1 && host.clock.now() === 0 && host.store.get("disk") === undefined) logs.push(recordLog());
+      return ownHost({ ...habits, step: logs[logs.length - 1].step })(host);
+    }, { seeds: times(60, 3), exerciseSnapshots: true });
+    assertEquals(logs.flatMap(({ lines }) => hostHints(lines)), []);
+  });
+}
+
+longTest("the exported log of a simulated run gets no hint for hosts", async () => {
+  for (let seed = 1; seed <= times(6, 1); seed++) {
+    const [folder, recording] = [tempDirectory(), new RunRecording()];
+    const plan = makePlan(seed, { faults: PROFILES.chaos, seconds: 30, clients: 2 });
+    assertEquals((await runPlan(kvApp(), plan, recording.hooks(clientWorkload))).failure, null);
+    await recording.copyTo(`${folder}/nodes`);
+    assertEquals((await run("export", `${folder}/nodes`, "--to", "log", "--out", `${folder}/log.jsonl`)).code, 0);
+    assertEquals(hostHints((await Deno.readTextFile(`${folder}/log.jsonl`)).split("\n")), []);
+  }
+});
