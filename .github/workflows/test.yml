@@ -12,6 +12,11 @@ on:
 permissions:
   contents: read
 
+# A new push to a pull request cancels its earlier run. Each push to main must finish, because it selects its own mutants.
+concurrency:
+  group: test-${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
+
 jobs:
   quick:
     strategy:
@@ -42,11 +47,11 @@ jobs:
           deno-version: 2.9.6
       - run: deno task test:std
 
-  # The HTTP server uses an undocumented function of Deno, so a change must be noticed before users meet it.
-  latest-deno:
+  # A change to the internals in docs/maintainers/runtime-internals.md must be noticed before users meet it.
+  latest-runtimes:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 40
     steps:
       - uses: actions/checkout@v5
         with:
@@ -54,7 +59,15 @@ jobs:
       - uses: denoland/setup-deno@v2
         with:
           deno-version: latest
-      - run: deno task test
+      - uses: actions/setup-node@v5
+        with:
+          node-version: latest
+      - uses: oven-sh/setup-bun@v2
+        with:
+          bun-version: latest
+      - run: bash .ci/internals
+      - if: ${{ !cancelled() }}
+        run: deno task test
 
   mutation:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -82,6 +95,7 @@ jobs:
         run: echo "steps=$(bash .ci/run --jobs)" >>"$GITHUB_OUTPUT"
 
   ci:
+    name: ${{ matrix.step }}
     needs: list
     strategy:
       fail-fast: false
@@ -100,7 +114,7 @@ jobs:
         with:
           fetch-depth: 0 # tests run earlier releases, and the mutants are selected by a diff
           persist-credentials: false
-      - if: matrix.step == 'long' # it vets the adapters for `fuzz`
+      - if: startsWith(matrix.step, 'long') # it vets the adapters for `fuzz`
         uses: actions/setup-go@v6
         with:
           go-version: "1.26"
@@ -110,6 +124,9 @@ jobs:
           git config --global --add safe.directory '*'
           apt-get update -qq
           apt-get install -y -qq python3-venv
+      # Between releases, the committed build may be stale. A tag gets no such help.
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: npx -y deno@2.9.6 run --lock --frozen -A effects/replay/viewer/build.ts
       - run: >-
           bash .ci/run ${{ matrix.step }}
           ${{ env.IS_CHANGE != 'true' && '--all' || '' }}
