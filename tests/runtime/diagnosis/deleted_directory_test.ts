@@ -63,6 +63,18 @@ test("the alarm ends when a moved directory returns", async () => {
   assertMatch(screenOf([world.store]), /^Healthy/);
 });
 
+test("the alarm waits two seconds, in which startJob closes its node and gives its own advice", async () => {
+  const path = `${tempDirectory()}/data`;
+  await using world = await after(fileStorage(path), () => {});
+  for (let checks = 0; checks < 2; checks++) {
+    LOSSES.moved(path);
+    await world.clock.advance(1_900);
+    Deno.renameSync(`${path}.old`, path);
+    await world.clock.advance(3_100);
+  }
+  assertEquals(world.errors, []);
+});
+
 test("a custom disk, a deleted lock and a directory without access raise no alarm", async () => {
   const root = tempDirectory();
   const disk: Disk = memoryDisk();

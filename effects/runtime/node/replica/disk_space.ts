@@ -67,7 +67,7 @@ export class DiskWatch {
   #headroom = Infinity;
   /** Whether this node ignored the latest entries. Large ones are ignored before the usable room is gone. */
   #hasPostponed = false;
-  #directory = { isDeleted: false, checkedAt: -Infinity };
+  #directory = { misses: 0, checkedAt: -Infinity };
 
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
@@ -79,9 +79,10 @@ export class DiskWatch {
     const { clock, identity: { id: peer }, storage } = this.#parts;
     const now = clock.now();
     if (now >= this.#directory.checkedAt + DIRECTORY_CHECK_MS) {
-      this.#directory = { isDeleted: isUnlinked(storage), checkedAt: now };
+      this.#directory = { misses: isUnlinked(storage) ? this.#directory.misses + 1 : 0, checkedAt: now };
     }
-    return this.#directory.isDeleted ? { type: "Alert", peer, code: "DirectoryDeleted", what: IS_DELETED } : null;
+    // `startJob` closes its node within a second, and gives its own advice. The second check leaves it the time.
+    return this.#directory.misses > 1 ? { type: "Alert", peer, code: "DirectoryDeleted", what: IS_DELETED } : null;
   }
 
   /** Measures this node's volume now. */
