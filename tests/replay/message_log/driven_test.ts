@@ -40,6 +40,11 @@ function findings(start: string, lines: readonly string[]): string {
   return right(checkLog(log)).violations.map(({ cause, message }) => `${message}. ${cause}`).join("\n");
 }
 
+const refuses = (asked: number, term: number): string[] => [
+  message("RequestVote", 3, 2, asked, { index: asked > 2 ? 3 : 0, log_term: asked > 2 ? 2 : 0 }),
+  message("RequestVoteResponse", 2, 3, term, { reject: true }),
+];
+
 const LEGAL: Readonly<Record<string, readonly string[]>> = {
   "applying again after a crash": [...applies(2, 1, 2), CRASH, ...applies(2, 1, 2, 3)],
   "a state that survives a crash": [...applies(2, 1, 2), CRASH, ...applies(2, 3)],
@@ -48,6 +53,16 @@ const LEGAL: Readonly<Record<string, readonly string[]>> = {
   "a gap after an unknown message": ['{"from":1,"to":2,"body":"AAEC"}', ...applies(2, 3)],
   "restoring the current state": [REPORTS, restore(2), restore(2), ...applies(2, 3)],
   "a late request from before a crash": [...FOLLOWS, CRASH, LATE, message("RequestVote", 2, 3, 1)],
+  "a refusal that may only repeat the request's term": [...refuses(3, 3), CRASH, append(2), ACK],
+  "a refusal by a node that keeps following its leader": [
+    ...refuses(1, 2),
+    ...refuses(3, 3),
+    append(2),
+    ACK,
+    CRASH,
+    append(2),
+    ACK,
+  ],
   "a late acknowledgement": [append(2), ...VOTES_LATER, append(2), ACK],
 };
 
@@ -67,6 +82,18 @@ const ILLEGAL: Readonly<Record<string, readonly [readonly string[], RegExp]>> = 
     /keep the entries that follow/,
   ],
   "a term that falls in a crash": [[...FOLLOWS, CRASH, message("RequestVote", 2, 3, 1)], /not persisted/],
+  "a term that a rejection has shown": [
+    [...refuses(1, 4), CRASH, append(2), ACK],
+    /reached term 4. currentTerm is not persisted/,
+  ],
+  "a term that was adopted for a refusal": [
+    [...refuses(1, 2), ...refuses(3, 3), CRASH, append(2), ACK],
+    /reached term 3/,
+  ],
+  "a term that arrives after the crash": [
+    [refuses(1, 4)[0], CRASH, LATE, refuses(1, 4)[1], ...refuses(1, 2)],
+    /not persisted/,
+  ],
   "a stale grant": [
     [message("RequestVote", 3, 2, 1), message("RequestVoteResponse", 2, 3, 2)],
     /grants a vote request of term 1/,
@@ -164,4 +191,17 @@ Deno.test("a snapshot covers its commands although the adapter counts one higher
     return violations.filter(({ rule }) => rule === "invariant").length;
   };
   assertEquals([violationsAfter(2), violationsAfter(1)], [0, 1]);
+});
+
+Deno.test("a restart is not blamed if the node has had none, and the proof has the message that cleared a vote", () => {
+  const grant = (to: number): string[] => [message("RequestVote", to, 2, 2), message("RequestVoteResponse", 2, to, 2)];
+  const violationAfter = (...between: string[]) =>
+    right(checkLog(["raftfold: voters 1 2 3", START, ...grant(1), ...between, ...grant(3)])).violations.find((
+      { rule },
+    ) => rule === "two-votes")!;
+  const { cause, evidence } = violationAfter(message("Heartbeat", 1, 2, 2));
+  assertEquals([/persist/.test(cause), evidence.map(({ line }) => line)], [false, [4, 5]]);
+  assertMatch(violationAfter(CRASH).cause, /^Node 2 crashes/);
+  const obeys = [message("Heartbeat", 3, 2, 1), message("HeartbeatResponse", 2, 3, 1)];
+  assertMatch(violationAfter(...obeys).cause, /^A handler adopts a lower term/);
 });

@@ -58,7 +58,7 @@ describe("safety rules", () => {
 
   it("leader-without-majority does not count rejections", () => {
     assertEquals(violationsAfterStart(request("2>3", 2), `${vote("3>2", 2)}reject:true`, heartbeat("2>3", 2)), [
-      "8 leader-without-majority 6",
+      "8 leader-without-majority 6,7",
     ]);
   });
 

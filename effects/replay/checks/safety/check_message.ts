@@ -13,6 +13,7 @@ import {
   type CheckResult,
   countsIn,
   type Evidence,
+  lastOwnTerm,
   majorityIndex,
   quorumSize,
   type TermFacts,
@@ -22,6 +23,7 @@ import {
   votersLine,
 } from "./evidence.ts";
 import { descending } from "./int_map.ts";
+import { diagnoseCommit, recordResponse } from "./miscounts.ts";
 import { checkAck, checkAppend, recordSnapshot } from "./replication.ts";
 import { type ProofLine, type SafetyViolation, violation } from "./rules.ts";
 
@@ -53,8 +55,17 @@ export function checkMessage(
 export function checkWithVoters(current: Evidence, message: Message): CheckResult {
   const unchanged: CheckResult = [current, []];
   if (!isFromPeer(message)) return unchanged;
-  if (message.type === "RequestVoteResponse") return message.granted ? checkGrantedVote(current, message) : unchanged;
+  if (message.type === "RequestVoteResponse") {
+    const { from, granted, term, to } = message;
+    const evidence = recordResponse(current, "votes", to, { from, term, isPositive: granted, index: 0 });
+    return granted ? checkGrantedVote(evidence, message) : [evidence, []];
+  }
   if (message.type === "AppendResponse") return O.isNone(message.hint) ? checkAck(current, message) : unchanged;
+  // TinyKV's own tests send snapshots without a term, so a follower may install one.
+  if (message.term === 0 && message.type === "InstallSnapshot") {
+    const term = lastOwnTerm(current, message.from);
+    return [recordSnapshot(current, { ...message, term }, message.snapshot.index), []];
+  }
   if (message.term === 0) return unchanged;
   switch (message.type) {
     case "RequestVote":
@@ -120,6 +131,12 @@ function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbea
     replicatedIn ??= facts;
   }
   const claim = `leader ${from} of term ${term} announces commit index ${commit}`;
+  const holders = [
+    from,
+    ...Array.from(descending(current.acks)).flatMap(([id, { index }]) => index < commit ? [] : id),
+  ];
+  const missing = Math.max(1, quorumSize(sets[0]) - holders.filter((id) => countsIn(sets[0], id)).length);
+  const { cause, proof } = diagnoseCommit(before, from, term, commit, missing);
   const found = replicatedIn?.base
     ? violation(
       "commit-of-older-term",
@@ -140,8 +157,10 @@ function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbea
       [
         { line: current.leader.line, note: `node ${from} acts as leader` },
         ...ackLines(current),
+        ...proof,
         votersLine(sets[0]),
       ],
+      cause,
     );
   return [evidence, [found]];
 }

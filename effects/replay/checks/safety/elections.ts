@@ -22,17 +22,18 @@ import {
 } from "./evidence.ts";
 import { descending, lookup } from "./int_map.ts";
 import { describePosition, isNewer, newerEntryHeld } from "./leader_logs.ts";
-import { type SafetyViolation, violation } from "./rules.ts";
+import { diagnoseElection } from "./miscounts.ts";
+import { IN_RESTART, type SafetyViolation, violation } from "./rules.ts";
 
 /** The causes that fit better than a rule's usual one, where the evidence is more specific. */
 const CAUSES = {
   keptConflict:
     "Its log is long enough, so it kept a conflicting entry instead of truncating its log, or it reports the wrong last term.",
   indexIgnored:
-    "The up-to-date check is missing or does not compare indexes when the terms are equal, or the voter lost entries by truncating without a conflict or in a restart.",
+    `The up-to-date check is missing or does not compare indexes when the terms are equal, or the voter lost entries by truncating without a conflict${IN_RESTART.voter}.`,
   ownVote:
-    "The vote is not checked before granting another, or a candidate does not record its vote for itself or increment its term. Or the vote is cleared within the term, or is not persisted.",
-  sameTerm: "so it did not increment its term for this election, or had not persisted the term before a restart.",
+    `The vote is not checked before granting another, or a candidate does not record its vote for itself or increment its term. Or the vote is cleared within the term${IN_RESTART.vote}.`,
+  sameTerm: `so it did not increment its term for this election${IN_RESTART.term}.`,
   deposed:
     "It adopts a higher term without becoming a follower, or its heartbeat timer keeps running after it steps down. Or it keeps the votes of its earlier election, and so wins without asking.",
 } as const;
@@ -142,22 +143,26 @@ export function checkLeader(before: Evidence, { from, term }: Pick<Header, "from
   const { base, leader } = termFacts(before, term);
   const violations: SafetyViolation[] = [];
   const isDeposed = before.assumptions.complete && campaign === null && hasLedBefore(before, from, term);
-  const cause = isDeposed
-    ? `Node ${from} led an earlier term, and did not campaign in this one. ${CAUSES.deposed}`
-    : undefined;
-  if (leader !== null) {
-    violations.push(
-      violation("two-leaders", line, `nodes ${leader.node} and ${from} both lead term ${term}`, [{
-        line: leader.line,
-        note: `node ${leader.node} acts as leader`,
-      }], cause),
-    );
-  }
   const sets = voterSets(before, { kind: "election", leader: from, term, lastIndex: campaign?.index ?? Infinity });
   const supporters = [from, ...votesFrom.map(({ node }) => node)].sort((a, b) => a - b);
-  if (sets.length > 0 && !sets.some((set) => isMajority(set, supporters))) {
+  const lacksMajority = sets.length > 0 && !sets.some((set) => isMajority(set, supporters));
+  const counted = lacksMajority ? supporters.filter((node) => countsIn(sets[0], node)) : [];
+  const miscount = lacksMajority ? diagnoseElection(before, from, term, quorumSize(sets[0]) - counted.length) : null;
+  const cause = isDeposed
+    ? `Node ${from} led an earlier term, and did not campaign in this one. ${CAUSES.deposed}`
+    : miscount?.cause;
+  const proof = isDeposed ? [] : miscount?.proof ?? [];
+  if (leader !== null) {
+    violations.push(
+      violation("two-leaders", line, `nodes ${leader.node} and ${from} both lead term ${term}`, [
+        { line: leader.line, note: `node ${leader.node} acts as leader` },
+        ...proof,
+      ], cause),
+    );
+  }
+  if (lacksMajority) {
     const voters = nodesInWords(supporters);
-    const among = supporters.every((node) => countsIn(sets[0], node)) ? "" : ` of ${nodesInWords(sets[0].voters)}`;
+    const among = counted.length === supporters.length ? "" : ` of ${nodesInWords(sets[0].voters)}`;
     violations.push(
       violation(
         "leader-without-majority",
@@ -167,6 +172,7 @@ export function checkLeader(before: Evidence, { from, term }: Pick<Header, "from
           votersLine(sets[0]),
           { line: campaign?.line ?? 0, note: `node ${from} campaigns` },
           ...votesFrom.map(({ line, node }) => ({ line, note: `node ${node} grants its vote` })),
+          ...proof,
         ],
         cause,
       ),

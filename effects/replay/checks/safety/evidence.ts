@@ -2,7 +2,7 @@
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { LeftOut } from "../../recording/payload.ts";
-import { EMPTY_MAP, insert, type IntMap, lookup } from "./int_map.ts";
+import { descending, EMPTY_MAP, insert, type IntMap, lookup } from "./int_map.ts";
 import type { ProofLine, SafetyViolation } from "./rules.ts";
 
 /** What the checker may assume about a sequence of messages. The defaults assume the least. */
@@ -40,6 +40,20 @@ export interface Evidence {
   readonly links: IntMap<IntMap<LinkFacts>>;
   /** By node: the index up to which it may hold entries without a logged append, as after a snapshot. */
   readonly snapshots: IntMap<number>;
+  /** By node: the latest answers to its vote requests. They explain a violation, but prove none. */
+  readonly votes?: IntMap<readonly ReceivedResponse[]>;
+  /** By node: likewise, the latest acknowledgements of a term before its latest campaign. */
+  readonly lateAcks?: IntMap<readonly ReceivedResponse[]>;
+}
+
+/** @ignore */
+export interface ReceivedResponse {
+  readonly from: NodeId;
+  readonly term: number;
+  readonly isPositive: boolean;
+  /** The acknowledged index, or 0 for a vote. */
+  readonly index: number;
+  readonly line: number;
 }
 
 /**
@@ -163,6 +177,14 @@ export function termFacts({ terms }: Evidence, term: number): TermFacts {
 
 export function nodeFacts({ nodes }: Evidence, node: NodeId, term: number): NodeFacts {
   return lookup(lookup(nodes, node), term) ?? NO_NODE;
+}
+
+/** The latest term in which the node has campaigned or led, or 0. */
+export function lastOwnTerm({ nodes }: Evidence, node: NodeId): number {
+  for (const [term, { campaign, hasLed }] of descending(lookup(nodes, node))) {
+    if (hasLed || campaign !== null) return term;
+  }
+  return 0;
 }
 
 export function linkFacts({ links }: Evidence, from: NodeId, to: NodeId): LinkFacts {

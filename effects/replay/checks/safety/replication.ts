@@ -7,6 +7,7 @@ import {
   creditedTerms,
   digestOf,
   type Evidence,
+  lastOwnTerm,
   linkFacts,
   nodeFacts,
   termFacts,
@@ -17,6 +18,7 @@ import {
 } from "./evidence.ts";
 import { insert, lookup } from "./int_map.ts";
 import { describePosition, leaderEntry } from "./leader_logs.ts";
+import { recordResponse } from "./miscounts.ts";
 import { type SafetyViolation, violation } from "./rules.ts";
 
 const LEADER_CONTRADICTS_ITSELF =
@@ -135,8 +137,10 @@ export function creditAck(evidence: Evidence, follower: NodeId, term: number, in
 }
 
 /** Checks an append response that reports success. */
-export function checkAck(before: Evidence, { from, index, term, to }: AppendResponse): CheckResult {
-  if (!before.assumptions.complete || index === 0) return [before, []];
+export function checkAck(current: Evidence, { from, index, term, to }: AppendResponse): CheckResult {
+  if (!current.assumptions.complete || index === 0) return [current, []];
+  const isLate = term > 0 && term < lastOwnTerm(current, to);
+  const before = isLate ? recordResponse(current, "lateAcks", to, { from, term, index, isPositive: true }) : current;
   const { appends } = linkFacts(before, to, from);
   const evidence = creditedTerms(before, appends, term)
     .filter((term) => nodeFacts(before, to, term).hasLed)

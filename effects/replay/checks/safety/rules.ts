@@ -54,6 +54,14 @@ export const COMPLETE_LOG_RULES: readonly SafetyRule[] = [
   "false-ack",
 ];
 
+/** The clauses of the usual causes that blame a restart. A log with every crash can rule them out. */
+export const IN_RESTART = {
+  vote: ", or is not persisted",
+  term: ", or had not persisted the term before a restart",
+  voter: " or in a restart",
+  entries: ", or a restart lost entries that were not persisted",
+} as const;
+
 const RULES: Readonly<Record<SafetyRule, readonly [section: string, cause: string]>> = {
   "two-leaders": [
     "§5.2",
@@ -61,7 +69,7 @@ const RULES: Readonly<Record<SafetyRule, readonly [section: string, cause: strin
   ],
   "two-votes": [
     "§5.2",
-    "The vote is not recorded or not checked, is cleared although the term is unchanged (often in becomeFollower), or is not persisted.",
+    `The vote is not recorded or not checked, or is cleared although the term is unchanged (often in becomeFollower)${IN_RESTART.vote}.`,
   ],
   "log-matching": [
     "§5.3",
@@ -73,11 +81,11 @@ const RULES: Readonly<Record<SafetyRule, readonly [section: string, cause: strin
   ],
   "vote-for-stale-log": [
     "§5.4.1",
-    "The up-to-date check is missing or compares indexes before terms, or the voter lost entries by truncating without a conflict or in a restart.",
+    `The up-to-date check is missing or compares indexes before terms, or the voter lost entries by truncating without a conflict${IN_RESTART.voter}.`,
   ],
   "acked-entry-lost": [
     "§5.3",
-    "A delayed append truncated entries that did not conflict, or a restart lost entries that were not persisted.",
+    `A delayed append truncated entries that did not conflict${IN_RESTART.entries}.`,
   ],
   "false-ack": [
     "§5.3",

@@ -1,17 +1,24 @@
 // Applies the facts of a run of `fuzz` to the safety rules.
+import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { type SafetyViolation, violation } from "../../checks/safety/rules.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
+import { IN_RESTART, type ProofLine, type SafetyViolation, violation } from "../../checks/safety/rules.ts";
 import { endOf } from "../foreign/pair_responses.ts";
 import { type Events, peerMessageOf } from "../log_event.ts";
 import { ApplyOrder } from "./apply_order.ts";
 import type { DrivenRun } from "./driven_run.ts";
-import { TermOrder } from "./term_order.ts";
+import { refusesInOwnTerm, TermOrder } from "./term_order.ts";
+
+const TERM_FALLS = "A handler adopts a lower term, and clears the vote with it. It must refuse such a message.";
 
 /** Returns the first violation of each order, because the later ones follow from it. */
 export function checkOrder(events: Events, run: DrivenRun, indexOffset: number): readonly SafetyViolation[] {
   const hasExactAcks = !events.some(({ happened }) => "gap" in happened);
   const steps = [...events, ...run.facts].sort((a, b) => a.line - b.line);
-  return [new ApplyOrder(events, indexOffset), ...run.isComplete ? [new TermOrder(hasExactAcks)] : []].flatMap(
+  return [
+    new ApplyOrder(events, indexOffset),
+    ...run.isComplete ? [new TermOrder(hasExactAcks, refusesInOwnTerm(steps))] : [],
+  ].flatMap(
     (order) => {
       for (const step of steps) {
         const found = "happened" in step ? order.takeEvent(step) : order.takeFact(step);
@@ -29,12 +36,19 @@ export function withLossExplained(
   events: Events,
   { facts }: DrivenRun,
 ): SafetyViolation {
-  const { cause, evidence, line, message, rule } = found;
+  const { evidence, line, message, rule } = found;
+  // The first line of the proof may have been under way during a crash, so any earlier crash counts.
+  const hasCrashed = facts.some((one) => one.kind === "crash" && one.node === node && one.line < line);
+  const cause = hasCrashed
+    ? found.cause
+    : Object.values(IN_RESTART).reduce((text, clause) => text.replace(clause, ""), found.cause);
   const isBetween = (one: { readonly node: NodeId; readonly line: number }): boolean =>
-    one.node === node && one.line > (evidence.at(0)?.line ?? line) && one.line < line;
+    one.node === node && isWithinProof(found, one.line);
   const latest = (kind: string): number | undefined =>
     facts.findLast((one) => one.kind === kind && isBetween(one))?.line;
   const snapshot = events.findLast((event) => isBetween(event) && peerMessageOf(event)?.type === "InstallSnapshot");
+  const fall = rule === "two-votes" && !hasCrashed ? termFallOf(found, node, events) : null;
+  if (fall !== null) return violation(rule, line, message, [...evidence, fall], `${TERM_FALLS} Otherwise: ${cause}`);
   const state = rule === "two-votes" ? "vote" : "log";
   const suspects = [
     {
@@ -53,11 +67,57 @@ export function withLossExplained(
         "it must keep the later entries, and use the snapshot's index and term as its last ones if no entry remains",
     }],
   ].flatMap((one) => one.line === undefined ? [] : [{ ...one, line: one.line }]);
-  if (suspects.length === 0) return found;
-  const proof = suspects.map(({ line, note }) => ({ line, note: `node ${node} ${note}` }));
+  const proof = [
+    ...suspects.map(({ line, note }) => ({ line, note: `node ${node} ${note}` })),
+    ...suspects.length === 0 ? suspectRequest(found, node, events) : [],
+  ];
   const causes = suspects.map(({ advice, note }) => `Node ${node} ${note} in between: ${advice}.`);
   const ordered = prefersLongerLog(found, events) ? [cause, causes.join(" ")] : [causes.join(" "), cause];
-  return violation(rule, line, message, [...evidence, ...proof], ordered.join(" Otherwise: "));
+  return violation(rule, line, message, [...evidence, ...proof], ordered.filter(Boolean).join(" Otherwise: "));
+}
+
+/** The request of an earlier term that the node has answered in that term, between its two votes. */
+function termFallOf(found: SafetyViolation, node: NodeId, events: Events): ProofLine | null {
+  const term = claimOf(found, node, events)?.term ?? 0;
+  const requests = new Map<string, number>();
+  for (const event of events) {
+    const message = isWithinProof(found, event.line) ? peerMessageOf(event) : null;
+    if (message === null || message.term >= term) continue;
+    const isRefusal = message.type === "AppendResponse"
+      ? O.isSome(message.hint)
+      : "granted" in message && !message.granted;
+    if (!message.type.endsWith("Response")) requests.set(`${message.from} ${message.to} ${message.term}`, event.line);
+    const line = requests.get(`${message.to} ${node} ${message.term}`);
+    if (message.from !== node || !message.type.endsWith("Response") || isRefusal || line === undefined) continue;
+    return { line, note: `node ${node} gets a request of term ${message.term}, and answers it in that term` };
+  }
+  return null;
+}
+
+/** The node's message that completes the proof. */
+function claimOf({ line }: SafetyViolation, node: NodeId, events: Events): PeerMessage | null {
+  const event = events.findLast((one) => one.line === line && peerMessageOf(one)?.from === node);
+  return event === undefined ? null : peerMessageOf(event);
+}
+
+function isWithinProof({ evidence, line }: SafetyViolation, other: number): boolean {
+  return other > (evidence.at(0)?.line ?? line) && other < line;
+}
+
+/** The leader's message that may have cleared the node's vote, or have truncated its log to the length that it shows. */
+function suspectRequest(found: SafetyViolation, node: NodeId, events: Events): readonly ProofLine[] {
+  const { rule } = found;
+  const claim = claimOf(found, node, events);
+  const isSuspect = (message: PeerMessage | null): boolean =>
+    message?.to === node && "commit" in message &&
+    (rule === "two-votes"
+      ? message.term === claim?.term
+      : message.type === "Append" && claim?.type === "RequestVote" && endOf(message) === claim.last.index);
+  const suspect = events.findLast((event) => isWithinProof(found, event.line) && isSuspect(peerMessageOf(event)));
+  const note = rule === "two-votes"
+    ? `node ${node} hears from the leader of that term`
+    : `node ${node} gets an append that ends before that entry`;
+  return suspect === undefined ? [] : [{ line: suspect.line, note }];
 }
 
 /** Whether a wrong vote went to an older log that is at least as long, which points at the comparison and not a loss. */

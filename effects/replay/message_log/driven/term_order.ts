@@ -1,7 +1,7 @@
 // Figure 2's rules for terms, where they need the exact order of deliveries and crashes.
 //
-// Only a positive response shows that its sender has stored a term. A request may leave before its write, and a refusal
-// may repeat the term of its request.
+// Only the response to a vote request or an append shows that its sender has stored a term. A request or the response
+// to a heartbeat may leave before the write. A refusal may repeat the term of its request instead of the sender's own.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Append, AppendResponse, InstallSnapshot, PeerMessage, RequestVote } from "../../../../core/message.ts";
@@ -31,16 +31,47 @@ interface Link {
   vote?: Observed<RequestVote>;
   /** The highest term of any request. */
   term: number;
+  /** The terms of the requests of each type, which a response may repeat. */
+  readonly asked: Set<`${PeerMessage["type"]} ${number}`>;
   /** By term, the highest index that the receiver was free to accept. */
   readonly acceptable: Map<number, number>;
   /** The appends with new entries that arrived after the receiver had shown a higher term. */
   readonly stale: Observed<{ readonly append: Append; readonly stored: StoredTerm }>[];
 }
 
+/**
+ * Whether the term in the refusal of a vote is the sender's own. A node that has a leader may refuse a vote without
+ * adopting the term, and repeat that of the request. So some refusal must have a term that no request had, and no node
+ * may accept entries of an earlier term after a refusal, except after a crash.
+ */
+export function refusesInOwnTerm(steps: readonly (LogEvent | Fact)[]): boolean {
+  const asked = new Set<string>();
+  const refused = new Map<NodeId, number>();
+  /** For each node, the terms of the appends that it has received since its refusal in a later term. */
+  const outdated = new Map<NodeId, Set<number>>();
+  let hasOwnTerm = false;
+  let lineFromBeforeCrash = 0;
+  for (const step of steps) {
+    if ("kind" in step && step.kind === "sentBeforeCrash") lineFromBeforeCrash = step.line + 1;
+    if ("kind" in step && step.kind === "crash") [refused, outdated].forEach((map) => map.delete(step.node));
+    const message = "happened" in step ? peerMessageOf(step) : null;
+    if (message === null) continue;
+    const { from, term, to, type } = message;
+    if (type === "RequestVote") asked.add(`${from} ${to} ${term}`);
+    if (type === "RequestVoteResponse" && !message.granted && term > 0) {
+      hasOwnTerm ||= !asked.has(`${to} ${from} ${term}`);
+      if (step.line !== lineFromBeforeCrash) refused.set(from, Math.max(term, refused.get(from) ?? 0));
+    }
+    if (type === "Append" && term < (refused.get(to) ?? 0)) entryOf(outdated, to, () => new Set()).add(term);
+    if (type === "AppendResponse" && O.isNone(message.hint) && outdated.get(from)?.has(term)) return false;
+  }
+  return hasOwnTerm;
+}
+
 export class TermOrder {
   readonly #stored = new Map<NodeId, StoredTerm>();
   /** What each node had stored at its latest crash. */
-  readonly #crashes = new Map<NodeId, Observed<{ readonly stored: StoredTerm }>>();
+  readonly #crashes = new Map<NodeId, Observed<{ readonly stored: StoredTerm | undefined }>>();
   readonly #links = new Map<string, Link>();
   /** By index, the terms of the entries that were delivered. */
   readonly #entryTerms = new Map<number, Set<number>>();
@@ -48,11 +79,10 @@ export class TermOrder {
   #hasCompaction = false;
 
   /** `hasExactAcks` is false if the index of some acknowledgement had to be guessed. */
-  constructor(readonly hasExactAcks: boolean) {}
+  constructor(readonly hasExactAcks: boolean, readonly refusesInOwnTerm: boolean) {}
 
   takeFact({ kind, line, node }: Fact): null {
-    const stored = this.#stored.get(node);
-    if (kind === "crash" && stored !== undefined) this.#crashes.set(node, { line, stored });
+    if (kind === "crash") this.#crashes.set(node, { line, stored: this.#stored.get(node) });
     if (kind === "sentBeforeCrash") this.#lineFromBeforeCrash = line + 1;
     this.#hasCompaction ||= kind === "compaction";
     return null;
@@ -63,19 +93,27 @@ export class TermOrder {
     const message = peerMessageOf(event);
     if (message === null || message.term === 0) return null;
     const link = this.#link(message.from, message.to);
-    if (!message.type.endsWith("Response")) link.term = Math.max(link.term, message.term);
+    if (!message.type.endsWith("Response")) {
+      link.term = Math.max(link.term, message.term);
+      link.asked.add(`${message.type} ${message.term}`);
+    }
     switch (message.type) {
       case "RequestVote":
         if (message.term >= (link.vote?.term ?? 0)) link.vote = { ...message, line };
         return this.#checkRestart(message, line) ?? this.#checkLastTerm(message, line);
       case "RequestVoteResponse":
-        if (!message.granted) return null;
+        if (!message.granted) return this.#takeRefusal(message, line);
         this.#store(message, line);
         return this.#checkGrant(message, line) ?? this.#checkRestart(message, line);
       case "AppendResponse":
-        if (O.isSome(message.hint)) return null;
+        if (O.isSome(message.hint)) return this.#takeRefusal(message, line);
         this.#store(message, line);
-        return this.hasExactAcks ? this.#checkAck(message, line) : null;
+        if (!this.hasExactAcks) return null;
+        // The response to an outdated snapshot, or one without an index, may look positive although it is a refusal.
+        return this.#checkAck(message, line) ??
+          (message.index === 0 || this.#mayRepeat(message, "InstallSnapshot")
+            ? null
+            : this.#checkRestart(message, line));
       case "Append":
         for (const { index, term } of message.entries) entryOf(this.#entryTerms, index, () => new Set()).add(term);
         this.#receive(message, link, line);
@@ -90,6 +128,23 @@ export class TermOrder {
 
   #store({ from, term }: PeerMessage, line: number): void {
     if (term > (this.#stored.get(from)?.term ?? 0)) this.#stored.set(from, { term, line });
+    const crash = this.#crashes.get(from);
+    if (crash === undefined || line !== this.#lineFromBeforeCrash || term <= (crash.stored?.term ?? 0)) return;
+    this.#crashes.set(from, { line: crash.line, stored: { term, line } });
+  }
+
+  #mayRepeat({ from, term, to }: PeerMessage, ...types: readonly PeerMessage["type"][]): boolean {
+    return types.some((type) => this.#link(to, from).asked.has(`${type} ${term}`));
+  }
+
+  /** Whatever term the rejection of an append has, its sender has reached it. */
+  #takeRefusal(refusal: PeerMessage, line: number): SafetyViolation | null {
+    const isVote = refusal.type === "RequestVoteResponse";
+    const isOwnTerm = isVote
+      ? !this.#mayRepeat(refusal, "RequestVote", "RequestPreVote")
+      : !this.#mayRepeat(refusal, "Append", "Heartbeat", "InstallSnapshot");
+    if (isOwnTerm || !isVote || this.refusesInOwnTerm) this.#store(refusal, line);
+    return isOwnTerm ? this.#checkRestart(refusal, line) : null;
   }
 
   #receive(request: Append | InstallSnapshot, { acceptable, stale }: Link, line: number): void {
@@ -103,8 +158,10 @@ export class TermOrder {
 
   #checkRestart({ from, term, type }: PeerMessage, line: number): SafetyViolation | null {
     const crash = this.#crashes.get(from);
-    const [verb, termBefore] = type === "RequestVote" ? ["campaigns", term - 1] : ["votes", term];
-    if (crash === undefined || line === this.#lineFromBeforeCrash || termBefore >= crash.stored.term) return null;
+    const [verb, termBefore] = type === "RequestVote" ? ["campaigns", term - 1] : ["answers", term];
+    if (crash?.stored === undefined || line === this.#lineFromBeforeCrash || termBefore >= crash.stored.term) {
+      return null;
+    }
     const text =
       `node ${from} ${verb} in term ${term} after a restart, but had already reached term ${crash.stored.term}`;
     const proof = [
@@ -154,6 +211,10 @@ export class TermOrder {
   }
 
   #link(from: NodeId, to: NodeId): Link {
-    return entryOf(this.#links, `${from} ${to}`, (): Link => ({ term: 0, acceptable: new Map(), stale: [] }));
+    return entryOf(
+      this.#links,
+      `${from} ${to}`,
+      (): Link => ({ term: 0, asked: new Set(), acceptable: new Map(), stale: [] }),
+    );
   }
 }
