@@ -190,6 +190,7 @@ const MAX_ASSERTIONS_SHOWN = 2;
 /** The errors that come from a bug in the program, and not from a check in its test. */
 const CRASH =
   /\b(?:Type|Range|Reference|Index|Key|Attribute|Name)Error\b|NullPointer|[Oo]ut ?[Oo]f ?[Bb]ounds|with overflow/;
+export const COMPLETE_LOG_ASSUMED = "This proof assumes that no line was removed from the log.";
 const CRASHED = "The program crashed there. Its messages show no other cause.";
 const NO_MESSAGES = "No message is logged before the failure. docs/reference/message-logs.md shows what to log.";
 
@@ -340,7 +341,7 @@ function narrateViolations(
     narrator.say(0, `${file}:${line}: violation of Raft ${section} (${rule}): ${message}.`);
     narrateEvidence(report, [...evidence, { file, line, note: "the violation", text }], narrator);
     if (reducer !== undefined) narrator.say(1, `With the reducer: ${reducer}.`);
-    if (COMPLETE_LOG_RULES.includes(rule)) narrator.say(1, "This proof assumes that no line was removed from the log.");
+    if (COMPLETE_LOG_RULES.includes(rule)) narrator.say(1, COMPLETE_LOG_ASSUMED);
     narrator.say(1, `Usual cause: ${cause}`);
   }
   if (violations.length === shown.length) return;

@@ -156,7 +156,7 @@ function isOtherCall(envelope: Fields): boolean {
 }
 
 function findParts(raw: Fields, outer: readonly Fields[], start: number, label: string): readonly Part[] {
-  const fields = withFlatPositions(withFlatArguments(raw));
+  const fields = withFlatPositions(withFlatArguments(withFlatSnapshot(raw, () => typeName([...outer, raw], label))));
   const envelopes = [...outer, fields];
   const kind = kindOf(fields, () => typeName(envelopes, label));
   if (kind !== null) return [{ kind, fields, envelopes, start }];
@@ -189,6 +189,18 @@ function withFlatPositions(fields: Fields): Fields {
     return new Map([...others, [`${side}index`, [...index]], [`${side}term`, term]]);
   }
   return fields;
+}
+
+/** Reads `snapshot: {index, term}` as the last included entry. A dump of a node's state has such a field too. */
+function withFlatSnapshot(fields: Fields, name: () => string): Fields {
+  const snapshot = pick(fields, NAMES.snapshot)?.[0];
+  if (!(snapshot instanceof Map) || !/snap/i.test(name())) return fields;
+  const metadata = pick(snapshot, NAMES.metadata)?.[0];
+  const last = metadata instanceof Map ? metadata : snapshot;
+  const index = pick(last, NAMES.snapshotIndex) ?? pick(last, NAMES.lastIndex) ?? pick(last, NAMES.entryIndex);
+  const term = pick(last, NAMES.snapshotTerm) ?? pick(last, NAMES.lastTerm) ?? last.get("term");
+  if (index === undefined || term === undefined) return fields;
+  return new Map([["snapshotindex", [...index]], ["snapshotterm", [...term]], ...fields]);
 }
 
 /** What the line calls a struct: its type fields, and the text or the field name before it. */

@@ -58,6 +58,11 @@ function typeTableOf(table: TypeTable): ReadonlyMap<string, MessageType> {
 
 const TYPES = { etcd: typeTableOf(RAFTPB), tinykv: typeTableOf(ERAFTPB) };
 
+/** The name that a dialect gives to the type with this number. */
+export function typeNameOf(dialect: "etcd" | "tinykv", number: number): string | undefined {
+  return (dialect === "etcd" ? RAFTPB : ERAFTPB).find(([own]) => own === number)?.[1];
+}
+
 /** The named types that have no bearing on safety. Any other unknown name may be a damaged one. */
 const IGNORED_TYPES =
   /^(?:\d+|Msg(?:Unreachable|SnapStatus|CheckQuorum|TransferLeader|ForgetLeader|(?:ReadIndex|Storage|(?:De)?Fortify)\w*))$/;

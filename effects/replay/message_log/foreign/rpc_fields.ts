@@ -26,7 +26,7 @@ const INDEX = "index|idx|length|len";
 const UTF_8 = new TextDecoder();
 
 export const NAMES = {
-  term: names("|current|curr|cur|leader|candidate|c|voter|follower|sender term |id|number|num"),
+  term: names("|current|curr|cur|leader|candidate|c|voter|follower|sender|reply|response|resp|my term |id|number|num"),
   prev: names("prev|previous log|entry|logentry| |id|identifier"),
   prevIndex: names(`prev|pre|previous|prefix log|entry|logentry| ${INDEX}`, "prevlog entry|id"),
   prevTerm: names("prev|pre|previous|prefix log|entry|logentry| term"),
@@ -41,11 +41,16 @@ export const NAMES = {
   lastTerm: names("|candidate|c|leader last|latest log|entry|logentry| term", "|c logterm"),
   snapshotIndex: names("lastincludedlog|lastincluded|lastinclude|lastsnapshot|snapshot|snapshotlast index|idx"),
   snapshotTerm: names("lastincludedlog|lastincluded|lastinclude|lastsnapshot|snapshot|snapshotlast term"),
+  snapshot: names("snapshot|snap|snapshotlast|installsnap"),
+  metadata: names("metadata|meta"),
   granted: names("|is vote| granted|grant", "grantvote"),
   success: names("|is success|succeeded|successful"),
   reject: names("|is reject|rejected"),
   /** Verdicts that count only if their value is a boolean, because other structs have such fields too. */
-  consent: names("ok|accepted|accept|result|status|vote|voted|agree|agreed|approved|ack"),
+  consent: names(
+    "ok|accepted|accept|result|status|vote|voted|agree|agreed|approved|ack",
+    "isok|isvote|isvoted|isaccepted|votefor",
+  ),
   match: names(`match|matched|ack|acked ${INDEX}|`),
   /** These may or may not be the end of the append that a response acknowledges. */
   position: names(`last|lastlog|log|next|current| ${INDEX}`),
@@ -67,7 +72,7 @@ export const NAMES = {
   type: names("rpc|type|method|methodname|kind|msgtype|messagetype|rpctype"),
   direction: names("event|direction|dir|action"),
   payload: names("command|cmd|op|data|value|payload|operation|item|msg|message"),
-  entryTerm: names("term|logterm|termid|termnumber|termreceived"),
+  entryTerm: names("term|logterm|termid|termnumber|termreceived|entryterm|commandterm|cmdterm"),
   entryType: names("|entry|log|command|cmd type|kind|typ"),
   entryIndex: names("logindex|index|idx"),
   group: names("group|gid"),
