@@ -19,6 +19,11 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"hash/crc32"
 	"math/rand"
 	"os"
 	"os/exec"
@@ -62,18 +67,20 @@ type fuzzNode struct {
 	events  chan fuzzEvent
 	answers chan fuzzAnswer
 
+	id              int
+	seed            int64
 	raft, persister reflect.Value
 	started, ended  chan struct{}
 	saved           fuzzDisk
 
 	mu     sync.Mutex
-	random *rand.Rand
-	calls  map[int]chan []byte
+	calls  map[[2]int]chan []byte // by receiver and id
 	answer fuzzAnswer
 }
 
-// fuzzWire holds the encoded messages of the current run. Only one node runs at a time.
-var fuzzWire [][]byte
+// fuzzWire holds the encoded messages of the current run, by sender and receiver. Only one node runs at a time.
+// A message's id is its position on its link, so the order of the goroutines of a broadcast does not change it.
+var fuzzWire = map[[2]int][][]byte{}
 
 var fuzzOutput = flag.String("build", "", "write the program for raftfold fuzz to this file")
 
@@ -96,7 +103,7 @@ func TestFuzz(t *testing.T) {
 				old.ask(fuzzEvent{Type: "end"})
 			}
 			if event.Now == 0 && event.Node == 1 {
-				fuzzWire = nil
+				fuzzWire = map[[2]int][][]byte{}
 			}
 			node := &fuzzNode{events: make(chan fuzzEvent), answers: make(chan fuzzAnswer)}
 			nodes[event.Node] = node
@@ -151,7 +158,7 @@ func (n *fuzzNode) handle(event fuzzEvent) {
 
 func (n *fuzzNode) start(event fuzzEvent) {
 	rand.Seed(event.Seed)
-	n.random, n.calls = rand.New(rand.NewSource(event.Seed)), map[int]chan []byte{}
+	n.id, n.seed, n.calls = event.Node, event.Seed, map[[2]int]chan []byte{}
 	n.started, n.ended = make(chan struct{}), make(chan struct{})
 	_, n.answer.Snapshots = reflect.TypeOf(&Raft{}).MethodByName("Snapshot")
 	signature := reflect.TypeOf(Make)
@@ -224,12 +231,12 @@ func (n *fuzzNode) call(to int, request reflect.Value) {
 	method := strings.TrimPrefix(fuzzField(request, "svcMeth").String(), "Raft.")
 	encoded, response := fuzzField(request, "args").Bytes(), make(chan []byte, 1)
 	n.mu.Lock()
-	id := len(fuzzWire)
-	n.calls[id] = response
-	n.send(to, method, id, n.decodeArgs(method, encoded), encoded)
-	// As in labrpc, a lost call may fail soon or after seconds.
-	timeout := 250 * time.Millisecond << uint(n.random.Intn(5))
+	id := len(fuzzWire[[2]int{n.id, to}])
+	n.calls[[2]int{to, id}] = response
+	n.send(to, method, id, false, n.decodeArgs(method, encoded), encoded)
 	n.mu.Unlock()
+	// As in labrpc, a lost call may fail soon or after seconds.
+	timeout := 250 * time.Millisecond << (crc32.ChecksumIEEE([]byte(fmt.Sprint(n.seed, to, id))) % 5)
 
 	replyCh := fuzzField(request, "replyCh")
 	result := reflect.New(replyCh.Type().Elem())
@@ -241,7 +248,7 @@ func (n *fuzzNode) call(to int, request reflect.Value) {
 	case <-n.ended:
 	}
 	n.mu.Lock()
-	delete(n.calls, id)
+	delete(n.calls, [2]int{to, id})
 	n.mu.Unlock()
 	replyCh.Send(result.Elem())
 }
@@ -249,23 +256,23 @@ func (n *fuzzNode) call(to int, request reflect.Value) {
 func (n *fuzzNode) receive(event fuzzEvent) {
 	message := event.Message
 	n.mu.Lock()
-	request, encodedReply, response := fuzzWire[message.RpcId], fuzzWire[message.Wire], n.calls[message.RpcId]
+	wire, response := fuzzWire[[2]int{event.From, n.id}], n.calls[[2]int{event.From, message.RpcId}]
 	n.mu.Unlock()
 	if isReply := message.Wire != 0; isReply {
 		select {
-		case response <- encodedReply:
+		case response <- wire[message.Wire-1]:
 		default: // the call has already returned
 		}
 		return
 	}
 	handler := n.raft.MethodByName(message.Rpc)
 	reply := reflect.New(handler.Type().In(1).Elem()).Interface()
-	fuzzInvoke(handler, n.decodeArgs(message.Rpc, request), reply)
+	fuzzInvoke(handler, n.decodeArgs(message.Rpc, wire[message.RpcId]), reply)
 	var buffer bytes.Buffer
 	gob.NewEncoder(&buffer).Encode(reply) // labrpc ignores this error too
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.send(event.From, message.Rpc+"Reply", message.RpcId, reply, buffer.Bytes())
+	n.send(event.From, message.Rpc+"Reply", message.RpcId, true, reply, buffer.Bytes())
 }
 
 func (n *fuzzNode) decodeArgs(method string, encoded []byte) interface{} {
@@ -279,18 +286,53 @@ func (n *fuzzNode) decodeArgs(method string, encoded []byte) interface{} {
 }
 
 // send shows fuzz the fields of a message, and keeps its bytes for the receiver. The caller holds n.mu.
-func (n *fuzzNode) send(to int, rpc string, id int, content interface{}, encoded []byte) {
+func (n *fuzzNode) send(to int, rpc string, id int, isReply bool, content interface{}, encoded []byte) {
 	fields, err := json.Marshal(content)
 	fuzzCheck(err)
+	link := [2]int{n.id, to}
+	fuzzWire[link] = append(fuzzWire[link], encoded)
 	// A request of part A has no log position, and is recognized only if it has no unknown field.
 	wire := ""
-	if isReply := id != len(fuzzWire); isReply {
-		wire = fmt.Sprintf(`,"wire":%d`, len(fuzzWire))
+	if isReply {
+		wire = fmt.Sprintf(`%s,"wire":%d`, fuzzVerdict(content), len(fuzzWire[link]))
 	}
 	message := fmt.Sprintf(`{"rpc":%q,%s,"rpcId":%d%s}`, rpc, fields[1:len(fields)-1], id, wire)
 	message = strings.Replace(message, `",,"`, `","`, 1) // a struct without fields
-	fuzzWire = append(fuzzWire, encoded)
 	n.answer.Send = append(n.answer.Send, fuzzObject{"to": to, "message": json.RawMessage(message)})
+}
+
+// fuzzConstants has the name of each constant of the lab's own types. The build fills it.
+var fuzzConstants = map[interface{}]string{}
+
+var (
+	fuzzConsent = regexp.MustCompile(`(?i)^(err|append|vote|entry|entries|log|reply|rpc|status|state|_)*(ok|success|matched|accept(ed)?|granted)$`)
+	fuzzRefusal = regexp.MustCompile(`(?i)reject|refus|den[iy]|fail|not|mis|unmatch|conflict|inconsist|stale|old|out_?(of)?_?date|expire`)
+)
+
+// fuzzVerdict returns the JSON field "success" for a reply that does not have it. The value comes from the reply's method
+// FuzzSuccess, or from a field whose constants all say in their names whether they accept a request.
+func fuzzVerdict(reply interface{}) string {
+	if own, ok := reply.(interface{ FuzzSuccess() bool }); ok {
+		return fmt.Sprintf(`,"success":%t`, own.FuzzSuccess())
+	}
+	fields, verdict := reflect.ValueOf(reply).Elem(), ""
+	for i := 0; fields.Kind() == reflect.Struct && i < fields.NumField(); i++ {
+		field := fields.Field(i)
+		if field.Kind() == reflect.Bool {
+			return ""
+		}
+		hasConsent, isClear := false, field.CanInterface()
+		for value, name := range fuzzConstants {
+			if reflect.TypeOf(value) == field.Type() {
+				hasConsent = hasConsent || fuzzConsent.MatchString(name)
+				isClear = isClear && (fuzzConsent.MatchString(name) || fuzzRefusal.MatchString(name))
+			}
+		}
+		if hasConsent && isClear {
+			verdict = fmt.Sprintf(`,"success":%t`, fuzzConsent.MatchString(fuzzConstants[field.Interface()]))
+		}
+	}
+	return verdict
 }
 
 // ---- The build ----
@@ -318,6 +360,7 @@ func fuzzBuild(t *testing.T) {
 		for _, rewrite := range rewrites {
 			source = regexp.MustCompile(rewrite[0]).ReplaceAll(source, []byte(rewrite[1]))
 		}
+		source = append(source, fuzzRegisterConstants(source)...)
 		copies[name] = filepath.Join(directory, name)
 		fuzzCheck(os.WriteFile(copies[name], source, 0600))
 	}
@@ -329,6 +372,30 @@ func fuzzBuild(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s\nTo build without the rewrites, run: go test -c -o %s", err, output, *fuzzOutput)
 	}
+}
+
+// fuzzRegisterConstants returns the code that adds a file's constants of named types to fuzzConstants.
+func fuzzRegisterConstants(source []byte) string {
+	file, err := parser.ParseFile(token.NewFileSet(), "", source, 0)
+	if err != nil || file.Name.Name != "raft" {
+		return "" // the compiler reports a syntax error
+	}
+	code := ""
+	for _, declaration := range file.Decls {
+		group, ok := declaration.(*ast.GenDecl)
+		isNamed := false
+		for i := 0; ok && group.Tok == token.CONST && i < len(group.Specs); i++ {
+			spec := group.Specs[i].(*ast.ValueSpec)
+			// A constant without a value repeats the type of the previous one.
+			if kind, _ := spec.Type.(*ast.Ident); len(spec.Values) > 0 {
+				isNamed = kind != nil && types.Universe.Lookup(kind.Name) == nil
+			}
+			if name := spec.Names[0].Name; isNamed && name != "_" {
+				code += fmt.Sprintf("\nfunc init() { fuzzConstants[%s] = %q }", name, name)
+			}
+		}
+	}
+	return code
 }
 
 type fuzzMutex struct {

@@ -18,13 +18,18 @@ const MODULE = "github.com/pingcap-incubator/tinykv";
 const DECLARATIONS: Readonly<Record<string, string>> = {
   // The courses state old versions, which limit the language.
   "go.mod": `module ${MODULE}\ngo 1.13`,
-  "mit/raft.go": "package raft; type Raft struct{}; func Make() {}",
+  "mit/raft.go": "package raft; type Raft struct{}; func Make() {}\n" +
+    "type Code int; const (Rejected Code = iota; Matched); type Mood int; const (OK Mood = iota; Duplicate)",
   "mit/lock_test.go": `package raft; import ("fmt"; "testing"; "testing/synctest")
     func leak(mu *fuzzMutex) { mu.Lock() }
     func TestHeartbeat(*testing.T) {
       var n fuzzNode
-      n.send(2, "AppendEntries", 0, struct{ Term, LeaderId int }{7, 0}, nil)
+      n.send(2, "AppendEntries", 0, false, struct{ Term, LeaderId int }{7, 0}, nil)
       fmt.Printf("%s\\n", n.answer.Send[0]["message"])
+    }
+    func TestVerdict(*testing.T) {
+      fmt.Println("verdicts", fuzzVerdict(&struct{ Err Code }{Matched}), fuzzVerdict(&struct{ Err Code }{}),
+        fuzzVerdict(&struct{ Err Mood }{}) == "")
     }
     func TestLock(t *testing.T) { synctest.Test(t, func(*testing.T) { var mu fuzzMutex; leak(&mu); mu.Lock() }) }`,
   "proto/pkg/eraftpb/types.go": `package eraftpb
@@ -71,17 +76,18 @@ async function checkAdapters(): Promise<void> {
     const { code, stderr, stdout } = await runProcess(program, args, { cwd, env: { CGO_ENABLED: "0" } });
     assertEquals([stdout + stderr, code], ["", 0]);
   }
-  const { stdout } = await runProcess("go", ["test", "-run", "Heartbeat|Lock", "./mit"], {
-    cwd,
-    env: { CGO_ENABLED: "0" },
-  });
+  const options = { cwd: `${cwd}/mit`, env: { CGO_ENABLED: "0" } };
+  assertEquals((await runProcess("go", ["test", "-run", "TestFuzz", "-build", "raft.test"], options)).code, 0);
+  const { stdout } = await runProcess(`${cwd}/mit/raft.test`, ["-test.run", "Heartbeat|Verdict|Lock"], options)
+    .then(({ stderr, stdout }) => ({ stdout: stdout + stderr }));
+  assertMatch(stdout, /verdicts ,"success":true ,"success":false true/);
   assertEquals(new MessageReader().leaderTermIn(`{"from":1,"to":2,"body":${stdout.split("\n")[0]}}`), 7);
   assertMatch(stdout, /deadlock: the mutex locked at .*lock_test\.go:2 /);
 }
 
 Deno.test({
   ...longDefinition(
-    "the Go adapters are formatted and vetted, show bare heartbeats and locate a deadlock",
+    "the Go adapters are formatted and vetted, show bare heartbeats and verdicts, and locate a deadlock",
     checkAdapters,
   ),
   ignore: !hasGo,
