@@ -3,7 +3,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { many } from "../../replay/common/describe.ts";
 import { attempt, type Problem, reasonOf } from "../../runtime/problem.ts";
 import { FuzzFailure, PROGRAM_OUTPUTS } from "../../testing/fuzz/failure.ts";
-import { fuzzSubject } from "../../testing/fuzz/fuzz_raft.ts";
+import { fuzzSubject, planOf } from "../../testing/fuzz/fuzz_raft.ts";
 import { Program } from "../../testing/fuzz/program.ts";
 import { countSeeds } from "../../testing/sim/plan/seeds.ts";
 import type { ExitCode } from "../exit_code.ts";
@@ -15,30 +15,35 @@ import { formatCount } from "./report.ts";
 type Options = ValuesOf<typeof fuzzOptions>;
 
 export function fuzz(options: Options, output: Output): TaskEither<Problem, ExitCode> {
-  return withProgress(output, countSeeds(options.seeds), (bar) =>
-    attempt(async (): Promise<ExitCode> => {
-      const program = new Program(options.program, options.timeoutMs);
-      const { seeds, ...others } = options;
-      try {
-        const summary = await fuzzSubject(program, others, (count) => bar.update(count, count), seeds)
-          .finally(() => bar.stop());
-        const lines = [
-          ...summary.unchecked.map((gap) => `Partial check: ${gap}`),
-          summary.coverage,
-          `${many(summary.seeds, "seed")} passed, with ${
-            formatCount(summary.messages)
-          } messages and elections of about ${summary.electionMs} ms.`,
-        ];
-        output.out(options.json ? JSON.stringify({ good: true, ...summary }) : lines.join("\n"));
-        return 0;
-      } catch (error) {
-        if (!(error instanceof FuzzFailure)) throw error;
-        await reportFailure(error, options, output);
-        return 1;
-      } finally {
-        await program.stop();
-      }
-    }));
+  const { seeds, ...others } = options;
+  const plan = seeds === undefined ? planOf() : { listed: seeds, added: [] };
+  return withProgress(
+    output,
+    countSeeds([...plan.listed, ...plan.added]),
+    (bar) =>
+      attempt(async (): Promise<ExitCode> => {
+        const program = new Program(options.program, options.timeoutMs);
+        try {
+          const summary = await fuzzSubject(program, others, (count) => bar.update(count, count), plan)
+            .finally(() => bar.stop());
+          const lines = [
+            ...summary.unchecked.map((gap) => `Partial check: ${gap}`),
+            summary.coverage,
+            `${many(summary.seeds, "seed")} passed, with ${
+              formatCount(summary.messages)
+            } messages and elections of about ${summary.electionMs} ms.`,
+          ];
+          output.out(options.json ? JSON.stringify({ good: true, ...summary }) : lines.join("\n"));
+          return 0;
+        } catch (error) {
+          if (!(error instanceof FuzzFailure)) throw error;
+          await reportFailure(error, options, output);
+          return 1;
+        } finally {
+          await program.stop();
+        }
+      }),
+  );
 }
 
 async function reportFailure(

@@ -1,12 +1,17 @@
 // The parameters of `fuzz`.
+import { DIRECTED_SEEDS } from "../../testing/fuzz/directed/moves.ts";
 import { FUZZ_FAULTS } from "../../testing/fuzz/schedule.ts";
 import { integer, listOf, milliseconds, oneOf, text } from "../option_parsers.ts";
 import { argumentList, flag, json, optional, withDefault } from "../parameter.ts";
-import { seedList } from "./options.ts";
+import { parseSeeds } from "./options.ts";
 
 export const fuzzOptions = {
   program: argumentList("<program...>", "the program and its arguments, after --"),
-  seeds: withDefault("<list>", "comma-separated seeds and ranges", seedList, "1..200"),
+  seeds: optional(
+    "<list>",
+    `comma-separated seeds and ranges; directed schedules begin at ${DIRECTED_SEEDS.from} (default: 1..200, then 40 directed ones)`,
+    (text) => parseSeeds(text, DIRECTED_SEEDS),
+  ),
   nodes: optional("<n>", "number of nodes (default: 3 or 5, by the seed)", integer({ min: 3, max: 9 })),
   without: optional("<faults>", `faults to omit, of ${FUZZ_FAULTS.join(",")}`, listOf(oneOf(FUZZ_FAULTS))),
   electionsOnly: flag("propose nothing, and require only a leader after the faults"),

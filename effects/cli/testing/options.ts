@@ -5,7 +5,7 @@ import { LOAD_NAMES } from "../../testing/bench/loads.ts";
 import { INCIDENTS } from "../../testing/incidents/incidents.ts";
 import { PLAN_LIMITS } from "../../testing/sim/plan/plan_options.ts";
 import { PROFILE_NAMES } from "../../testing/sim/plan/profiles.ts";
-import { countSeeds, MAX_SEED, type SeedRange } from "../../testing/sim/plan/seeds.ts";
+import { countSeeds, isWithin, MAX_SEED, type SeedRange } from "../../testing/sim/plan/seeds.ts";
 import { CLUSTER_FAULTS, type ClusterFault } from "../../testing/trials/faults.ts";
 import { decimalNumber, integer, listOf, oneOf, type Parser, positive, text } from "../option_parsers.ts";
 import { argument, flag, json, optional, type Parameter, type ValuesOf, withDefault } from "../parameter.ts";
@@ -13,7 +13,10 @@ import { argument, flag, json, optional, type Parameter, type ValuesOf, withDefa
 const MAX_SEEDS = 100_000_000;
 
 /** Parses seed lists such as 17, 1..1000 or 1..10,17. */
-export const seedList: Parser<readonly SeedRange[]> = (text) => {
+export const seedList: Parser<readonly SeedRange[]> = (text) => parseSeeds(text);
+
+/** `extra` has more valid seeds. */
+export function parseSeeds(text: string, extra?: SeedRange): E.Either<string, readonly SeedRange[]> {
   const ranges: SeedRange[] = [];
   for (const part of text.split(",")) {
     const [, first, last = first] = /^\s*(\d+)(?:\.\.(\d+))?\s*$/.exec(part) ?? [];
@@ -22,13 +25,13 @@ export const seedList: Parser<readonly SeedRange[]> = (text) => {
     }
     const [from, to] = [Number(first), Number(last)];
     if (from > to) return E.left(`"${part}" ends before it begins. Write ${to}..${from}`);
-    if (to > MAX_SEED) return E.left(`a seed must be at most ${MAX_SEED}, got ${to}`);
+    if (to > MAX_SEED && !isWithin({ from, to }, extra)) return E.left(`a seed must be at most ${MAX_SEED}, got ${to}`);
     ranges.push({ from, to });
   }
   return countSeeds(ranges) <= MAX_SEEDS
     ? E.right(ranges)
     : E.left(`at most ${MAX_SEEDS.toLocaleString("en")} seeds are allowed. Use --minutes for a long run`);
-};
+}
 
 /** The `--nodes` option, with `min` as its minimum. */
 function nodes(min: number): Parameter<number> {

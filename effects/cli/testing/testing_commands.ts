@@ -132,6 +132,7 @@ export const fuzzCommand = command({
   examples: [
     "deno task fuzz -- python3 adapter.py",
     "deno task fuzz --seeds 1..1000 --without restarts -- ./adapter",
+    "deno task fuzz --seeds 5000000001..5000000200 -- ./adapter",
     "deno task fuzz --elections-only -- ./raft.test -test.run TestFuzz",
     "deno task fuzz --seeds 17 --out failure.log -- ./adapter",
   ],

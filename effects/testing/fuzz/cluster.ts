@@ -12,7 +12,7 @@ import type { CompactingNode, FuzzedNode, RaftHost, Subject } from "./host.ts";
 import type { MessageReader } from "./messages.ts";
 import { Network } from "./network.ts";
 import { StateMachines } from "./state_machines.ts";
-import { type Delivery, lineOf, Transcript } from "./transcript.ts";
+import { type Delivery, type Envelope, lineOf, Transcript } from "./transcript.ts";
 import { copyOf, jsonOf } from "./values.ts";
 
 export interface RunSettings {
@@ -26,6 +26,8 @@ export interface RunSettings {
   readonly electionsOnly?: boolean;
   /** Whether the nodes compact on request, and report the snapshots that they restore. */
   readonly snapshots?: boolean;
+  /** The types of event that the run must not use. */
+  readonly omitted?: ReadonlySet<string>;
 }
 
 /** One life of a node, from a start to its crash. */
@@ -59,11 +61,15 @@ export class Cluster {
   readonly crashed: Set<number> = new Set();
   /** The latest error of `propose` on each node. */
   readonly refusals: Map<number, unknown> = new Map();
+  /** The nodes that have not caught the rejection of a lost call. That alone is no failure. */
+  readonly uncaughtLosses: Set<number> = new Set();
   proposed = 0;
   steps = 0;
   usesStore = false;
   /** `repeat` delivers the message again. */
   onDelivery: (line: string, from: number, to: number, repeat: () => void) => void = () => {};
+  /** If set, it gets each message in place of the network. */
+  route: ((envelope: Envelope, deliver: () => void, lose?: () => void) => void) | null = null;
   readonly #transcript: Transcript;
   readonly #instances = new Map<number, Instance>();
   readonly #servers = new Map<number, { readonly disk: Map<string, unknown>; readonly random: () => number }>();
@@ -148,9 +154,10 @@ export class Cluster {
     );
   }
 
-  /** Offers each node a command of its own, because a deposed leader must get some too. */
-  propose(): void {
-    for (const instance of this.#instances.values()) {
+  /** Offers a command to one node. By default each node gets its own, because a deposed leader must get some too. */
+  propose(only?: number): void {
+    for (const [id, instance] of this.#instances) {
+      if (only !== undefined && id !== only) continue;
       const command = `cmd${++this.proposed}`;
       this.clock.soon(() =>
         this.#step(instance.host, async () => {
@@ -182,7 +189,7 @@ export class Cluster {
   }
 
   #fail({ id }: RaftHost, error: unknown): void {
-    if (error instanceof LostCall) return;
+    if (error instanceof LostCall) return void this.uncaughtLosses.add(id);
     this.thrown ??= { node: id, error, input: this.#delivery?.envelope.to === id ? lineOf(this.#delivery) : null };
   }
 
@@ -290,6 +297,7 @@ export class Cluster {
       this.#step(receiver.host, () => handle(receiver, copyOf(sent), delivery), delivery);
       this.onDelivery(lineOf(delivery), from, to, deliver);
     };
-    this.network.transmit(from, to, deliver, lose);
+    if (this.route === null) this.network.transmit(from, to, deliver, lose);
+    else this.route(envelope, deliver, lose);
   }
 }

@@ -3,8 +3,8 @@ import { partsOf } from "../../replay/edit/minimize.ts";
 import { recognizeAcrossCopies } from "../../runtime/problem.ts";
 import type { Cluster } from "./cluster.ts";
 import { Hang } from "./host.ts";
-import { type Run, runSchedule } from "./run.ts";
-import type { ScheduledEvent } from "./schedule.ts";
+import { readable, storyOf } from "./readable.ts";
+import { type Run, runSchedule, type Schedule } from "./run.ts";
 import type { Verdict } from "./verdict.ts";
 
 /** Shrinking is limited by the nodes' steps and not by time, so that its result repeats. */
@@ -58,7 +58,7 @@ export function failsBy(check: (run: Run) => Verdict): (cluster: Cluster) => boo
 /** Finds out whether a failed run repeats, and removes the events that its broken rule does not need. */
 export async function investigate(
   failed: Run,
-  schedule: readonly ScheduledEvent[],
+  schedule: Schedule,
   check: (run: Run) => Verdict,
 ): Promise<FuzzFailure> {
   const { lines, settings } = failed.cluster;
@@ -70,7 +70,7 @@ export async function investigate(
   const remarks = again.cluster.lines.every((line, i) => line === lines[i]) ? [] : [NOT_REPEATABLE];
   const stepCost = settings.subject.pending === undefined ? 1 : PROGRAM_STEP_COST;
   let steps = 0;
-  const tryInstead = async (candidate: readonly ScheduledEvent[]): Promise<boolean> => {
+  const tryInstead = async (candidate: Schedule): Promise<boolean> => {
     const run = await runSchedule(settings, candidate, failsBy(check), SHRINK_RECOVERY_TIMEOUTS);
     const verdict = check(run);
     const isSame = verdict.rule === best.verdict.rule;
@@ -78,10 +78,18 @@ export async function investigate(
     steps += hangs(run) ? Infinity : stepCost * run.cluster.steps;
     return isSame;
   };
-  // A report that mentions snapshots or restarts without need points at the wrong code.
-  for (const kind of failed.cluster.machines.compactions > 0 ? [/snapshots/i, /restarts/] : []) {
-    await tryInstead(best.schedule.filter(({ type }) => !kind.test(type)));
+  const tryWithout = async (isRemoved: (part: Schedule[number], at: number) => boolean): Promise<void> => {
+    const candidate = best.schedule.filter((part, at) => !isRemoved(part, at));
+    if (candidate.length < best.schedule.length && steps < MAX_SHRINK_STEPS) await tryInstead(candidate);
+  };
+  const tryWithoutRest = (): Promise<void> =>
+    tryWithout((_, at) => (best.run.starts?.[at] ?? Infinity) >= (best.verdict.line ?? Infinity));
+  // Each of these tries can remove many parts, and a report that mentions a kind without need points at the wrong code.
+  await tryWithoutRest();
+  for (const kind of new Set(["snapshots", "restarts", ...schedule.map(kindOf)])) {
+    await tryWithout((part) => kindOf(part) === kind);
   }
+  await tryWithoutRest();
   for (let before = Infinity; best.schedule.length < before;) {
     before = best.schedule.length;
     const parts = partsOf(best.schedule);
@@ -98,7 +106,7 @@ export async function investigate(
   const failsAgain = check(again).rule === original.verdict.rule;
   const { compactions, transcript } = best.run.cluster.machines;
   if (failsAgain && compactions > 0 && !transcript.isOwn && !TERM_RULES.includes(best.verdict.rule)) {
-    const uncompacted = best.schedule.filter(({ type }) => type !== "snapshots");
+    const uncompacted = best.schedule.filter(({ type }) => type !== "snapshots" && type !== "compact");
     if (check(await runSchedule(settings, uncompacted, failsBy(check))).rule === null) remarks.push(NEEDS_COMPACTION);
   }
   const shrunk = best.schedule.length === schedule.length
@@ -107,17 +115,24 @@ export async function investigate(
   return failureOf(settings.seed, best.run, best.verdict, [shrunk, ...remarks]);
 }
 
+/** The parts of one kind exercise the same code. */
+function kindOf(part: Schedule[number]): string {
+  if (part.type === "late") return part.kind;
+  if (part.type === "compact" || part.type === "staleSnapshots") return "snapshots";
+  return part.type === "restart" ? "restarts" : part.type;
+}
+
 export function failureOf(
   seed: number,
   { cluster, output = "" }: Run,
-  { explanation, gap, rule }: Verdict,
+  { explanation, gap, line, rule }: Verdict,
   remarks: readonly string[],
 ): FuzzFailure {
   const report = [
     `Seed ${seed} fails with ${cluster.ids.length} nodes (${rule}).`,
-    ...explanation,
+    ...explanation.map(readable),
     "Schedule:",
-    ...cluster.story.map((line) => `  ${line}`),
+    ...storyOf(cluster, line).map((event) => `  ${event}`),
     ...remarks,
     ...gap === null || cluster.network.sent === 0 ? [] : [`Partial check: ${gap}`],
   ];

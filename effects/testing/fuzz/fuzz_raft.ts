@@ -1,7 +1,10 @@
 // Tests any Raft implementation: measures its pace, runs the seeds, and shrinks the first failure.
 import { requireInteger } from "../../replay/cluster/state.ts";
+import { many } from "../../replay/common/describe.ts";
 import { countSeeds, type SeedRange, seedRanges, type Seeds, seedsIn } from "../sim/plan/seeds.ts";
 import type { RunSettings } from "./cluster.ts";
+import { type Situation, SITUATIONS } from "./directed/director.ts";
+import { DIRECTED_SEEDS, directedSize, isDirected, movesOf } from "./directed/moves.ts";
 import { failsBy, failureOf, investigate } from "./failure.ts";
 import type { CompactingNode, FuzzedNode, RaftHost, Subject } from "./host.ts";
 import { RECOVERY_TIMEOUTS, type Run, runIdle, runSchedule, runTrial } from "./run.ts";
@@ -10,7 +13,7 @@ import { type Verdict, verdictOn } from "./verdict.ts";
 
 /** @ignore */
 export interface FuzzOptions {
-  /** A count, a list or a range of seeds. Default: 200. */
+  /** A list or a range of seeds, or a count, which also runs a fifth as many directed schedules. Default: 200. */
   readonly seeds?: Seeds;
   /** The number of nodes, from 3 to 9. Default: 3 or 5, by the seed. */
   readonly nodes?: number;
@@ -39,7 +42,7 @@ interface SubjectOptions extends Omit<StageOptions, "without"> {
 
 /** @ignore */
 export interface FuzzSummary {
-  /** The number of seeds that passed. */
+  /** The number of seeds that passed, without the directed schedules that a count adds. */
   readonly seeds: number;
   /** The number of messages that their nodes sent. */
   readonly messages: number;
@@ -62,7 +65,8 @@ export function fuzzRaft(
   options: FuzzOptions & { readonly electionsOnly: boolean },
 ): Promise<FuzzSummary>;
 /**
- * Runs your own Raft on simulated time under loss, duplication, delay, partitions and restarts. Rejects with a
+ * Runs your own Raft on simulated time under loss, duplication, delay, partitions and restarts, at random and aimed at
+ * the messages that the nodes send. Rejects with a
  * {@linkcode FuzzFailure} if it breaks a safety rule, throws, or does not recover. Warns on the console about anything
  * that it could not check. It needs no permissions.
  *
@@ -83,6 +87,8 @@ export async function fuzzRaft(
   return summary;
 }
 
+const DEFAULT_SEEDS = 200;
+const SEEDS_PER_DIRECTED = 5;
 const TRIAL_SEEDS = [1, 2, 3];
 /** How long a trial waits for progress, unless a stated election timeout allows more. */
 const TRIAL_LIMIT_MS = 120_000;
@@ -93,17 +99,30 @@ const NO_STORE = "No node was restarted, because none writes to its store.";
 const NOTHING_APPLIED =
   "Elections passed every seed. To test only them, use the option electionsOnly, or fuzz --elections-only.";
 
-/** Like {@linkcode fuzzRaft}, but prints nothing. `onSeed` gets the number of seeds that have passed. */
+/** The seeds that the user has asked for, and the directed schedules that a count adds to them. */
+interface SeedPlan {
+  readonly listed: readonly SeedRange[];
+  readonly added: readonly SeedRange[];
+}
+
+export function planOf(seeds: Seeds = DEFAULT_SEEDS): SeedPlan {
+  const listed = seedRanges(seeds, DIRECTED_SEEDS);
+  if (typeof seeds !== "number") return { listed, added: [] };
+  const { from } = DIRECTED_SEEDS;
+  return { listed, added: [{ from, to: from + Math.ceil(seeds / SEEDS_PER_DIRECTED) - 1 }] };
+}
+
+/** Like {@linkcode fuzzRaft}, but prints nothing. `onSeed` gets the number of runs that have passed. */
 export async function fuzzSubject(
   subject: Subject,
   options: SubjectOptions,
   onSeed?: (count: number) => unknown,
-  ranges: readonly SeedRange[] = seedRanges(options.seeds === undefined ? 200 : options.seeds),
+  { added, listed }: SeedPlan = planOf(options.seeds),
 ): Promise<FuzzSummary> {
   checkOptions(options);
   const { globals = false, nodes, tickMs = 10, without = [] } = options;
   const stage = { electionsOnly: options.electionsOnly === true, snapshots: options.exerciseSnapshots === true };
-  const base = { ...stage, subject, globals, tickMs, seed: ranges[0].from, size: nodes ?? 3 };
+  const base = { ...stage, subject, globals, tickMs, seed: listed[0].from, size: nodes ?? 3 };
   const { electionMs, trustsResponses, unapplied, usesStore } = await measure(base, options.electionMs);
   const electionsOnly = stage.electionsOnly || unapplied !== null;
   const snapshots = stage.snapshots || subject.wantsSnapshots === true;
@@ -112,30 +131,52 @@ export async function fuzzSubject(
   if (!snapshots || electionsOnly) omitted.add("snapshots");
   if (stage.electionsOnly) omitted.add("proposal");
   const check = (run: Run): Verdict => verdictOn(run, trustsResponses);
-  const gaps: string[] = [];
+  const gaps = { listed: [] as string[], added: [] as string[] };
   let messages = 0;
   let installs = 0;
   let passed = 0;
   const scheduled = new Set<string>();
-  for (const seed of seedsIn(ranges)) {
-    const settings = { ...base, seed, electionMs, electionsOnly, snapshots, size: nodes ?? (seed % 3 === 0 ? 5 : 3) };
-    const schedule = scheduleOf(seed, settings.size, omitted);
+  const reached = new Set<Situation>();
+  let directed = 0;
+  const seeds = countSeeds(listed);
+  for (const seed of seedsIn([...listed, ...added])) {
+    const size = nodes ?? (isDirected(seed) ? directedSize(seed) : seed % 3 === 0 ? 5 : 3);
+    const settings = { ...base, seed, electionMs, electionsOnly, snapshots, omitted, size };
+    const schedule = (isDirected(seed) ? movesOf : scheduleOf)(seed, size, omitted);
     const run = await runSchedule(settings, schedule, failsBy(check));
     const { gap, rule } = check(run);
     if (rule !== null) throw await investigate(run, schedule, check);
-    if (gap !== null) gaps.push(`first in seed ${seed}: ${gap}`);
-    messages += run.cluster.network.sent;
+    if (gap !== null) gaps[passed < seeds ? "listed" : "added"].push(`first in seed ${seed}: ${gap}`);
+    if (passed < seeds) messages += run.cluster.network.sent;
     installs += run.cluster.machines.installs;
-    for (const { type } of schedule) scheduled.add(type);
+    for (const type of run.used ?? []) scheduled.add(type);
+    for (const situation of run.reached ?? []) reached.add(situation);
+    if (isDirected(seed)) directed++;
     passed++;
     await onSeed?.(passed);
   }
   if (unapplied !== null) throw failureOf(base.seed, unapplied, check(unapplied), [NOTHING_APPLIED]);
   const unchecked = [
     ...usesStore || without.includes("restarts") ? [] : [NO_STORE],
-    ...gaps.length === 0 ? [] : [`In ${gaps.length} of ${countSeeds(ranges)} seeds, ${gaps[0]}`],
+    ...[
+      ...describeGaps(gaps.listed, `${seeds} seeds`),
+      ...describeGaps(gaps.added, many(directed, "directed schedule")),
+    ]
+      .slice(0, 1),
   ];
-  return { seeds: passed, messages, electionMs, unchecked, coverage: describeCoverage(scheduled, installs) };
+  const coverage = describeCoverage(scheduled, installs) + describeSituations(directed, reached);
+  return { seeds, messages, electionMs, unchecked, coverage };
+}
+
+function describeGaps(gaps: readonly string[], runs: string): readonly string[] {
+  return gaps.length === 0 ? [] : [`In ${gaps.length} of ${runs}, ${gaps[0]}`];
+}
+
+function describeSituations(directed: number, reached: ReadonlySet<Situation>): string {
+  if (directed === 0) return "";
+  const list = (wanted: boolean): string => SITUATIONS.filter((one) => reached.has(one) === wanted).join(", ");
+  const missing = list(false) === "" ? "" : ` Not reached: ${list(false)}.`;
+  return ` ${many(directed, "directed schedule")} reached: ${list(true) || "nothing"}.${missing}`;
 }
 
 function describeCoverage(scheduled: ReadonlySet<string>, installs: number): string {

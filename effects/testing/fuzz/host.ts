@@ -1,4 +1,5 @@
 // The contract between `fuzzRaft` and the implementation that it tests.
+import type { Language } from "./field_advice.ts";
 
 /** What one node gets from {@linkcode fuzzRaft}. After the node's crash, nothing that it calls here has an effect. */
 export interface RaftHost {
@@ -63,6 +64,8 @@ export interface Subject {
   readonly create: (host: RaftHost, fail: (error: unknown) => void) => FuzzedNode | Promise<FuzzedNode>;
   /** Real I/O that must finish before simulated time continues. */
   readonly pending?: () => Promise<void> | null;
+  /** The language in which advice is written. Default: JavaScript. */
+  readonly language?: Language;
   /** Whether it has asked for compaction. Final after its first run. */
   readonly wantsSnapshots?: boolean;
   /** Returns what it has printed since the previous call. */

@@ -13,8 +13,8 @@ export const MAX_WAIT = 3;
 /** The number of snapshots that arrive again at once. */
 const MAX_STALE_SNAPSHOTS = 8;
 
-/** Sets the timers of a schedule. Returns a function that ends its faults. */
-export function inject(cluster: Cluster, schedule: readonly ScheduledEvent[]): () => void {
+/** Sets the timers of a schedule. `onBegin` is called for each event. Returns a function that ends the faults. */
+export function inject(cluster: Cluster, schedule: readonly ScheduledEvent[], onBegin: () => void): () => void {
   const { clock, machines, network, reader, settings: { electionMs } } = cluster;
   const waiting = new Set<NodeFault>();
   /** Each function delivers an earlier snapshot again. */
@@ -41,6 +41,7 @@ export function inject(cluster: Cluster, schedule: readonly ScheduledEvent[]): (
     }
   };
   const begin = (event: ScheduledEvent): void => {
+    onBegin();
     switch (event.type) {
       case "proposal":
         cluster.note("each node is offered a command");

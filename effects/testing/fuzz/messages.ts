@@ -46,8 +46,14 @@ export class MessageReader {
 
   /** The response on the line, if it has the paper's fields. */
   responseIn(line: string): RpcResponse | null {
+    return this.contentOf(line).response;
+  }
+
+  /** The results of `messageIn` and `responseIn`, for the cost of one. */
+  contentOf(line: string): { readonly message: Message | null; readonly response: RpcResponse | null } {
     const happened = this.#read(line);
-    return happened !== undefined && "rpc" in happened ? happened.rpc.response : null;
+    const response = happened !== undefined && "rpc" in happened ? happened.rpc.response : null;
+    return { message: messageOf(happened), response };
   }
 
   /** Whether the line is a response in which a refusal would look like consent. */

@@ -7,6 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { isInstance } from "../../runtime/realm.ts";
+import { type Language, languageOf } from "./field_advice.ts";
 import { type CompactingNode, Hang, type RaftHost, type Subject } from "./host.ts";
 import { parseExactly } from "./values.ts";
 
@@ -26,6 +27,10 @@ const ANSWER_FORM = 'Answer each line with one line such as {} or {"send":[{"to"
 const MAX_ANSWER_CHARS = 1 << 24;
 const MAX_QUOTED_CHARS = 300;
 const MAX_STDERR_CHARS = 2_500;
+const LINES_BEFORE_PANIC = 2;
+/** The two lines of a call in Go's runtime, in its test runner or in an adapter for a course. */
+const FOREIGN_GO_FRAME =
+  /^.*\n\t.*(?:\/src\/(?:runtime|testing|reflect|internal)\/(?:synctest\/)?\w+\.go|\/(?:mit|tinykv)_fuzz_test\.go):\d+.*\n/gm;
 /** Of a longer output of one run, the end is kept. */
 const MAX_OUTPUT_CHARS = 1 << 24;
 /** The number of turns in which the rest of that output is read. A program may print without end. */
@@ -48,6 +53,10 @@ export class Program implements Subject {
   #wake: () => void = () => {};
 
   constructor(readonly command: readonly string[], readonly timeoutMs: number) {}
+
+  get language(): Language {
+    return languageOf(this.command);
+  }
 
   /** Rejects with a `BadInput` if the program does not follow the protocol. */
   readonly pending = (): Promise<void> | null => this.#pending;
@@ -145,7 +154,7 @@ export class Program implements Subject {
     const length = this.#stdout.length < MAX_ANSWER_CHARS ? this.#stdout.indexOf("\n") + 1 : MAX_ANSWER_CHARS;
     if (length === 0) return await this.#giveUp(input, limitMs);
     const answer = this.#stdout.slice(0, length);
-    if (this.#hasAnswered && !answer.trimStart().startsWith("{")) {
+    if ((this.#hasAnswered || answer.startsWith("--- FAIL")) && !answer.trimStart().startsWith("{")) {
       // A test runner such as Go's reports a panic on standard output before it exits.
       await this.#waitFor(() => this.#stdout.length >= MAX_ANSWER_CHARS, EXIT_WAIT_MS);
       if (this.#end !== null) {
@@ -199,11 +208,13 @@ export function parseAnswer(line: string, input: string): t.TypeOf<typeof Answer
   );
 }
 
-/** Go prints the reason and the place of a panic first, and then a stack that may be longer than the excerpt. */
-function endOf(output: string): string {
+/** Go prints the reason of a panic first, and then a stack that may be longer than the excerpt. */
+export function endOf(output: string): string {
   const panic = output.search(/^(?:panic|fatal error): /m);
-  const isCutOff = panic >= 0 && output.length - panic > MAX_STDERR_CHARS;
-  return isCutOff ? `${output.slice(panic, panic + MAX_STDERR_CHARS)}…` : output.slice(-MAX_STDERR_CHARS);
+  if (panic < 0) return output.slice(-MAX_STDERR_CHARS);
+  const before = output.slice(Math.max(0, panic - MAX_QUOTED_CHARS), panic).split("\n").slice(-1 - LINES_BEFORE_PANIC);
+  const excerpt = before.join("\n") + output.slice(panic, panic + 8 * MAX_STDERR_CHARS).replace(FOREIGN_GO_FRAME, "");
+  return excerpt.length > MAX_STDERR_CHARS ? `${excerpt.slice(0, MAX_STDERR_CHARS)}…` : excerpt;
 }
 
 function quote(text: string): string {

@@ -1,6 +1,8 @@
 // Drives one cluster: through a schedule and the recovery after it, or through a trial that measures its pace.
 import { nodesInWords } from "../../runtime/words.ts";
 import { Cluster, type RunSettings } from "./cluster.ts";
+import { Director, type Situation } from "./directed/director.ts";
+import { isDirected, type Move } from "./directed/moves.ts";
 import { inject, MAX_WAIT } from "./inject.ts";
 import type { ScheduledEvent } from "./schedule.ts";
 
@@ -11,9 +13,14 @@ const MAX_RECOVERY_MESSAGES = 50_000;
 const SUSPECT_RECOVERY_MESSAGES = 1_000;
 /** The faults end early after this many messages, which bounds the cost of a talkative implementation. */
 const MAX_FAULTY_MESSAGES = 5_000;
+/** A directed schedule ends after this many election timeouts, even if its moves keep waiting for the nodes. */
+const MAX_DIRECTED_TIMEOUTS = 24;
 /** An idle cluster fails if it has this many leaders within this many election timeouts. Its start may take two. */
 const UNSTABLE_LEADERS = 5;
 const IDLE_TIMEOUTS = 20;
+
+/** A random schedule has only events, and a directed one only moves. */
+export type Schedule = readonly (ScheduledEvent | Move)[];
 
 export interface Stall {
   /** The progress that was missing at the end, as a clause. */
@@ -32,6 +39,11 @@ export interface Run {
   readonly churn?: string;
   /** Whether the trials have shown that these nodes commit without faults. */
   readonly followsTrials?: boolean;
+  /** For each part of the schedule that has begun, the length of the log at that time. */
+  readonly starts?: readonly number[];
+  /** The types of event that the schedule has used. */
+  readonly used?: ReadonlySet<string>;
+  readonly reached?: ReadonlySet<Situation>;
 }
 
 async function finished(run: Run): Promise<Run> {
@@ -46,23 +58,44 @@ function describeWait({ electionsOnly }: RunSettings): string {
 
 export async function runSchedule(
   settings: RunSettings,
-  schedule: readonly ScheduledEvent[],
+  schedule: Schedule,
   hasViolation: (cluster: Cluster) => boolean,
   recoveryTimeouts: number = RECOVERY_TIMEOUTS,
 ): Promise<Run> {
   const { electionMs } = settings;
   const cluster = new Cluster(settings);
-  const stopFaults = inject(cluster, schedule);
-  const end = Math.max(0, ...schedule.map(({ at }) => at + MAX_WAIT));
-  await cluster.runUntil(() => cluster.network.sent > MAX_FAULTY_MESSAGES, Math.round(end * electionMs));
-  if (cluster.thrown !== null) return await finished({ cluster, stall: null });
-  stopFaults();
+  const faults = await (isDirected(settings.seed) ? runMoves : runEvents)(cluster, schedule);
+  if (cluster.thrown !== null) return await finished({ ...faults, cluster, stall: null });
   cluster.note(`all faults end, and ${describeWait(settings)}`);
   const checkAt = cluster.network.sent + SUSPECT_RECOVERY_MESSAGES;
   let isViolated: boolean | undefined;
   const hasFailed = (): boolean => cluster.network.sent >= checkAt && (isViolated ??= hasViolation(cluster));
   const stall = await awaitProgress(cluster, cluster.ids, electionMs / 2, recoveryTimeouts * electionMs, hasFailed);
-  return await finished({ cluster, stall, followsTrials: true });
+  return await finished({ ...faults, cluster, stall, followsTrials: true });
+}
+
+async function runEvents(cluster: Cluster, schedule: Schedule): Promise<Pick<Run, "starts" | "used">> {
+  const events = schedule.filter((part) => "at" in part);
+  const starts: number[] = [];
+  const stopFaults = inject(cluster, events, () => starts.push(cluster.lines.length));
+  const end = Math.max(0, ...events.map(({ at }) => at + MAX_WAIT));
+  await cluster.runUntil(
+    () => cluster.network.sent > MAX_FAULTY_MESSAGES,
+    Math.round(end * cluster.settings.electionMs),
+  );
+  if (cluster.thrown === null) stopFaults();
+  return { starts, used: new Set(events.map(({ type }) => type)) };
+}
+
+async function runMoves(cluster: Cluster, schedule: Schedule): Promise<Pick<Run, "reached" | "starts" | "used">> {
+  const director = new Director(cluster, schedule.filter((part): part is Move => !("at" in part)));
+  await cluster.runUntil(
+    () => director.isDone || cluster.network.sent > MAX_FAULTY_MESSAGES,
+    MAX_DIRECTED_TIMEOUTS * cluster.settings.electionMs,
+  );
+  director.stop();
+  const { reached, starts, used } = director;
+  return { reached, starts, used };
 }
 
 /** Measures how long a healthy cluster takes to make progress after its start, and after it loses its leader. */

@@ -64,7 +64,7 @@ const ROUNDS = 6;
 
 type OneOf = <const A>(options: readonly A[]) => A;
 
-function choices(seed: number, purpose: string): { readonly next: () => number; readonly oneOf: OneOf } {
+export function choices(seed: number, purpose: string): { readonly next: () => number; readonly oneOf: OneOf } {
   const { next } = randomStream(seed, purpose);
   return { next, oneOf: (options) => options[Math.floor(next() * options.length)] };
 }

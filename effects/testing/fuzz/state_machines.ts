@@ -1,4 +1,5 @@
 // The service on each node: it records what is applied, and creates and checks the data of snapshots.
+import { pushTo } from "../../replay/common/push_to.ts";
 import type { Transcript } from "./transcript.ts";
 import { jsonOf } from "./values.ts";
 
@@ -19,7 +20,7 @@ export class StateMachines {
   onApply: (node: number, index: number, uncompacted: number) => void = () => {};
   onInstall: (node: number) => void = () => {};
   readonly #snapshotIndexes = new Map<number, number>();
-  readonly #appliedIndexes = new Map<number, number>();
+  readonly #appliedIndexes = new Map<number, number[]>();
   #commit = -1;
 
   constructor(readonly transcript: Transcript, readonly hasSnapshots: boolean) {
@@ -33,7 +34,13 @@ export class StateMachines {
   /** The index of the node's latest snapshot, and the highest one that its state has reached. */
   indexesOf(node: number): { readonly snapshot: number; readonly applied: number } {
     const snapshot = this.#snapshotIndexes.get(node) ?? 0;
-    return { snapshot, applied: Math.max(snapshot, this.#appliedIndexes.get(node) ?? 0) };
+    return { snapshot, applied: Math.max(snapshot, this.#appliedIndexes.get(node)?.at(-1) ?? 0) };
+  }
+
+  /** The indexes after its snapshot that the node has applied since its start. */
+  uncompactedIndexes(node: number): readonly number[] {
+    const { snapshot } = this.indexesOf(node);
+    return (this.#appliedIndexes.get(node) ?? []).filter((index) => index > snapshot);
   }
 
   /** Only the snapshot survives a crash. */
@@ -50,7 +57,7 @@ export class StateMachines {
     this.transcript.lines.push(`raftfold: applied ${node} ${index} ${text}`);
     const number = Number(/cmd(\d+)/.exec(text)?.[1] ?? 0);
     this.applied.set(node, Math.max(number, this.applied.get(node) ?? 0));
-    this.#appliedIndexes.set(node, index);
+    pushTo(this.#appliedIndexes, node, index);
     this.onApply(node, index, index - (this.#snapshotIndexes.get(node) ?? 0));
     if (index <= this.#commit) return;
     this.#commit = index;

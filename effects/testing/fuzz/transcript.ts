@@ -86,6 +86,12 @@ export class Transcript {
     for (const message of this.#messagesOf(envelope)) this.#addOwnSend(message);
   }
 
+  /** A line for a message that has been sent, which the reader can parse before the message arrives. */
+  previewOf(envelope: Envelope): string {
+    if (this.isOwn) return formatOwnDelivery(envelope.from, envelope.to, this.#partsOf(envelope).map(jsonOfPart));
+    return lineOf({ envelope, line: 0, isDuplicate: false, replies: 0 });
+  }
+
   addDelivery(envelope: Envelope, isDuplicate: boolean): Delivery {
     const { from, to } = envelope;
     if (this.isOwn && this.#mayPredateCrash(envelope)) this.addFact("sentBeforeCrash", from);
@@ -172,7 +178,7 @@ export class Transcript {
 
   #addOwnSend(message: PeerMessage): void {
     this.ownSends.push(message);
-    if (message.type.includes("Vote")) {
+    if (showsStoredTerm(message)) {
       entryOf(this.#firstSends, JSON.stringify(message), () => this.#crashes.get(message.from) ?? 0);
     }
     this.#hasChange ||= message.type === "Append" && message.entries.some(isConfChange);
@@ -190,9 +196,8 @@ export class Transcript {
   /** A host may relay a peer's message, or send its own again from an outbox that survives a crash. */
   #mayPredateCrash(envelope: Envelope): boolean {
     return this.#messagesOf(envelope).some((message) =>
-      message.type === "RequestVoteResponse" || message.type === "RequestVote"
-        ? (this.#firstSends.get(JSON.stringify(message)) ?? 0) < (this.#crashes.get(message.from) ?? 0)
-        : false
+      showsStoredTerm(message) &&
+      (this.#firstSends.get(JSON.stringify(message)) ?? 0) < (this.#crashes.get(message.from) ?? 0)
     );
   }
 
@@ -207,6 +212,11 @@ export class Transcript {
       ? `# node ${to} gets a message of the host from node ${from}`
       : formatOwnDelivery(from, to, parts.map(jsonOfPart));
   }
+}
+
+/** Whether the message could show that its sender's term fell in a crash. */
+function showsStoredTerm({ type }: PeerMessage): boolean {
+  return type === "RequestVote" || type === "RequestVoteResponse" || type === "AppendResponse";
 }
 
 function isResponse(kind: Kind): boolean {

@@ -2,12 +2,16 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { SafetyRule } from "../../replay/checks/safety/rules.ts";
 import { linesOfSentences } from "../../replay/common/sentence.ts";
+import { GAPS } from "../../replay/message_log/gaps.ts";
 import { checkLog } from "../../replay/message_log/read_log.ts";
-import { describeFindings, describeSkippedRules, type LogReport } from "../../replay/message_log/report.ts";
+import { COMPLETE_LOG_ASSUMED, describeFindings, type LogReport } from "../../replay/message_log/report.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import { isInstance } from "../../runtime/realm.ts";
+import { nodesInWords } from "../../runtime/words.ts";
 import type { Cluster } from "./cluster.ts";
+import { adviceOn } from "./field_advice.ts";
 import { causeOfChurn, causeOfError, causeOfViolation } from "./host_cause.ts";
+import { readable } from "./readable.ts";
 import type { Run } from "./run.ts";
 import { stallCause } from "./stall_cause.ts";
 
@@ -15,6 +19,8 @@ export interface Verdict {
   /** The broken rule, or null if the run passed. */
   readonly rule: string | null;
   readonly explanation: readonly string[];
+  /** The line of the log that completes the proof of a violation. */
+  readonly line?: number;
   /** Why some rules about messages were off. */
   readonly gap: string | null;
 }
@@ -22,12 +28,14 @@ export interface Verdict {
 /** The rules that hold whatever the responses mean. */
 const REQUEST_RULES: readonly SafetyRule[] = ["two-leaders", "log-matching", "invariant"];
 
+const UP_TO_DATE_RULES: readonly SafetyRule[] = ["vote-for-stale-log", "acked-entry-lost"];
+
 const USE_KNOWN_FIELDS = "Use the field names in docs/reference/message-logs.md, or add them in the adapter.";
+const NAME_THE_REQUEST = "Send each response in the step of its request, or add matchIndex to it.";
 const MAX_QUOTED_CHARS = 300;
-const UNKNOWN_FORMAT =
-  `The messages were not recognized, so only applied commands and progress were checked. ${USE_KNOWN_FIELDS}`;
+const UNKNOWN_FORMAT = "The messages were not recognized, so only applied commands and progress were checked.";
 const UNKNOWN_VERDICTS =
-  `Some responses have no field such as success, so votes and acknowledgements were not checked. ${USE_KNOWN_FIELDS}`;
+  "Some responses have no field such as success, so votes and acknowledgements were not checked.";
 
 const CHURN_CAUSE =
   "Appends and heartbeats do not reset the election timer, an old timer is not cancelled, or the leader's heartbeats are missing or too rare for the election timeout.";
@@ -36,13 +44,16 @@ const CHURN_CAUSE =
 export function verdictOn({ churn, cluster, followsTrials, stall }: Run, trustsResponses: boolean): Verdict {
   const { isOwn } = cluster.machines.transcript;
   const checked = checkLog(cluster.lines);
-  const report = E.isLeft(checked) ? null : trustsResponses ? checked.right : withoutResponses(checked.right);
+  const report = E.isLeft(checked)
+    ? null
+    : withoutUnwrittenParts(trustsResponses ? checked.right : withoutResponses(checked.right), cluster);
   const gap = gapIn(cluster, report, trustsResponses);
-  const findings = report === null ? [] : linesOfSentences(describeFindings(isOwn ? forHost(report, cluster) : report));
+  const findings = report === null ? [] : linesOfSentences(describeFindings(isOwn ? forHost(report, cluster) : report))
+    .filter((line) => !line.endsWith(COMPLETE_LOG_ASSUMED));
   const thrown = cluster.thrown === null ? [] : describeError(cluster.thrown.node, cluster.thrown.error);
   // A violation comes first, because it may be what made a node throw or stall.
-  const rule = report?.violations.at(0)?.rule;
-  if (rule !== undefined) return { rule, gap, explanation: [...findings, ...thrown] };
+  const { line, rule } = report?.violations.at(0) ?? {};
+  if (rule !== undefined) return { rule, gap, line, explanation: [...findings, ...thrown] };
   if (thrown.length > 0) {
     return { rule: "exception", gap, explanation: [...thrown, ...errorCause(cluster), ...findings] };
   }
@@ -60,6 +71,7 @@ export function verdictOn({ churn, cluster, followsTrials, stall }: Run, trustsR
     explanation: [
       `No progress: ${stall.text}.`,
       ...findings,
+      ...describeUncaughtLosses(cluster),
       `Usual cause of no progress: ${cause}`,
       ...hasApplied ? [] : refusals,
     ],
@@ -72,20 +84,49 @@ function forHost(report: LogReport, cluster: Cluster): LogReport {
   return { ...report, hints: [], violations };
 }
 
+function describeUncaughtLosses({ uncaughtLosses }: Cluster): readonly string[] {
+  if (uncaughtLosses.size === 0) return [];
+  return [
+    `On ${nodesInWords([...uncaughtLosses].sort())}, the rejection of a lost call was not caught. ` +
+    "If that ends a loop or skips the restart of a timer, it is the cause.",
+  ];
+}
+
+/** Until it replicates, a Raft may append a leader's empty entry, but leave the log out of its elections. */
+function withoutUnwrittenParts(report: LogReport, { lines, machines, reader, settings }: Cluster): LogReport {
+  const violations = report.violations.filter(({ rule }) => !UP_TO_DATE_RULES.includes(rule));
+  if (!settings.electionsOnly || machines.hasAppliedCommand || violations.length === report.violations.length) {
+    return report;
+  }
+  const showsLog = lines.flatMap((line) => reader.messagesIn(line)).some((one) => "last" in one && one.last.index > 0);
+  return showsLog ? report : { ...report, violations };
+}
+
 function withoutResponses(report: LogReport): LogReport {
   return { ...report, hints: [], violations: report.violations.filter(({ rule }) => REQUEST_RULES.includes(rule)) };
 }
 
-function gapIn({ lines, reader }: Cluster, report: LogReport | null, trustsResponses: boolean): string | null {
-  if (report === null || report.messages === 0) return UNKNOWN_FORMAT;
-  if (!trustsResponses) return UNKNOWN_VERDICTS;
+function gapIn(cluster: Cluster, report: LogReport | null, trustsResponses: boolean): string | null {
+  const { lines, reader, settings } = cluster;
+  const advice = (line = ""): string => adviceOn(line, settings.subject.language ?? "javascript") ?? USE_KNOWN_FIELDS;
+  const quote = (line: string): string => readable(line).slice(0, MAX_QUOTED_CHARS);
+  const findUnknown = (): string | undefined =>
+    lines.find((line) => /^\{.*(?:term|\{"unknown":)/i.test(line) && !reader.recognizes(line));
+  if (report === null || report.messages === 0) return `${UNKNOWN_FORMAT} ${advice(findUnknown())}`;
+  if (!trustsResponses) return `${UNKNOWN_VERDICTS} ${advice(lines.find((line) => reader.hidesVerdict(line)))}`;
   if (report.skippedRules.length === 0) return null;
-  // The checker's advice is to log every message, and names a line. Here the log is complete, and may not be saved.
-  const unknown = lines.find((line) => /^\{.*(?:term|\{"unknown":)/i.test(line) && !reader.recognizes(line));
-  if (unknown === undefined) return describeSkippedRules(report)[0];
   const rules = [...new Set(report.skippedRules.flatMap(({ rules }) => rules))].join(", ");
-  const quote = unknown.slice(0, MAX_QUOTED_CHARS);
-  return `Rules skipped because the message ${quote} was not recognized: ${rules}. ${USE_KNOWN_FIELDS}`;
+  const unknown = findUnknown();
+  if (unknown !== undefined) {
+    return `Rules skipped because the message ${quote(unknown)} was not recognized: ${rules}. ${advice(unknown)}`;
+  }
+  // The checker names a line, and advises on logging. Here the log is complete, and may not be saved.
+  const [{ reason }] = report.skippedRules.toSorted((a, b) => b.rules.length - a.rules.length);
+  const cited = lines[Number(/\bline (\d+)/.exec(reason)?.[1]) - 1];
+  const why = reason.replace(/^the log is partial \((.*)\)$/, "$1")
+    .replace(/\b(on )?line \d+/, (_, on) => `${on ? "in " : ""}the message ${quote(cited ?? "")}`);
+  const needsIds = [GAPS.unpaired, GAPS.possibleDuplicate].some((gap) => reason.includes(gap));
+  return `Rules skipped because ${why}: ${rules}. ${needsIds ? NAME_THE_REQUEST : advice(cited)}`;
 }
 
 /** An error such as `new NotLeader()` has only its class. */

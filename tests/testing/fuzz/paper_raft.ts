@@ -35,12 +35,25 @@ export const SNAPSHOT_BUGS = {
   "compacts its whole log": /must keep the later entries|passes without compaction/,
 } as const;
 
+/** The bugs that need one message at the worst moment, and what a report about each must say. */
+export const RARE_BUGS = {
+  "keeps its match indexes": /match index/,
+  "counts stale acknowledgements": /earlier term/,
+  "counts a vote twice": /twice|duplicate/i,
+  "keeps its tally": /tally/,
+  "counts votes as a follower": /earlier term/,
+  "clears its vote as it steps down": /cleared/,
+  "saves a term only with a vote": /currentTerm is not persisted/,
+  "compares a snapshot with its own": /late or duplicated snapshot/,
+  "keeps a conflicting suffix": /snapshot/,
+  "drops a matching suffix": /keep the entries that follow/,
+} as const;
+
 export interface Habits {
   readonly bug?:
     | keyof typeof BUGS
     | keyof typeof SNAPSHOT_BUGS
-    | "keeps its match indexes"
-    | "counts stale acknowledgements"
+    | keyof typeof RARE_BUGS
     | "ignores heartbeats"
     | "campaigns only once";
   readonly timeoutMs?: number;
@@ -70,6 +83,7 @@ type SnapshotRequest = {
   lastIncludedTerm: number;
   data: string;
 };
+type Vote = { term: number; vote: number | null };
 type Request = VoteRequest | AppendRequest | SnapshotRequest;
 type Response = { term: number; voteGranted?: boolean; success?: boolean; type?: string };
 type Ask = (to: number, request: Request, then: (response: Response) => void) => void;
@@ -80,6 +94,7 @@ class PaperRaft {
   #role: "follower" | "preCandidate" | "candidate" | "leader" = "follower";
   #commit = 0;
   #deadline = 0;
+  #hasLost = false;
   #votes = new Set<number>();
   readonly #next: number[] = [];
   readonly #match: number[] = [];
@@ -131,7 +146,9 @@ class PaperRaft {
   }
 
   #persist(): void {
-    this.host.store.set("state", this.#state);
+    const isForgotten = this.#has("saves a term only with a vote") && this.#state.vote === null;
+    const { term, vote } = isForgotten ? this.host.store.get<Vote>("state") ?? { term: 0, vote: null } : this.#state;
+    this.host.store.set("state", { ...this.#state, term, vote });
   }
 
   #termAt(index: number): number {
@@ -169,6 +186,7 @@ class PaperRaft {
   #append({ entries, leaderCommit, prevLogIndex, prevLogTerm, term }: AppendRequest): boolean {
     const { log } = this.#state;
     if (term < this.#state.term && !this.#has("obeys old terms")) return false;
+    if (this.#role === "candidate" && this.#has("clears its vote as it steps down")) this.#state.vote = null;
     this.#role = "follower";
     if (!this.#has("ignores heartbeats")) this.#resetTimer();
     if (this.#has("clears its vote on an append")) this.#state.vote = null;
@@ -192,8 +210,15 @@ class PaperRaft {
   #install({ data, lastIncludedIndex: index, lastIncludedTerm: term }: SnapshotRequest): void {
     this.#role = "follower";
     this.#resetTimer();
-    if (index <= this.#commit && !this.#has("installs stale snapshots")) return;
-    if (this.#termAt(index) !== term) this.#state.log = Array(index).fill({ term, command: null });
+    const held = this.#has("compares a snapshot with its own") ? this.#state.base : this.#commit;
+    if (index <= held && !this.#has("installs stale snapshots")) return;
+    const keepsSuffix = this.#termAt(index) === term
+      ? !this.#has("drops a matching suffix")
+      : this.#has("keeps a conflicting suffix");
+    this.#state.log = [
+      ...Array(index).fill({ term, command: null }),
+      ...keepsSuffix ? this.#state.log.slice(index) : [],
+    ];
     this.compact(index, data);
     if (!this.#has("keeps its applied index after a snapshot")) this.#commit = index;
     if (!this.#has("does not apply a snapshot")) this.host.apply(index, { snapshot: data });
@@ -208,7 +233,8 @@ class PaperRaft {
     const state = this.#state;
     const term = state.term + 1;
     const role = this.#role = preVote ? "preCandidate" : "candidate";
-    const votes = this.#votes = new Set([id]);
+    const votes = this.#votes = new Set([id, ...this.#has("keeps its tally") && this.#hasLost ? this.#votes : []]);
+    this.#hasLost = true;
     if (!preVote) Object.assign(state, { term, vote: id });
     this.#persist();
     this.#resetTimer();
@@ -219,8 +245,11 @@ class PaperRaft {
         { term, candidateId: id, lastLogIndex, lastLogTerm: this.#termAt(lastLogIndex), preVote },
         (reply) => {
           this.#observe(reply.term);
-          if (this.#role !== role || (votes !== this.#votes && !this.#has("counts stale votes"))) return;
-          if (!reply.voteGranted || 2 * this.#votes.add(to).size <= peers.length + 1) return;
+          const isCounting = this.#role === role ||
+            (this.#role === "follower" && this.#has("counts votes as a follower"));
+          if (!isCounting || (votes !== this.#votes && !this.#has("counts stale votes"))) return;
+          const voter = this.#has("counts a vote twice") ? -this.#votes.size : to;
+          if (!reply.voteGranted || 2 * this.#votes.add(voter).size <= peers.length + 1) return;
           if (preVote) this.#campaign(false);
           else this.#lead();
         },
@@ -229,6 +258,7 @@ class PaperRaft {
   }
 
   #lead(): void {
+    this.#hasLost = false;
     this.#role = "leader";
     for (const to of this.host.peers) {
       this.#next[to] = this.#state.log.length + 1;

@@ -13,10 +13,10 @@ export type Seeds = number | readonly number[] | SeedRange;
 
 export const MAX_SEED = 0xffff_ffff;
 
-/** Converts seeds to ranges. Throws a `RangeError` if there are none or one is invalid. */
-export function seedRanges(seeds: Seeds): readonly SeedRange[] {
+/** Converts seeds to ranges. Throws a `RangeError` if there are none or one is invalid. `extra` has more valid seeds. */
+export function seedRanges(seeds: Seeds, extra?: SeedRange): readonly SeedRange[] {
   const ranges = rangesOf(seeds);
-  const wrong = ranges.find(({ from, to }) => !isSeed(from) || !isSeed(to) || from > to);
+  const wrong = ranges.find((range) => !isWithin(range, { from: 0, to: MAX_SEED }) && !isWithin(range, extra));
   if (ranges.length > 0 && wrong === undefined) return ranges;
   throw new RangeError(
     `seeds must be a count, a list or a range of integers from 0 to ${MAX_SEED}, got ${JSON.stringify(seeds)}.`,
@@ -42,6 +42,8 @@ export function describeSeeds(ranges: readonly SeedRange[]): string {
   return ranges.map(({ from, to }) => from === to ? `${from}` : `${from}..${to}`).join(",");
 }
 
-function isSeed(seed: number): boolean {
-  return Number.isInteger(seed) && seed >= 0 && seed <= MAX_SEED;
+/** Whether `range` is a range of integers, and a part of `limits`. */
+export function isWithin({ from, to }: SeedRange, limits: SeedRange | undefined): boolean {
+  return limits !== undefined && Number.isInteger(from) && Number.isInteger(to) && limits.from <= from && from <= to &&
+    to <= limits.to;
 }

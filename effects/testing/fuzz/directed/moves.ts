@@ -1,0 +1,212 @@
+// The moves of one directed schedule. Each begins when the nodes have reacted to the previous one.
+//
+// A move names a node by its position, counted from the first leader, so a schedule fits whichever node that is.
+import { choices } from "../schedule.ts";
+
+/** Every seed below 2^32 has a random schedule, so the directed ones are numbered above those. */
+export const DIRECTED_SEEDS = { from: 5_000_000_001, to: 5_999_999_999 } as const;
+
+export const MESSAGE_KINDS = ["vote request", "vote", "append", "acknowledgement", "rejection", "snapshot"] as const;
+
+export type MessageKind = typeof MESSAGE_KINDS[number];
+
+/** The peers that a candidate or a leader reaches, and whether their answers reach it. */
+interface Reach {
+  readonly peers: readonly number[];
+  readonly isAnswered: boolean;
+}
+
+export type Move =
+  /** The node hears from no leader until it begins a campaign. */
+  | ({ readonly type: "campaign"; readonly node: number } & Reach)
+  /** The node continues its campaign, or begins others, until it wins. */
+  | { readonly type: "elect"; readonly node: number; readonly peers: readonly number[] }
+  /** The leader is offered commands, and sends its log. */
+  | ({ readonly type: "replicate"; readonly commands: number } & Reach)
+  /** Messages arrive that their receivers have moved past. */
+  | { readonly type: "late"; readonly kind: MessageKind }
+  /** The node restarts right after its next answer. */
+  | { readonly type: "restart"; readonly node: number }
+  /** The node compacts its log, except for the last `kept` entries that it has applied. */
+  | { readonly type: "compact"; readonly node: number; readonly kept: number };
+
+/** Each campaign costs more than an election timeout, so their number bounds the length of a run. */
+const CAMPAIGNS = 5;
+
+/** How often old messages of each kind follow replication. Votes matter more around a campaign. */
+const LATE_RATES: Readonly<Record<MessageKind, number>> = {
+  "vote request": 0.1,
+  "vote": 0.1,
+  "append": 0.4,
+  "acknowledgement": 0.7,
+  "rejection": 0.3,
+  "snapshot": 0.7,
+};
+
+export function isDirected(seed: number): boolean {
+  return seed >= DIRECTED_SEEDS.from;
+}
+
+/** A leader needs five nodes to give entries to a follower and still lose them. */
+export function directedSize(seed: number): number {
+  return seed % 5 < 2 ? 3 : 5;
+}
+
+/** `omitted` has types of events, as for a random schedule. */
+export function movesOf(seed: number, size: number, omitted: ReadonlySet<string>): readonly Move[] {
+  // Only a partition can depose a leader at will.
+  return new Plan(seed, size, omitted).moves.filter(({ type }) =>
+    !omitted.has("partitions") || (type !== "campaign" && type !== "elect")
+  );
+}
+
+/** Draws moves at random. It follows the logs that they should produce, so that most campaigns can be won. */
+class Plan {
+  readonly moves: Move[] = [];
+  readonly #random: ReturnType<typeof choices>;
+  readonly #nodes: readonly number[];
+  /** The number of peers that make a majority with a leader. */
+  readonly #quorum: number;
+  /** The last entry of each node. */
+  readonly #logs: { readonly term: number; readonly index: number }[];
+  readonly #leaders = [0];
+  /** As with random schedules, each one stresses only some faults. */
+  readonly #uses: { readonly commands: boolean; readonly restarts: boolean; readonly snapshots: boolean };
+  readonly #contestRate: number;
+  #campaigns = 0;
+
+  constructor(seed: number, size: number, omitted: ReadonlySet<string>) {
+    this.#random = choices(seed, "moves");
+    this.#nodes = Array.from({ length: size }, (_, i) => i);
+    this.#quorum = Math.floor(size / 2);
+    this.#logs = this.#nodes.map(() => ({ term: 0, index: 0 }));
+    const commands = !omitted.has("proposal");
+    this.#uses = {
+      commands,
+      restarts: !omitted.has("restarts") && seed % 3 === 0,
+      snapshots: !omitted.has("snapshots") && seed % 2 === 1,
+    };
+    this.#contestRate = !commands || seed % 4 === 0 ? 0.6 : 0;
+    while (this.#campaigns < CAMPAIGNS) this.#elect(this.#lead());
+    this.#lead();
+  }
+
+  get #leader(): number {
+    return this.#leaders[this.#leaders.length - 1];
+  }
+
+  #chance(rate: number): boolean {
+    return this.#random.next() < rate;
+  }
+
+  #shuffled<A>(items: readonly A[]): A[] {
+    return items.map((item) => ({ item, key: this.#random.next() })).sort((a, b) => a.key - b.key)
+      .map(({ item }) => item);
+  }
+
+  #peersOf(node: number): number[] {
+    return this.#shuffled(this.#nodes.filter((other) => other !== node));
+  }
+
+  #compareLogs(a: number, b: number): number {
+    return this.#logs[a].term - this.#logs[b].term || this.#logs[a].index - this.#logs[b].index;
+  }
+
+  #supportersOf(node: number): number[] {
+    return this.#peersOf(node).filter((peer) => this.#compareLogs(node, peer) >= 0);
+  }
+
+  #late(...kinds: readonly MessageKind[]): void {
+    for (const kind of this.#shuffled(kinds)) this.moves.push({ type: "late", kind });
+  }
+
+  #mayRestart(nodes: readonly number[]): void {
+    if (!this.#uses.restarts || nodes.length === 0 || !this.#chance(0.4)) return;
+    this.moves.push({ type: "restart", node: this.#random.oneOf(nodes) });
+  }
+
+  /** Adds the moves of one term. Returns the next candidate. */
+  #lead(): number {
+    const { oneOf } = this.#random;
+    const peers = this.#peersOf(this.#leader);
+    const former = this.#leaders.at(-2);
+    const minority = (): number[] => this.#peersOf(this.#leader).slice(0, Math.max(1, this.#quorum - 1));
+    if (!this.#uses.commands) {
+      this.#replicate(peers.slice(0, oneOf([1, peers.length])), 0, this.#chance(0.5));
+      return former !== undefined && this.#chance(0.5) ? former : peers[0];
+    }
+    const returns = former !== undefined && this.#chance(0.6);
+    if (this.#uses.snapshots && this.#chance(former === undefined ? 0.4 : 0.8)) {
+      const behind = former !== undefined && this.#chance(0.7) ? former : peers[0];
+      this.#compactWithout(behind);
+      // Only a campaign shows what a snapshot has left of its log.
+      if (this.#chance(0.7)) return behind;
+    } else {
+      // A leader that commits too early shows it only while a majority still lacks its entries.
+      if (former !== undefined) this.#replicate(minority(), oneOf([0, 1, 1]));
+      const some = peers.slice(0, oneOf([this.#quorum, this.#quorum, peers.length]));
+      if (returns || this.#chance(0.3)) this.#replicate(returns ? [...new Set([former, ...some.slice(1)])] : some, 1);
+      if (returns && this.#supportersOf(former).length >= this.#quorum) return former;
+    }
+    // These entries are left for the next leader to overwrite or to inherit.
+    this.#replicate(this.#quorum > 1 || this.#chance(0.3) ? minority() : [], oneOf([2, 6, 6]));
+    const electable = peers.filter((node) => this.#supportersOf(node).length >= this.#quorum);
+    if (this.#chance(0.7)) electable.sort((a, b) => this.#compareLogs(a, b));
+    return electable[0] ?? peers[0];
+  }
+
+  #replicate(peers: readonly number[], commands: number, isAnswered: boolean = this.#chance(0.9)): void {
+    const leader = this.#leader;
+    this.#mayRestart(peers);
+    this.moves.push({ type: "replicate", peers, commands, isAnswered });
+    if (commands > 0) this.#logs[leader] = { term: this.#leaders.length, index: this.#logs[leader].index + commands };
+    for (const peer of peers) this.#logs[peer] = this.#logs[leader];
+    const kinds = MESSAGE_KINDS.filter((kind) => kind !== "snapshot" || this.#uses.snapshots);
+    this.#late(...kinds.filter((kind) => this.#chance(LATE_RATES[kind])));
+  }
+
+  /** The leader commits and compacts without an answer from `behind`, which may get the entries all the same. */
+  #compactWithout(behind: number): void {
+    const { oneOf } = this.#random;
+    const peers = this.#peersOf(this.#leader);
+    const unanswered = oneOf(["before", "after", "never"]);
+    if (unanswered !== "never") this.#replicate([behind], 1, true);
+    if (unanswered === "before") this.#replicate([behind], 2, false);
+    this.#replicate(peers.filter((peer) => peer !== behind), unanswered === "before" ? 0 : 2, true);
+    if (unanswered === "after") this.#replicate([behind], 0, false);
+    this.moves.push({ type: "compact", node: this.#leader, kept: unanswered === "never" ? oneOf([0, 0, 1]) : 1 });
+    for (const node of peers) if (this.#chance(0.2)) this.moves.push({ type: "compact", node, kept: oneOf([0, 1, 2]) });
+    this.#replicate([behind], oneOf([0, 0, 0, 1]), unanswered !== "before");
+  }
+
+  /** Adds the election of `node`, and the campaigns that fail around it. */
+  #elect(node: number): void {
+    const { oneOf } = this.#random;
+    const supporters = this.#supportersOf(node);
+    const campaign = (node: number, peers: readonly number[], isAnswered: boolean): void => {
+      this.#campaigns++;
+      this.moves.push({ type: "campaign", node, peers, isAnswered });
+      this.#late("vote", "vote request");
+    };
+    // Either too few voters answer, or their answers are held back.
+    const lose = (): void => {
+      const isAnswered = this.#quorum > 1 && this.#chance(0.6);
+      campaign(node, this.#peersOf(node).slice(0, isAnswered ? this.#quorum - 1 : this.#quorum), isAnswered);
+    };
+    const losses = this.#chance(this.#contestRate) ? oneOf([1, 2, 2]) : 0;
+    for (let i = 0; i < losses; i++) lose();
+    if (losses === 0) this.#campaigns++;
+    const hasRival = losses < 2 && this.#chance(this.#contestRate);
+    const peers = hasRival ? supporters.slice(0, this.#quorum) : supporters;
+    this.#mayRestart(peers);
+    this.moves.push({ type: "elect", node, peers });
+    this.#leaders.push(node);
+    // A node that has missed the election campaigns in the same term.
+    const rival = this.#peersOf(node).find((other) => !peers.includes(other) && other !== this.#leaders.at(-2));
+    if (!hasRival || rival === undefined) return;
+    this.moves.push({ type: "replicate", peers, commands: 0, isAnswered: false });
+    campaign(rival, this.#peersOf(rival), this.#chance(0.5));
+    this.moves.push({ type: "replicate", peers: [rival], commands: 0, isAnswered: false });
+    this.#late("vote request");
+  }
+}

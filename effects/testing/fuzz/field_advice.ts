@@ -1,0 +1,134 @@
+// Finds the fields of Figure 2 that a message has under unknown names, and writes the line of code that names them.
+import * as E from "fp-ts/lib/Either.js";
+import { normalizeName } from "../../replay/message_log/foreign/fields.ts";
+import { NAMES, type Names } from "../../replay/message_log/foreign/rpc_fields.ts";
+import { isObject } from "../../replay/recording/json_struct.ts";
+
+export type Language = "go" | "javascript" | "python" | "rust" | "other";
+
+type Struct = Readonly<Record<string, unknown>>;
+
+interface Field {
+  readonly name: string;
+  readonly known: readonly Names[];
+  readonly type: "number" | "boolean" | "list";
+  /** What the name of a number with this meaning usually has in it. */
+  readonly word?: RegExp;
+}
+
+const TERM: Field = { name: "term", known: [NAMES.term], type: "number", word: /term|epoch/i };
+const ENTRY_TERM: Field = { ...TERM, known: [NAMES.entryTerm] };
+
+function position(index: string, indexNames: Names, term: string, termNames: Names): readonly Field[] {
+  return [
+    { name: index, known: [indexNames], type: "number", word: /^(?!.*commit).*(?:index|idx|len|pos)/i },
+    { ...TERM, name: term, known: [termNames] },
+  ];
+}
+
+const FIELDS = {
+  response: [TERM, { name: "success", known: [NAMES.success, NAMES.granted, NAMES.consent], type: "boolean" }],
+  vote: [TERM, ...position("lastLogIndex", NAMES.lastIndex, "lastLogTerm", NAMES.lastTerm)],
+  snapshot: [TERM, ...position("lastIncludedIndex", NAMES.snapshotIndex, "lastIncludedTerm", NAMES.snapshotTerm)],
+  append: [
+    TERM,
+    ...position("prevLogIndex", NAMES.prevIndex, "prevLogTerm", NAMES.prevTerm),
+    { name: "entries", known: [NAMES.entries], type: "list" },
+    { name: "leaderCommit", known: [NAMES.commit], type: "number", word: /commit/i },
+  ],
+} as const satisfies Record<string, readonly Field[]>;
+
+/** The fields that route a message. They hold no value of Figure 2. */
+const ROUTING = [NAMES.type, NAMES.id, NAMES.from, NAMES.to, NAMES.sender, NAMES.responder, new Set(["wire"])];
+
+/** A field of Figure 2, and the implementation's own field that seems to hold its value. */
+interface Rename {
+  readonly name: string;
+  readonly own: string;
+  /** Whether the own field holds a code, and not the boolean that is needed. */
+  readonly isCode: boolean;
+}
+
+export function languageOf(command: readonly string[]): Language {
+  const has = (pattern: RegExp): boolean => command.some((word) => pattern.test(word));
+  if (has(/\.py$|(?:^|[\\/])python[\d.]*(?:\.exe)?$/)) return "python";
+  if (has(/^go$|\.go$|^-test\./)) return "go";
+  if (has(/^cargo$|target[\\/](?:debug|release)[\\/]/)) return "rust";
+  return has(/\.[cm]?[jt]s$/) ? "javascript" : "other";
+}
+
+/** Advice for the message on a line of the log, or null if none of its fields fits a missing one. */
+export function adviceOn(line: string, language: Language): string | null {
+  const { body, inReplyTo } = structOf(E.toUnion(E.tryCatch((): unknown => JSON.parse(line), () => null)));
+  const message = structOf(body);
+  const type = String(Object.entries(message).find(([key]) => NAMES.type.has(normalizeName(key)))?.[1] ?? "");
+  const renames = renamesIn(message, FIELDS[kindOf(message, type, inReplyTo !== undefined)]);
+  if (renames.length > 0) return describe(renames, language, "message", type);
+  const entry = structOf(Object.values(message).find(Array.isArray)?.at(0));
+  const inEntry = renamesIn(entry, [ENTRY_TERM]);
+  return inEntry.length === 0 ? null : describe(inEntry, language, "entry", type);
+}
+
+function structOf(value: unknown): Struct {
+  return isObject(value) ? value : {};
+}
+
+function kindOf(message: Struct, type: string, isAnswer: boolean): keyof typeof FIELDS {
+  const hasList = Object.values(message).some(Array.isArray);
+  // A request may leave in the step of another message, too.
+  if ((isAnswer && !hasList) || /reply|resp|result/i.test(type)) return "response";
+  const words = `${type} ${Object.keys(message).join(" ")}`;
+  if (hasList || /append|entries|prev/i.test(words)) return "append";
+  return /snap|includ/i.test(words) ? "snapshot" : /vote|candidate/i.test(words) ? "vote" : "append";
+}
+
+function renamesIn(struct: Struct, fields: readonly Field[]): readonly Rename[] {
+  const isIn = (key: string, lists: readonly ReadonlySet<string>[]): boolean =>
+    lists.some((names) => names.has(normalizeName(key)));
+  const known = [...ROUTING, ...fields.flatMap(({ known }) => known)];
+  const unused = new Set(Object.keys(struct).filter((key) => !isIn(key, known)));
+  return fields.flatMap(({ known, name, type, word }) => {
+    if (Object.keys(struct).some((key) => isIn(key, known) && fits(struct[key], type))) return [];
+    const fitting = [...unused].filter((key) => fits(struct[key], type));
+    const code = type === "boolean"
+      ? Object.keys(struct).find((key) => /err|stat|code|res|info|outcome/i.test(key) && !/term|index/i.test(key))
+      : undefined;
+    const own = fitting.find((key) => word?.test(key) ?? true) ?? code;
+    if (own === undefined) return [];
+    unused.delete(own);
+    return [{ name, own, isCode: !fits(struct[own], type) }];
+  });
+}
+
+function fits(value: unknown, type: Field["type"]): boolean {
+  if (type === "list") return value === null || Array.isArray(value);
+  return type === "number" ? typeof value === "number" : typeof value === "boolean";
+}
+
+function describe(renames: readonly Rename[], language: Language, holder: "entry" | "message", type: string): string {
+  const list = (text: (rename: Rename) => string): string => renames.map(text).join(", ");
+  const code = renames.find(({ isCode }) => isCode);
+  const meanings = list(({ isCode, name, own }) =>
+    isCode ? `the value OK of ${own} means success` : `${own} is ${name}`
+  );
+  const where = holder === "entry" ? "for each entry that is sent" : "before such a message is sent or returned";
+  const equals = (isCode: boolean, operator: string): string => isCode ? ` ${operator} OK` : "";
+  const advice = {
+    javascript: `add this ${where}: Object.assign(${holder}, { ${
+      list(({ isCode, name, own }) => `${name}: ${holder}.${own}${equals(isCode, "===")}`)
+    } });`,
+    python: `add this ${where}: ${holder}.update(${
+      list(({ isCode, name, own }) => `${name}=${holder}["${own}"]${equals(isCode, "==")}`)
+    })`,
+    go: code !== undefined && type.endsWith("Reply")
+      ? `add this for the adapter of 6.5840: func (r *${type}) FuzzSuccess() bool { return r.${code.own} == OK }`
+      : code === undefined
+      ? `add ${list(({ name, own }) => `the tag \`json:"${name}"\` to the field ${own}`)}.`
+      : null,
+    rust: code === undefined
+      ? `add ${list(({ name, own }) => `#[serde(rename = "${name}")] to the field ${own}`)}.`
+      : null,
+    other: null,
+  }[language];
+  return `If ${meanings}, ${advice ?? `add ${list(({ name }) => `"${name}"`)} to the JSON of each such ${holder}.`}`;
+}
