@@ -39,9 +39,10 @@ export function isSecondJob(previous: JobCall, next: JobCall, isLocal: boolean):
   if (previous.placement !== next.placement) return true;
   if (previous.job === next.job) return false;
   if (previous.job.name && next.job.name && previous.job.name !== next.job.name) return true;
-  // No reload is that quick. But a local job has a name, which says that similar calls mean the same job.
-  if (previous.isInTurn && !isLocal) return true;
-  if (`${previous.job}` === `${next.job}` || previous.site === undefined || next.site === undefined) return false;
+  // A local job has a name, so equal code means the same job.
+  if (isLocal && `${previous.job}` === `${next.job}`) return false;
+  if (previous.isInTurn) return true; // no reload is that quick
+  if (previous.site === undefined || next.site === undefined) return false;
   // A reload repeats the call at the same place, unless the calling file was edited.
   return withoutQuery(previous.site) !== withoutQuery(next.site) && isUnchangedSince(next.site, previous.at);
 }

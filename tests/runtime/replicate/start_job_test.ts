@@ -255,11 +255,11 @@ test("a second job of a cluster is reported if it has another address, or starts
     transport: network.transport(address),
   });
   const reports = (): number => logged.splice(0).filter((line) => line.includes("second job")).length;
-  startJob(on("a:1"), work("reports"));
-  startJob(on("a:1"), work("mail"));
+  const load = (name: string): JobHandle => startJob(on("a:1"), work(name));
+  ["reports", "mail"].forEach(load);
   assertEquals(reports(), 1);
   await runs(1);
-  startJob(on("a:1"), work("mail"));
+  load("mail");
   assertEquals(reports(), 0);
   await runs(2);
   await settle(startJob(on("a:2"), work("mail")).close());
