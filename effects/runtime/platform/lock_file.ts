@@ -44,8 +44,13 @@ export interface HeldLock {
 /** `flock` exists but gave no answer, for example at the limit of processes. Another process may hold the lock. */
 export class FlockFailure extends Error {}
 
-/** Callers poll, so a failing `flock` is reported only once. */
-let hasWarnedOfFlock = false;
+const WARNINGS = new Set<string>();
+
+/** Callers poll, so each warning appears only once. */
+function warnOnce(text: string): void {
+  if (!WARNINGS.has(text)) process.emitWarning(text);
+  WARNINGS.add(text);
+}
 
 /** Locks the file at `path`, creating it with permissions `mode`. Only tests pass `isDeno`. */
 export function lockFile(path: string, mode: number, isDeno: boolean = IS_DENO): Lock {
@@ -53,8 +58,7 @@ export function lockFile(path: string, mode: number, isDeno: boolean = IS_DENO):
     return O.map(({ release }: HeldLock) => release)(acquireLock(path, mode, isDeno));
   } catch (error) {
     if (!(error instanceof FlockFailure)) throw error;
-    if (!hasWarnedOfFlock) process.emitWarning(`The lock ${path} counts as held, because ${error.message}.`);
-    hasWarnedOfFlock = true;
+    warnOnce(`The lock ${path} counts as held, because ${error.message}.`);
     return O.none;
   }
 }
@@ -223,7 +227,7 @@ function fallbackLock(path: string, mode: number, hasNativeLock: boolean): Optio
     if (hasNativeLock) return O.some(NO_LOCK);
     const advice = "Install `flock` or use Node 22.13 or later";
     if (descriptors === 0) throw new Error(`file locking is not available. ${advice}`);
-    process.emitWarning(`The lock ${path} does not exclude other containers or users. ${advice}.`);
+    warnOnce(`The lock ${path} does not exclude other containers or users. ${advice}.`);
     return O.some(NO_LOCK);
   }
   const database = new sqlite.DatabaseSync(`${path}.db`);

@@ -89,7 +89,7 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
     replace(process, "getBuiltinModule", undefined);
     replace(process, "emitWarning", (text: string) => warnings.push(text));
     assertExclusive();
-    assert(warnings[0].includes("other containers"), warnings[0]);
+    assertEquals(warnings.map((text) => text.includes("other containers")), [true]);
   });
 
   it("a flock that cannot start means held, except in a directory that is new or has used the fallback", () => {
