@@ -8,6 +8,7 @@ import { causeChain, errorFields } from "../logging/error_fields.ts";
 import type { LogFields, Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import type { NodeHandle } from "../node/api.ts";
+import type { JobStatus } from "../node/contract/job_status.ts";
 import type { JobRecord } from "../node/leadership/job_record.ts";
 import { type FenceBase, fenceFor } from "./fence.ts";
 import type { JobGraceOptions, MemberOptions } from "./member_options.ts";
@@ -25,6 +26,7 @@ export interface Job {
   /** Added to `leaderPriority` while this process can run the job, so that it outranks processes without the job. */
   readonly priorityBonus: number;
   readonly latestRun: LatestRun;
+  readonly local?: JobStatus["local"];
 }
 
 /** Shared by the successive nodes of one process, because a run may outlast its node. */
@@ -63,6 +65,7 @@ export class JobRunner {
     this.#node = node;
     this.#job = job;
     this.#record = node.recordJob();
+    this.#record.local = job.local;
     this.#clock = clock;
     this.#logger = node.journal.watch(logger);
     void node.notifyLeadership({ type: "JobAdded", bonus: job.priorityBonus });

@@ -2,7 +2,7 @@
 import type { LeaseOptions } from "../node/contract/settings.ts";
 import { FenceMachine } from "./fence.ts";
 import { jobOptions } from "./inherited_options.ts";
-import { JobRunner, LatestRun } from "./job.ts";
+import { type Job, JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
 import {
   type DiscoveringMemberOptions,
@@ -66,6 +66,7 @@ export async function startJobMember(
   job: LeaderJob,
   latestRun: LatestRun,
   start: Start,
+  local?: Job["local"],
 ): Promise<ClusterMember> {
   const machine = new FenceMachine();
   const node = await startMember("job", options, machine, start);
@@ -73,6 +74,7 @@ export async function startJobMember(
     run: (signal, fence) => job(signal, fence),
     fenceBase: { get: () => machine.base, propose: (base, signal) => node.propose(base, { signal }) },
     latestRun,
+    local,
     priorityBonus: 0, // every process has the job, except a tie-breaker, which never stays leader
   }, options);
   return new Member(node, options, { endJob: () => runner.close() }).handle({});

@@ -1,5 +1,6 @@
 // A singleton job inside an application that owns the start and the signals. One worker of each machine holds the job's
 // directory, and runs the member of `runOnLeader` there.
+import process from "node:process";
 import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
 import { withAnySignal } from "../abortable.ts";
 import { systemClock, wait } from "../clock/clock.ts";
@@ -7,7 +8,6 @@ import { limitRepeats } from "../logging/repeats.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { threadState } from "../platform/thread_state.ts";
 import { reasonOf } from "../problem.ts";
-import { noPeers } from "../transport/no_peers.ts";
 import { exclusiveTcpTransport } from "../transport/tcp/tcp_transport.ts";
 import { LatestRun } from "./job.ts";
 import { isSecondJob, type JobCall, recordCall } from "./job_call.ts";
@@ -69,7 +69,7 @@ export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
   const jobs = threadState("closeJobByDirectory", new Map<string, () => Promise<void>>());
   const calls = threadState("jobCallByDirectory", new Map<string, LatestCall>());
   const [previous, call] = [calls.get(dataDir), recordCall(startJob, settings, job)];
-  if (previous?.closing.aborted === false && isSecondJob(previous.call, call, options.local !== undefined)) {
+  if (previous?.closing.aborted === false && isSecondJob(previous.call, call, settings.local !== undefined)) {
     logger.log("error", SECOND_JOB, { dataDir, first: previous.call.site ?? null, second: call.site ?? null });
   }
   const latestRun = previous?.latestRun ?? new LatestRun();
@@ -159,7 +159,7 @@ class JobWorker {
   }
 
   #describeLoss(): string {
-    const isAlone = this.#settings.transport === noPeers || this.member?.node.status().members.length === 1;
+    const isAlone = this.#settings.local !== undefined || this.member?.node.status().members.length === 1;
     return isAlone ? JOB_STARTS_AGAIN : MEMBER_LOST_DATA;
   }
 
@@ -176,12 +176,12 @@ class JobWorker {
     const ending = new AbortController();
     const { signal } = ending;
     const end = (): void => ending.abort();
-    const start = (start: Start): Promise<ClusterMember> =>
-      startJobMember(this.#settings, this.#job, this.#latestRun, {
-        ...start,
-        isTakeover: true,
-        tcp: exclusiveTcpTransport,
-      });
+    const { local: name } = this.#settings;
+    const local = name === undefined ? undefined : { name, pid: process.pid };
+    const start = (start: Start): Promise<ClusterMember> => {
+      const takeover = { ...start, isTakeover: true, tcp: exclusiveTcpTransport };
+      return startJobMember(this.#settings, this.#job, this.#latestRun, takeover, local);
+    };
     for (const cause of [this.closing.signal, lost]) cause.addEventListener("abort", end);
     try {
       this.member = new Rejoining(await start({ signal }), this.#settings, start, ending).handle({});

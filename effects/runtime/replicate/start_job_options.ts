@@ -42,7 +42,10 @@ export type StartJobOptions =
   };
 
 /** The options of the holder's member. `dataDir` is absolute, because the program may change its directory. */
-export type JobSettings = (MemberOptions | DiscoveringMemberOptions) & LeaseOptions & { readonly dataDir: string };
+export type JobSettings = (MemberOptions | DiscoveringMemberOptions) & LeaseOptions & {
+  readonly dataDir: string;
+  readonly local?: string;
+};
 
 const PARENT_DIRECTORY = ".raftfold";
 const ELECTION_MS = 30_000;

@@ -1,4 +1,5 @@
 // The wording of the job's status, shared by `status`, `doctor` and the page.
+import type { NodeId } from "../../../core/entry.ts";
 import {
   CONNECTIONS_CLOSED,
   type JobStatus,
@@ -27,34 +28,45 @@ export function jobAlarm({ job, leader }: Pick<ClusterStatus, "job" | "leader">)
 /** Where the job runs, and its recent setbacks. */
 export function describeJob(job: JobStatus | undefined): readonly string[] {
   if (job === undefined) return [];
-  const { aborts, failures, lastAbort, lastFailure, reason, run, stuck } = job;
+  const { aborts, failures, lastAbort, lastFailure, local, reason, run, stuck } = job;
+  const subject = local === undefined ? "job" : `local job "${local.name}"`;
   return [
     run === undefined
-      ? `No run of the job is known: ${reason}.`
-      : `The job has been running on node ${run.node} since ${dateInWords(run.since)}.`,
-    ...describeSetbacks("failed", failures, lastFailure),
-    ...describeSetbacks("was aborted", aborts, lastAbort),
-    ...stuck === undefined ? [] : [`An aborted run has not returned on ${nodesInWords(stuck)}.`],
+      ? `No run of the ${subject}${local ? ` in process ${local.pid}` : ""} is known: ${reason}.`
+      : `The ${subject} has been running ${placeOf(job, [run.node])} since ${dateInWords(run.since)}.`,
+    ...describeSetbacks(job, "failed", failures, lastFailure),
+    ...describeSetbacks(job, "was aborted", aborts, lastAbort),
+    ...stuck === undefined ? [] : [`An aborted run has not returned ${placeOf(job, stuck)}.`],
   ];
 }
 
 export function adviseOnJob(job: JobStatus | undefined): readonly string[] {
-  const { stuck } = job ?? {};
+  if (job === undefined) return [];
   return [
-    ...job?.state === "failing" ? [adviseOnFailure(job)] : [],
-    ...job?.state === "restarting" ? [adviseOnRestarts(job)] : [],
-    ...stuck === undefined
+    ...job.state === "failing" ? [adviseOnFailure(job)] : [],
+    ...job.state === "restarting" ? [adviseOnRestarts(job)] : [],
+    ...job.stuck === undefined
       ? []
-      : [`Restart ${nodesInWords(stuck)}, and pass \`signal\` or a timeout to everything that the job awaits.`],
+      : [`Restart ${hostOf(job, job.stuck)}, and pass \`signal\` or a timeout to everything that the job awaits.`],
   ];
 }
 
-function adviseOnFailure({ failures, lastAbort, lastFailure }: JobStatus): string {
+/** A local job's user knows its workers as processes, and has never seen a node id. */
+function hostOf({ local }: JobStatus, nodes: readonly NodeId[]): string {
+  return local === undefined ? nodesInWords(nodes) : `process ${local.pid}`;
+}
+
+function placeOf(job: JobStatus, nodes: readonly NodeId[]): string {
+  return `${job.local === undefined ? "on" : "in"} ${hostOf(job, nodes)}`;
+}
+
+function adviseOnFailure(job: JobStatus): string {
+  const { failures, lastAbort, lastFailure, local } = job;
   const death = lastAbort?.reason === PROCESS_LOST ? lastAbort : undefined;
   if (failures >= MIN_REPEATS && lastFailure !== undefined && lastFailure.at >= (death?.at ?? -Infinity)) {
-    return `Read the job's stack trace in the log of node ${lastFailure.node}.`;
+    return `Read the job's stack trace in the log of ${hostOf(job, [lastFailure.node])}.`;
   }
-  const victim = death === undefined ? "one that has died" : `the previous process of node ${death.node}`;
+  const victim = death === undefined || local ? "one that has died" : `the previous process of node ${death.node}`;
   return `Processes keep dying while they run the job. Unless you killed them, read the last output of ${victim}, ` +
     "and look for an unhandled rejection, an exit or a lack of memory.";
 }
@@ -67,12 +79,18 @@ function adviseOnRestarts({ lastAbort }: JobStatus): string {
       "lists them. If they cannot be avoided, increase `electionMs`.";
 }
 
-function describeSetbacks(verb: string, count: number, last: JobStatus["lastFailure"]): readonly string[] {
+function describeSetbacks(
+  { local }: JobStatus,
+  verb: string,
+  count: number,
+  last: JobStatus["lastFailure"],
+): readonly string[] {
   if (last === undefined) return [];
   const repeats = count > 1 ? ` ${count} times in the last ${RECENT_MINUTES} minutes, most recently` : "";
   // A death is dated when it is noticed, which may be only at the restart.
   const preposition = last.reason === PROCESS_LOST ? "before" : "at";
-  return [`The job ${verb}${repeats} on node ${last.node} ${preposition} ${dateInWords(last.at)}: ${last.reason}.`];
+  const place = local === undefined ? ` on node ${last.node}` : ""; // it may have been an earlier process
+  return [`The job ${verb}${repeats}${place} ${preposition} ${dateInWords(last.at)}: ${last.reason}.`];
 }
 
 /** A run can last for months, so the time of day is not enough. */

@@ -1,6 +1,7 @@
 // The wording of the cluster overview, shared by the terminal and the page.
 import { durationInWords } from "../findings/describe_finding.ts";
 import { escapeControls } from "../logging/writers.ts";
+import { NO_ADDRESS } from "../transport/no_peers.ts";
 import { capital } from "../words.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
 import { describeJob, jobAlarm } from "./describe_job.ts";
@@ -16,7 +17,7 @@ const COLUMNS: readonly Column[] = [
   ["Last contact", ({ lastContactMs }) => orDash(lastContactMs, (ms) => ms < 1 ? "now" : `${durationInWords(ms)} ago`)],
   ["Clock offset", ({ clockOffsetMs }) => orDash(clockOffsetMs, formatOffset)],
   ["Free disk", ({ freeDiskBytes }) => orDash(freeDiskBytes, formatBytes)],
-  ["Peer address", ({ address }) => orDash(address, String)],
+  ["Peer address", ({ address }) => address === NO_ADDRESS ? "-" : orDash(address, String)],
 ];
 
 function appVersionsOf({ members }: ClusterStatus): readonly number[] {

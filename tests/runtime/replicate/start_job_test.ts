@@ -12,6 +12,7 @@ import { pathToFileURL } from "node:url";
 import { stub } from "@std/testing/mock";
 import { holdDirectory } from "../../../effects/runtime/replicate/standby.ts";
 import { jobSettings } from "../../../effects/runtime/replicate/start_job_options.ts";
+import { adviseOnJob, describeJob } from "../../../effects/runtime/status/describe_job.ts";
 import {
   type Clock,
   DiskError,
@@ -195,6 +196,22 @@ test("a later failure is logged, rejects stopped, and frees the directory", asyn
   const next = startJob(local, work("next"));
   await runs(1);
   await settle(next.close());
+});
+
+test("the screens name a local job and its process", async () => {
+  const { local, runs, settle, work } = setUp();
+  let attempts = 0;
+  const job = startJob(
+    local,
+    (signal, fence) => attempts++ === 0 ? Promise.reject("no paper") : work("job")(signal, fence),
+  );
+  await runs(1);
+  const status = job.node!.status().job!;
+  const lines = [...describeJob({ ...status, stuck: [1] }), ...adviseOnJob({ ...status, stuck: [1] })];
+  assertStringIncludes(lines[0], `The local job "reports" has been running in process ${Deno.pid} since`);
+  assertStringIncludes(lines[1], "no paper");
+  assertEquals(lines.filter((line) => line.includes("node")), []);
+  await settle(job.close());
 });
 
 // ---- Reloads and second jobs ----

@@ -31,6 +31,8 @@ export interface JobStatus {
   readonly lastAbort?: { readonly node: NodeId; readonly at: number; readonly reason: string };
   /** The nodes where an aborted run has not returned for five seconds. They cannot run the job until it does. */
   readonly stuck?: readonly NodeId[];
+  /** For a local job of `startJob`: its name, and the id of the process that holds it. */
+  readonly local?: { readonly name: string; readonly pid: number };
 }
 
 export const JOB_STATES = ["running", "starting", "failing", "restarting", "absent", "unknown"] as const;
@@ -68,6 +70,7 @@ export const JobStatusCodec: t.Type<JobStatus> = t.intersection([
     lastFailure: Ending,
     lastAbort: Ending,
     stuck: t.readonlyArray(t.number),
+    local: t.type({ name: t.string, pid: t.number }),
   }),
 ]);
 

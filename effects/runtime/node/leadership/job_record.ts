@@ -54,6 +54,7 @@ type SetbackKind = "failures" | "aborts";
 export class JobRecord {
   /** Undefined unless this process has a job. */
   counters: { jobRuns: number; jobFailures: number; jobAborts: number } | undefined;
+  local: JobStatus["local"];
   readonly #parts: JobRecordParts;
   readonly #lost: LostRuns;
   #run: Run | undefined;
@@ -225,6 +226,7 @@ export class JobRecord {
       ...failures.last && { lastFailure: failures.last },
       ...lastAbort && { lastAbort },
       ...stuck.length > 0 && { stuck },
+      ...this.local && { local: this.local },
     };
   }
 
