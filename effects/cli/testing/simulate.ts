@@ -10,7 +10,7 @@ import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { SeedResult } from "../../testing/sim/batch/job.ts";
 import { runSeeds } from "../../testing/sim/batch/pool.ts";
-import { loadSubject } from "../../testing/sim/batch/run_seed.ts";
+import { DEPLOYMENTS, loadSubject } from "../../testing/sim/batch/run_seed.ts";
 import type { Subject } from "../../testing/sim/batch/subject.ts";
 import { BatchTotals } from "../../testing/sim/batch/totals.ts";
 import { investigateFailure } from "../../testing/sim/investigate_failure.ts";
@@ -61,10 +61,7 @@ export function simulate(
     if (isTuned || lasting || leaseReads || shrink || profile !== "chaos") {
       return TE.left(new BadInput("--deployments accepts only --seeds, --minutes, --workers and --json."));
     }
-    overrides = {
-      subject: new URL("../../testing/sim/deployment/run_deployment.ts", import.meta.url).href,
-      ...overrides,
-    };
+    overrides = { subject: DEPLOYMENTS, ...overrides };
   }
   return pipe(
     TE.fromEither(historyDestinationOf(options)),
