@@ -52,7 +52,7 @@ export async function runIn(cwd: string, words: readonly string[], env: Record<s
 }
 
 /** Builds in a copy, because another test may be building in the checkout. */
-async function pack(): Promise<string> {
+export async function pack(): Promise<string> {
   const copy = sharedDirectory();
   const names = readdirSync(ROOT).filter((name) => ![".git", "coverage", "dist"].includes(name));
   for (const name of names) cpSync(`${ROOT}${name}`, `${copy}/${name}`, { recursive: true });
