@@ -9,6 +9,7 @@ import { clusterCommands } from "./cli/cluster/cluster_commands.ts";
 import type { AnyCommand } from "./cli/command.ts";
 import { replayCommands } from "./cli/replay/replay_commands.ts";
 import { type ExitCode, parserExitCode } from "./cli/exit_code.ts";
+import { bypassProxyForLoopback } from "./cli/proxy.ts";
 import { fuzzCommand, testingCommands } from "./cli/testing/testing_commands.ts";
 import { type Output, processOutput } from "./cli/terminal/output.ts";
 
@@ -56,15 +57,6 @@ export async function main(args: readonly string[], output: Output = processOutp
     return parserExitCode(error);
   }
   return code;
-}
-
-/** Deno's `fetch` sends even loopback requests to `HTTP_PROXY`, which would get the token but not reach the node. */
-function bypassProxyForLoopback(): void {
-  const names = ["NO_PROXY", "no_proxy"];
-  if (names.some((variable) => Deno.permissions.querySync({ name: "env", variable }).state !== "granted")) return;
-  const hosts = names.map((name) => Deno.env.get(name)).find(Boolean);
-  if (hosts === "*") return;
-  for (const name of names) Deno.env.set(name, `localhost,127.0.0.0/8,::1${hosts === undefined ? "" : `,${hosts}`}`);
 }
 
 if (import.meta.main) {

@@ -1,79 +1,110 @@
-// Builds the npm package in `dist/`: the library as JavaScript with types, and the CLI as a bundle, so that users do
-// not install the CLI's dependencies. Skips the build if it is current, because npm runs it twice when installing from
-// git.
+// Builds the npm package in `dist/`: the library as chunks of JavaScript with types, and the CLI as a bundle, so that
+// users do not install the CLI's dependencies. Skips the build if it is current, because npm runs it twice when
+// installing from git.
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { posix } from "node:path";
+import process from "node:process";
 import { withPlainImports } from "../effects/replay/viewer/bundle.ts";
-import { addCommonJs } from "./commonjs.ts";
+import manifest from "../package.json" with { type: "json" };
+import { licenseNotices } from "./notices.ts";
 
-const ROOT = new URL("../", import.meta.url);
-const DIST = new URL("dist/", ROOT);
-const SOURCES = ["core/", "effects/", "npm/", "deno.json", "deno.lock", "import_map.json", "mod.ts"];
-/** The entry points of processes and workers. */
-const PROGRAMS = {
-  cli: "effects/cli.ts",
-  sqlite_worker: "effects/kv/store/sqlite/sqlite_worker.ts",
-  seed_worker: "effects/testing/sim/batch/seed_worker.ts",
-};
-const BUNDLE = ["bundle", "--lock", "--frozen", "--quiet", "--output"];
+const SOURCES = ["core", "effects", "npm", "deno.json", "deno.lock", "import_map.json", "mod.ts", "package.json"];
+/** One JavaScript file and one declaration file for each module. Only the build needs this directory. */
+const MODULES = "dist/package";
+const COMMAND = "npm/command.ts";
+const LOCKED = ["--lock", "--frozen", "--quiet"];
+/** A pinned command, and not an import, which would add its binaries for all platforms to the lock file. */
+const ROLLDOWN = ["run", "--quiet", "--allow-all", "--no-config", "npm:rolldown@1.5.1"];
 /** Written last, so that a failed or interrupted build is never mistaken for a current one. */
-const STAMP = new URL(".built", DIST);
+const STAMP = "dist/.built";
 
 if (import.meta.main) {
-  const changed = await Promise.all(SOURCES.map((name) => lastChange(new URL(name, ROOT))));
-  if (Math.max(...changed) > await lastChange(STAMP)) await build();
+  process.chdir(`${import.meta.dirname}/..`);
+  if (Math.max(...SOURCES.map(lastChange)) > lastChange(STAMP)) build();
 }
 
-async function build(): Promise<void> {
-  await Deno.remove(DIST, { recursive: true }).catch(() => {}); // there may be none
-  await Deno.mkdir(DIST);
-  await run(Deno.execPath(), "pack", "--quiet", "--allow-dirty", "--no-source-maps", "--output", "dist/package.tgz");
-  // The CLI is removed here and bundled below.
-  const parts = ["core", "effects", "mod.d.ts", "mod.js"].map((name) => `package/${name}`);
-  await run("tar", "-xzf", "dist/package.tgz", "-C", "dist", "--strip-components=1", ...parts);
-  const unwanted = ["package.tgz", "effects/cli", "effects/cli.d.ts", "effects/cli.js"];
-  for (const name of unwanted) await Deno.remove(new URL(name, DIST), { recursive: true });
-  await rewrite(DIST, (text) => text.replace(/(new URL\("[^"]+)\.ts(", import\.meta\.url\))/g, "$1.js$2"));
-
-  // The bundler finds a package behind a lazy import only if it is cached and in the lock file.
-  await run(Deno.execPath(), "cache", "--lock", "--frozen", "--quiet", ...Object.values(PROGRAMS));
-  for (const [name, source] of Object.entries(PROGRAMS)) {
-    await run(Deno.execPath(), ...BUNDLE, `dist/command/${name}.js`, source);
-  }
-  // The bundles share one directory, so their relative URLs change.
-  await rewrite(
-    new URL("command/", DIST),
-    (text) =>
-      withPlainImports(text)
-        .replace(/new URL\("[./]+(\w+)\.ts", import\.meta\.url\)/g, 'new URL("./$1.js", import.meta.url)'),
-  );
+function build(): void {
+  rmSync("dist", { recursive: true, force: true });
+  mkdirSync("dist");
+  deno("pack", "--quiet", "--allow-dirty", "--no-source-maps", "--output", `${MODULES}.tgz`);
+  run("tar", "-xzf", `${MODULES}.tgz`, "-C", "dist");
+  bundleDependencies();
+  deno(...ROLLDOWN, "--config", "npm/rolldown.config.js");
+  writeFileSync("dist/cjs/package.json", '{ "type": "commonjs" }\n');
+  writeFileSync("dist/command/seed_worker.js", 'import "./cli.js";\n');
+  addDeclarations();
+  for (const path of [MODULES, `${MODULES}.tgz`]) rmSync(path, { recursive: true });
   // Help and errors suggest `deno task`, which works only in a clone.
-  await rewrite(DIST, (text) =>
-    text
-      .replaceAll("deno task bench:cluster", "raftfold bench-cluster")
-      .replaceAll(/deno (task|run -A effects\/cli\.ts)/g, "raftfold"));
-  // Bundling pins the Lua interpreter, whose behavior is part of the log format.
-  const lua = "effects/kv/lua/fengari_modules";
-  await run(Deno.execPath(), ...BUNDLE, `dist/${lua}.js`, `${lua}.ts`);
-  await addCommonJs(DIST, (...args) => run(Deno.execPath(), ...args));
-  await Deno.writeTextFile(STAMP, "");
+  for (const path of listFiles("dist", ".js")) {
+    edit(path, (text) =>
+      text
+        .replaceAll("deno task bench:cluster", "raftfold bench-cluster")
+        .replaceAll(/deno (task|run -A effects\/cli\.ts)/g, "raftfold"));
+  }
+  // The command contains the viewer's page, which is a bundle itself.
+  const graphs = [COMMAND, "effects/replay/viewer/page/main.tsx"].map((path) =>
+    deno("info", ...LOCKED, "--json", path)
+  );
+  writeFileSync("dist/THIRD_PARTY_NOTICES.txt", licenseNotices(graphs.map((graph) => JSON.parse(graph))));
+  writeFileSync(STAMP, "");
 }
 
-async function run(program: string, ...args: readonly string[]): Promise<void> {
-  const { success } = await new Deno.Command(program, { args: [...args], cwd: ROOT }).spawn().status;
-  if (!success) throw new Error(`Cannot build the package: ${program} ${args.join(" ")} has failed`);
+/** Bundles the code that imports packages which users do not install, in the versions of the lock file. */
+function bundleDependencies(): void {
+  // The bundler finds a package behind a lazy import only if it is cached and in the lock file.
+  deno("cache", ...LOCKED, COMMAND);
+  // Bundling pins the Lua interpreter, whose behavior is part of the log format.
+  bundle("effects/kv/lua/fengari_modules.ts", `${MODULES}/effects/kv/lua/fengari_modules.js`);
+  // The command shares no code with the library. It must start wherever it is installed, without resolving a package,
+  // and it is one file, so that a running node needs nothing that a deploy may have deleted.
+  const programs = { cli: COMMAND, sqlite_worker: "effects/kv/store/sqlite/sqlite_worker.ts" };
+  for (const [name, source] of Object.entries(programs)) {
+    const target = `${MODULES}/command/${name}.js`;
+    bundle(source, target);
+    edit(target, (text) => withPlainImports(text).replace('"./seed_worker.ts"', '"./seed_worker.js"'));
+  }
+}
+
+/** Two declarations of a class with private fields are incompatible, so both formats share the CommonJS ones. */
+function addDeclarations(): void {
+  for (const path of listFiles(MODULES, ".d.ts")) {
+    if (!/\/effects\/cli[./]/.test(path)) cpSync(path, path.replace(MODULES, "dist/cjs"));
+  }
+  for (const entry of Object.values(manifest.exports)) {
+    if (typeof entry === "string") continue;
+    const declarations = posix.relative(posix.dirname(entry.default), entry.require);
+    writeFileSync(entry.default.replace(/js$/, "d.ts"), `export * from "./${declarations}";\n`);
+  }
+}
+
+function bundle(source: string, target: string): void {
+  deno("bundle", ...LOCKED, "--output", target, source);
+}
+
+function deno(...args: readonly string[]): string {
+  return run(Deno.execPath(), ...args);
+}
+
+/** Runs a program, and returns its standard output. */
+function run(program: string, ...args: readonly string[]): string {
+  const { stdout, success } = new Deno.Command(program, { args: [...args], stderr: "inherit" }).outputSync();
+  const output = new TextDecoder().decode(stdout);
+  if (!success) throw new Error(`Cannot build the package: ${program} ${args.join(" ")} has failed\n${output}`);
+  return output;
 }
 
 /** The modification time of a file, or of the newest file in a directory. 0 if it does not exist. */
-async function lastChange(path: URL): Promise<number> {
-  if (!path.href.endsWith("/")) return (await Deno.stat(path).catch(() => null))?.mtime?.getTime() ?? 0;
-  const names = await Array.fromAsync(Deno.readDir(path), ({ isDirectory, name }) => isDirectory ? `${name}/` : name);
-  return Math.max(...await Promise.all(names.map((name) => lastChange(new URL(name, path)))));
+function lastChange(path: string): number {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (!stats?.isDirectory()) return stats?.mtimeMs ?? 0;
+  return Math.max(...readdirSync(path).map((name) => lastChange(`${path}/${name}`)));
 }
 
-/** Applies `change` to every JavaScript file below a directory. */
-async function rewrite(folder: URL, change: (text: string) => string): Promise<void> {
-  for await (const { isDirectory, name } of Deno.readDir(folder)) {
-    const path = new URL(name, folder);
-    if (isDirectory) await rewrite(new URL(`${name}/`, folder), change);
-    else if (name.endsWith(".js")) await Deno.writeTextFile(path, change(await Deno.readTextFile(path)));
-  }
+function listFiles(directory: string, ending: string): string[] {
+  const paths = readdirSync(directory, { recursive: true, encoding: "utf8" });
+  return paths.filter((path) => path.endsWith(ending)).map((path) => `${directory}/${path.replaceAll("\\", "/")}`);
+}
+
+function edit(path: string, change: (text: string) => string): void {
+  writeFileSync(path, change(readFileSync(path, "utf8")));
 }

@@ -39,7 +39,8 @@ testsThatNeed("read", "write", "run")("the output of an interrupted npm build is
   };
   await write("npm/build.ts", await Deno.readTextFile(new URL("../../npm/build.ts", import.meta.url)));
   await write("effects/replay/viewer/bundle.ts", "export const withPlainImports = String;");
-  await write("npm/commonjs.ts", "export const addCommonJs = String;");
+  await write("npm/notices.ts", "export const licenseNotices = String;");
+  await write("package.json", "{}");
   await write("core/mod.ts");
   // The bundles exist and are newer than the sources, but the steps after bundling have not run.
   const bundles = ["cli", "sqlite_worker", "seed_worker"].map((name) => `dist/command/${name}.js`);

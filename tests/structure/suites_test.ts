@@ -22,6 +22,7 @@ const LONG_ONLY = [
   /^compat\/features\/withheld_test/,
   /^compat\/manual/,
   /^deploy\//,
+  /^installing\/chunks_test/,
   /^kv\/apps\//,
   /^kv\/engine\/determinism_test/,
   /^kv\/redis\/client_connection_test/,
