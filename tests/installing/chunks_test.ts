@@ -1,8 +1,8 @@
 // Merging the modules into chunks must change nothing that a program can see. Like the tests of frameworks, a run with
 // few iterations needs `TARBALL`, the result of `npm pack`.
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { pathToFileURL } from "node:url";
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import project from "../../deno.json" with { type: "json" };
 import manifest from "../../package.json" with { type: "json" };
 import { install, runIn } from "../frameworks/install.ts";
@@ -45,7 +45,7 @@ Deno.test("the chunks of the npm package", {
         }
       }
       console.log(JSON.stringify(lines));`;
-    const config = new URL("deno.json", ROOT).href;
+    const config = fileURLToPath(new URL("deno.json", ROOT));
     const source = await evaluate(describe(ENTRIES.map(([, path]) => new URL(path, ROOT))), "--config", config);
     assertStringIncludes(String(source), "StoreError,function,StoreError");
     for (const format of ["esm", "cjs"] as const) {
@@ -84,7 +84,11 @@ Deno.test("the chunks of the npm package", {
   });
 
   await t.step("the command simulates deployments in a worker", async () => {
-    const cli = [Deno.execPath(), "run", "-qA", new URL("dist/command/cli.js", base).href];
+    const bundle = new URL("dist/command/cli.js", base);
+    // Without that file, the command would silently run all seeds on one thread.
+    const [, worker] = /new URL\("([^"]*seed_worker[^"]*)"/.exec(readFileSync(bundle, "utf8")) ?? [];
+    assert(existsSync(new URL(worker, bundle)), `The package lacks ${worker}.`);
+    const cli = [Deno.execPath(), "run", "-qA", bundle.href];
     assertMatch(await runIn(directory, [...cli, "simulate", "--deployments", "--seeds=2..2", "--workers=1"]), /\b1 /);
   });
 

@@ -1,6 +1,6 @@
 // Measures what importing the installed package costs, beside two job queues. See `deno task bench:import --help`.
-import { writeFileSync } from "node:fs";
-import { resolve } from "node:path";
+import { readFileSync, writeFileSync } from "node:fs";
+import { basename, resolve } from "node:path";
 import { Command } from "commander";
 import project from "../../deno.json" with { type: "json" };
 import { median } from "../../effects/testing/trials/failover.ts";
@@ -63,27 +63,35 @@ if (import.meta.main) {
 
 /** Installs the packages side by side, and returns the programs that use them. The first program is empty. */
 async function install(directory: string, packages: readonly string[]): Promise<readonly Program[]> {
-  const dependencies: Record<string, string> = { ...PEERS };
-  const programs = packages.flatMap((path, i) => {
-    if (!path.endsWith(".tgz")) return programsOf(path, project.name, resolve(path, "deno.json"));
-    dependencies[`raftfold-${i}`] = `file:${resolve(path)}`;
-    return programsOf(path, `raftfold-${i}`);
-  });
+  const aliases = packages.flatMap((path, i) => isTarball(path) ? [[`raftfold-${i}`, `file:${resolve(path)}`]] : []);
+  const dependencies = { ...PEERS, ...Object.fromEntries(aliases) };
   writeFileSync(`${directory}/package.json`, JSON.stringify({ dependencies }));
   const flags = ["--ignore-scripts", "--prefer-offline", `--before=${project.minimumDependencyAge}`];
   await runIn(directory, ["npm", "install", ...flags]);
+  const programs = packages.flatMap((path, i) => {
+    if (isTarball(path)) {
+      return programsOf(path, `raftfold-${i}`, `${directory}/node_modules/raftfold-${i}/package.json`);
+    }
+    const config = resolve(path, "deno.json");
+    return programsOf(path, project.name, config).map((program) => ({ ...program, config }));
+  });
   const peers = Object.keys(PEERS).map((name) => ({ name, source: `import "${name}"; report();` }));
   return [{ name: "empty", source: "report();" }, ...programs, ...peers];
 }
 
-function programsOf(label: string, specifier: string, config?: string): Program[] {
-  const imports = ["", "/core", "/host"].map((entry) => ({
-    name: `${label} ${entry || "root"}`,
+function isTarball(path: string): boolean {
+  return path.endsWith(".tgz");
+}
+
+function programsOf(path: string, specifier: string, manifest: string): Program[] {
+  const { exports } = JSON.parse(readFileSync(manifest, "utf8"));
+  // An older release may lack an entry point.
+  const imports = ["", "/core", "/host"].filter((entry) => `.${entry}` in exports).map((entry) => ({
+    name: `${basename(path)} ${entry || "root"}`,
     source: `import "${specifier}${entry}"; report();`,
-    config,
   }));
   const job = `import { startJob } from "${specifier}"; startJob({ local: crypto.randomUUID() }, report);`;
-  return [...imports, { name: `${label} local job`, source: job, config }];
+  return [...imports, { name: `${basename(path)} local job`, source: job }];
 }
 
 async function measure(directory: string, runtime: string, all: readonly Program[], rounds: number): Promise<object[]> {
