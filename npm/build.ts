@@ -12,6 +12,8 @@ const SOURCES = ["core", "effects", "npm", "deno.json", "deno.lock", "import_map
 /** One JavaScript file and one declaration file for each module. Only the build needs this directory. */
 const MODULES = "dist/package";
 const COMMAND = "npm/command.ts";
+/** The command contains the viewer's page, which is a bundle with packages of its own. */
+const BUNDLED = [COMMAND, "effects/replay/viewer/page/main.tsx"];
 const LOCKED = ["--lock", "--frozen", "--quiet"];
 /** A pinned command, and not an import, which would add its binaries for all platforms to the lock file. */
 const ROLLDOWN = ["run", "--quiet", "--allow-all", "--no-config", "npm:rolldown@1.5.1"];
@@ -41,10 +43,7 @@ function build(): void {
         .replaceAll("deno task bench:cluster", "raftfold bench-cluster")
         .replaceAll(/deno (task|run -A effects\/cli\.ts)/g, "raftfold"));
   }
-  // The command contains the viewer's page, which is a bundle itself.
-  const graphs = [COMMAND, "effects/replay/viewer/page/main.tsx"].map((path) =>
-    deno("info", ...LOCKED, "--json", path)
-  );
+  const graphs = BUNDLED.map((path) => deno("info", ...LOCKED, "--json", path));
   writeFileSync("dist/THIRD_PARTY_NOTICES.txt", licenseNotices(graphs.map((graph) => JSON.parse(graph))));
   writeFileSync(STAMP, "");
 }
@@ -52,7 +51,7 @@ function build(): void {
 /** Bundles the code that imports packages which users do not install, in the versions of the lock file. */
 function bundleDependencies(): void {
   // The bundler finds a package behind a lazy import only if it is cached and in the lock file.
-  deno("cache", ...LOCKED, COMMAND);
+  deno("cache", ...LOCKED, ...BUNDLED);
   // Bundling pins the Lua interpreter, whose behavior is part of the log format.
   bundle("effects/kv/lua/fengari_modules.ts", `${MODULES}/effects/kv/lua/fengari_modules.js`);
   // The command shares no code with the library. It must start wherever it is installed, without resolving a package,
