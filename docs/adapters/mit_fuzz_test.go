@@ -306,7 +306,7 @@ var fuzzConstants = map[interface{}]string{}
 
 var (
 	fuzzConsent = regexp.MustCompile(`(?i)^(err|append|vote|entry|entries|log|reply|rpc|status|state|_)*(ok|success|matched|accept(ed)?|granted)$`)
-	fuzzRefusal = regexp.MustCompile(`(?i)reject|refus|den[iy]|fail|not|mis|unmatch|conflict|inconsist|stale|old|out_?(of)?_?date|expire`)
+	fuzzRefusal = regexp.MustCompile(`(?i:reject|refus|den[iy]|fail|(not|mis|un)_?match|conflict|inconsist|stale|out_?(of)?_?date|expire)|Old|(^|_)OLD`)
 )
 
 // fuzzVerdict returns the JSON field "success" for a reply that does not have it. The value comes from the reply's method
