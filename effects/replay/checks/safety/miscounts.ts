@@ -50,7 +50,7 @@ export function diagnoseElection(evidence: Evidence, leader: NodeId, term: numbe
     responses: current.filter(({ from }, i) => current.findIndex((first) => first.from === from) < i),
     note: ({ from }) => `the vote of node ${from} arrives again`,
   }, {
-    cause: "The candidate counts refusals as votes.",
+    cause: "Refusals are counted as votes.",
     responses: votes.filter((vote) => !vote.isPositive && vote.term >= term),
     note: ({ from }) => `node ${from} refuses its vote`,
   }, {
