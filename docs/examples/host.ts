@@ -6,6 +6,7 @@
 //   curl -L localhost:7101/kv/colour
 //   deno run -A host.ts 4 --new
 //   curl -L -X PUT localhost:7101/members/4    # DELETE removes a member
+import { unescape } from "node:querystring";
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as Json from "fp-ts/lib/Json.js";
@@ -100,7 +101,7 @@ export class Host {
   read(): Promise<string> {
     // A sole voter confirms a read before it knows the commit index (11), so there the read goes through the log.
     if (raft.isSingleton(this.node.configuration)) return this.propose([raft.proposal(raft.NO_BYTES)]);
-    if (this.node.role !== "leader") return Promise.resolve("NoLeader");
+    if (this.node.role !== "leader") return Promise.resolve("NoLeader"); // only a forwarded read needs a context
     return this.#request((ticket) => ({ type: "ReadIndex", ticket, context: raft.NO_BYTES }));
   }
 
@@ -232,13 +233,15 @@ function openFile(path: string, isNew: boolean): Pick<Shell, "stored" | "write">
     using file = Deno.openSync(path, path === "." ? { read: true } : { write: true });
     file.syncSync();
   };
-  // Only a new node may create its file. A node that has lost it has lost its votes, and needs a new id (10).
-  if (isNew) Deno.writeTextFileSync(path, "", { createNew: true });
+  // The file always has a whole line. A node that has lost it has lost its votes, and needs a new id (10).
+  if (isNew) Deno.writeTextFileSync(path, "\n", { createNew: true });
   const bytes = Deno.readFileSync(path);
+  if (!bytes.includes(0x0a)) throw new Error(`${path} is damaged. Replace this node by one with a new id.`);
+  const lines = decoder.decode(bytes).split("\n").slice(0, -1).filter((line) => line !== "");
   Deno.truncateSync(path, bytes.lastIndexOf(0x0a) + 1); // drops a torn last write, on which no message depends
   [path, "."].forEach(fsync); // a killed process may have left its last write in the page cache
   return {
-    stored: decoder.decode(bytes).split("\n").slice(0, -1).map((line) => JSON.parse(line)),
+    stored: lines.map((line) => E.getOrElseW(() => `a damaged line in ${path}`)(Json.parse(line))),
     write(json, replacesAll) {
       const target = replacesAll ? `${path}.new` : path;
       Deno.writeTextFileSync(target, `${JSON.stringify(json)}\n`, { append: !replacesAll });
@@ -251,18 +254,18 @@ function openFile(path: string, isNew: boolean): Pick<Shell, "stored" | "write">
 }
 
 if (import.meta.main) {
-  const id = Number(Deno.args[0]);
-  if (!(id >= 1)) throw new Error("Usage: host.ts ID [--new]");
+  const [id, snapshotEvery] = [Deno.args[0], Deno.env.get("SNAPSHOT_EVERY") ?? 10_000].map(Number);
+  if (!(id >= 1 && snapshotEvery >= 1)) throw new Error("Usage: [SNAPSHOT_EVERY=10000] host.ts ID [--new]");
   const portOf = (node: number): number => Number(Deno.env.get(`PORT_${node}`) ?? 7100 + node);
   const sockets = new Map<number, WebSocket>();
   let pairs = new Map<string, string>();
   // Listening comes before opening the file, so that a second process with this id fails without touching it.
   Deno.serve({ hostname: "127.0.0.1", port: portOf(id) }, async (request) => {
     const { hostname, pathname } = new URL(request.url);
-    const [, route, name] = pathname.split("/").map(decodeURIComponent);
+    const [, route, name] = pathname.split("/").map((part) => unescape(part));
     // Nothing is authenticated, so web pages must not get in either.
     if (request.headers.has("origin") || !/^(localhost|127\.0\.0\.1)$/.test(hostname)) return reply("Forbidden", 403);
-    if (route === "raft") {
+    if (route === "raft" && request.headers.has("upgrade")) {
       const { response, socket } = Deno.upgradeWebSocket(request);
       socket.onmessage = ({ data }) => host.receive(E.toUnion(Json.parse(data))) || socket.close();
       return response;
@@ -273,7 +276,7 @@ if (import.meta.main) {
       const outcome = await host.read();
       return outcome !== "OK" ? reply(outcome) : reply(pairs.get(name) ?? "NotFound", pairs.has(name) ? 200 : 404);
     }
-    if (route === "kv") {
+    if (route === "kv" && request.method === "POST") {
       const lines = (await request.text()).split(/\r?\n/).filter((line) => line !== "");
       if (lines.length === 0 || !lines.every((line) => line.includes("="))) return reply("Expected KEY=VALUE", 400);
       return reply(await host.propose(lines.map((line) => raft.proposal(encoder.encode(line)))));
@@ -298,7 +301,7 @@ if (import.meta.main) {
     apply: (command) => pairs.set(command.slice(0, command.indexOf("=")), command.slice(command.indexOf("=") + 1)),
     save: () => JSON.stringify([...pairs]),
     restore: (state) => pairs = new Map(JSON.parse(state)),
-    snapshotEvery: Number(Deno.env.get("SNAPSHOT_EVERY") ?? 10_000),
+    snapshotEvery,
     stop: (error) => reportError(error), // ends the process like an uncaught error
   });
   setInterval(() => host.tick(Math.random()), 100);

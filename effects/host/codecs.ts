@@ -2,7 +2,7 @@
 // nothing: a default would turn a truncated rejection into an acknowledgement, or a damaged write into an empty one.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
-import { isWhole, type NodeId } from "../../core/entry.ts";
+import { type EntryId, isWhole, type NodeId } from "../../core/entry.ts";
 import type { Message, PeerMessage } from "../../core/message.ts";
 import type * as core from "../../core/outbox.ts";
 import { LOG_DIALECT, sizedEntry, sizedProposal } from "../replay/message_log/native/dialect.ts";
@@ -41,13 +41,13 @@ export function peerMessageFor(id: NodeId): t.Type<PeerMessage, unknown> {
   return mapCodec<Message, PeerMessage>(
     `a peer message for node ${id}`,
     CODECS.message,
-    (value): value is PeerMessage => CODECS.message.is(value) && E.isRight(checkHeader(value, id)),
-    (message) => checkHeader(message, id),
+    (value): value is PeerMessage => CODECS.message.is(value) && E.isRight(checkMessage(value, id)),
+    (message) => checkMessage(message, id),
     (message) => message,
   );
 }
 
-function checkHeader(message: Message, id: NodeId): E.Either<string, PeerMessage> {
+function checkMessage(message: Message, id: NodeId): E.Either<string, PeerMessage> {
   if (!("from" in message)) return E.left(`${message.type} is a host message, which no peer may send`);
   const { from, term, to, type } = message;
   // `step` ignores `to`, so a vote for one candidate would count for every candidate that receives it.
@@ -55,7 +55,16 @@ function checkHeader(message: Message, id: NodeId): E.Either<string, PeerMessage
   if (from === 0) return E.left('"from" must be a positive integer, got 0');
   // `step` skips the term check for term 0, which only forwarded requests have.
   const isValidTerm = (term > 0 || isForwarded(message)) && isWhole(term + 1);
-  return isValidTerm ? E.right(message) : E.left(`the term of ${type} must be from 1 to 2^53 - 2, got ${term}`);
+  if (!isValidTerm) return E.left(`the term of ${type} must be from 1 to 2^53 - 2, got ${term}`);
+  // `step` would store such a log, and `foldPersists` would then refuse to restart the node.
+  const terms = [...positionsIn(message), message].map((one) => one.term);
+  const isOrdered = terms.every((one, i) => i === 0 || one >= terms[i - 1]);
+  return isOrdered ? E.right(message) : E.left(`the terms of the log in ${type} must not fall, or exceed ${term}`);
+}
+
+function positionsIn(message: PeerMessage): readonly EntryId[] {
+  if (message.type === "Append") return [message.prev, ...message.entries];
+  return message.type === "InstallSnapshot" ? [message.snapshot] : [];
 }
 
 /** The effect that writes to the disk. */

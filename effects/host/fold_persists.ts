@@ -61,7 +61,9 @@ function whyNotNext(disk: DurableState, { entries, hardState, snapshot }: Persis
   if (first < log.first) return `entry ${first} is not after the snapshot at index ${log.snapshot.index}`;
   if (!log.knows(first - 1)) return `it starts at entry ${first}, but the log before it ends at ${log.lastIndex}`;
   const gap = entries.findIndex(({ index }, i) => index !== first + i);
-  return gap < 0 ? null : `entry ${first + gap} is missing from it`;
+  if (gap >= 0) return `entry ${first + gap} is missing from it`;
+  const older = entries.find(({ term }, i) => term < (i === 0 ? log.termAt(first - 1) : entries[i - 1].term));
+  return older === undefined ? null : `entry ${older.index} has a lower term than the one before it`;
 }
 
 function whyBackwards(before: HardState, after: HardState): string | null {

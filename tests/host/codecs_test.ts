@@ -68,6 +68,8 @@ describe("peerMessageFor()", () => {
       [{ ...vote, type: "Campaign" }, "Campaign is a host message"],
       [{ ...append, entries: ["a command"] }, "an entry must be an object"],
       [{ ...append, entries: [{ ...entry, data: { length: 2 ** 32 } }] }, '"entries.0.data" is invalid'],
+      [{ ...append, entries: [{ ...entry, data: "", term: 9 }] }, "must not fall, or exceed 1"],
+      [{ ...append, prev: { index: 0, term: 1 }, entries: [{ ...entry, data: "", term: 0 }] }, "must not fall"],
       [null, "unknown message type"],
     ];
     for (const [json, why] of refused) assertStringIncludes(whyRefused(codec, json), why);

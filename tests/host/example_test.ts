@@ -166,6 +166,13 @@ longTest("processes of the example host survive kills and a torn write, and new 
   assertEquals([page.status, await page.text()], [403, "Forbidden\n"]);
   for (const id of [4, 5]) await kill(id);
 
+  Deno.writeTextFileSync(file(4), stored(4).slice(0, 100));
+  assertEquals(
+    (await runDeno([...program, "4"], { cwd, env: ports })).code,
+    1,
+    "a damaged file must not count as empty",
+  );
+  assertEquals(stored(4).length, 100);
   Deno.removeSync(file(5));
   assertEquals(
     (await runDeno([...program, "5"], { cwd, env: ports })).code,

@@ -64,6 +64,7 @@ describe("foldPersists()", () => {
   const inconsistent: Record<string, readonly Write[]> = {
     "it starts at entry 5, but the log before it ends at 3": [THREE, { entries: [[5, 2]] }],
     "entry 5 is missing from it": [THREE, { entries: [[4, 2], [6, 2]] }],
+    "entry 4 has a lower term than the one before it": [THREE, { entries: [[4, 1]] }],
     "entry 2 is not after the snapshot at index 2": [THREE, { snapshot: [2, 2], entries: [[2, 2]] }],
     "it replaces entry 2, which is committed": [THREE, { state: [3, null, 2], entries: [[2, 3]] }],
     "it replaces entry 1, which is committed": [THREE, { snapshot: [1, 2] }],

@@ -8,8 +8,13 @@ import type { LogViolation } from "../../replay/message_log/report.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Stall } from "./run.ts";
 
-/** The mistakes behind the errors of `start`. */
-const START_ERRORS: Readonly<Record<string, Breach>> = { LogHasGap: "truncation", CommitOutOfRange: "entries" };
+/** The mistakes behind the errors of `start` and `foldPersists`. */
+const START_ERRORS: Readonly<Record<string, Breach>> = {
+  LogHasGap: "truncation",
+  CommitOutOfRange: "entries",
+  InconsistentWrite: "wholeWrites",
+  " is inconsistent: ": "wholeWrites",
+};
 
 const MAX_RECENT_MESSAGES = 300;
 const MIN_REPEATS = 3;
@@ -31,10 +36,12 @@ export function causeOfViolation(cluster: Cluster, { evidence, message, rule }: 
       return inWords(cluster, hasCrashes ? ["entries", "truncation"] : ["oldState", "apply"]);
     }
     if (/whose data/.test(message)) return inWords(cluster, ["snapshot"]);
-    if (/it crashes/.test(notes)) return inWords(cluster, ["startOutbox", "restart"]);
+    if (/it crashes/.test(notes)) return inWords(cluster, ["startOutbox", "appliedIndex", "restart"]);
     if (/restores/.test(notes)) return inWords(cluster, ["discard", "startOutbox"]);
     if (/already reached/.test(message)) return inWords(cluster, ["oldState", "apply"]);
-    return inWords(cluster, cluster.machines.compactions > 0 ? ["apply", "restore"] : ["apply"]);
+    // A shrunk schedule sends a snapshot only if the failure needs one.
+    const hasSnapshots = cluster.machines.transcript.ownSends.some(({ type }) => type === "InstallSnapshot");
+    return inWords(cluster, hasSnapshots ? ["restore", "apply"] : ["apply"]);
   }
   if (/sends a snapshot/.test(message)) return inWords(cluster, ["snapshot"]);
   if (/majority/.test(rule)) return inWords(cluster, ["firstConfiguration", "send"]);

@@ -227,6 +227,13 @@ Deno.test("replay names a read context that is used twice, but not a retry", () 
   const read = (ticket: number): raft.Message => ({ type: "ReadIndex", ticket, context: Uint8Array.of(1) });
   assertNamed(logOf([HEARTBEAT, read(1), read(2)]), "readContext");
   assertEquals(hostHints(logOf([HEARTBEAT, read(1), read(1)])), []);
+
+  const log = recordLog();
+  for (const term of [0, 1]) { // the same ticket after a restart
+    const node = { ...right(raft.bootstrap({ id: 1, options: raft.DEFAULT_OPTIONS }, IDS)), term };
+    log.step(log.step(node, HEARTBEAT)[0], read(1));
+  }
+  assertNamed(log.lines, "readContext");
 });
 
 Deno.test("replay names a node that starts with another configuration", () => {

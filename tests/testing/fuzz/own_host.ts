@@ -21,6 +21,7 @@ export type Mistake =
   | "never gives SnapshotStatus"
   | "ignores SnapshotWanted"
   | "gives no SnapshotAvailable after a restore"
+  | "does not restore a snapshot"
   | "never ticks"
   | "does not tick a leader"
   | "does not tick after a restart"
@@ -310,7 +311,9 @@ class OwnHost implements OwnNode {
   #apply(work: raft.Entry | raft.Snapshot): void {
     if ("configuration" in work) {
       this.#machine = work;
-      this.host.apply(work.index, { snapshot: DECODER.decode(work.data) });
+      if (!this.#is("does not restore a snapshot")) {
+        this.host.apply(work.index, { snapshot: DECODER.decode(work.data) });
+      }
       if (this.#is("gives no SnapshotAvailable after a restore")) return;
       return this.#route(this.habits.isLazy ? { type: "SnapshotUnavailable" } : { type: "SnapshotAvailable", ...work });
     }

@@ -76,6 +76,7 @@ const MISTAKES: readonly (readonly [Mistake, Breach])[] = [
   ["does not tick after a restart", "tick"],
   ["loses entries in a restart", "entries"],
   ["ignores the outbox of start", "startOutbox"],
+  ["does not restore a snapshot", "restore"],
   ["compacts without a snapshot", "compact"],
   ["gives a snapshot the current term", "snapshot"],
   ["drops every Send", "send"],

@@ -37,6 +37,7 @@ export const BREACHES = {
     2,
     "Store the entries and the snapshot of every Persist before you deliver its then, and pass them to start (rule 10).",
   ),
+  wholeWrites: rule(2, "Store each Persist whole, atomically and in order."),
   truncation: rule(2, "The entries of a Persist replace all stored entries from their first index on."),
   discard: rule(2, "When a Persist carries a snapshot, discard the Apply effects that are still waiting."),
   send: rule(3, "Send each message to the node in its field to, without altering it."),
@@ -62,6 +63,10 @@ export const BREACHES = {
   readContext: rule(8, "The context of a ReadIndex must be unique, also across restarts."),
   fault: rule(9, "Stop a node after a Fault, because its disk or state machine contradicts it."),
   restart: rule(10, "After a crash, call start with everything that is durable. Call bootstrap only for a new node."),
+  appliedIndex: rule(
+    10,
+    "Pass start the index that the state machine has reached, which may be below the commit index.",
+  ),
   firstConfiguration: rule(10, "Start every new node with the first configuration of its cluster, or with a snapshot."),
 } as const;
 

@@ -30,7 +30,10 @@ export class WrongReports implements Watcher {
   readonly #findings = new Findings();
   readonly #lives = new Map<NodeId, Life>();
   /** For each node, its forwarded reads by their context. */
-  readonly #reads = new Map<NodeId, Map<string, { readonly ticket: number; readonly line: number }>>();
+  readonly #reads = new Map<
+    NodeId,
+    Map<string, { readonly life: Life; readonly ticket: number; readonly line: number }>
+  >();
 
   started({ commit, id }: Node, _line: number, isResumed: boolean): void {
     const [persisted, applied] = [{ request: 0, line: 0 }, { index: 0, line: 0 }];
@@ -64,7 +67,7 @@ export class WrongReports implements Watcher {
       const asked = effect.type === "Persist" ? effect.then.at(-1) : undefined;
       if (asked?.type === "Persisted") entryOf(life.writes, keyOf(asked), () => line);
       if (message.type === "ReadIndex" && effect.type === "Send" && effect.message.type === "ForwardedReadIndex") {
-        this.#takeForwardedRead(after.id, message, line);
+        this.#takeForwardedRead(life, after.id, message, line);
       }
     }
   }
@@ -130,10 +133,10 @@ export class WrongReports implements Watcher {
     this.#findings.add("snapshot", text, [line, "the snapshot"]);
   }
 
-  #takeForwardedRead(id: NodeId, { context, ticket }: ReadIndex, line: number): void {
-    const first = entryOf(entryOf(this.#reads, id, () => new Map()), context.join(), () => ({ ticket, line }));
-    // With the same ticket, it may be a retry.
-    if (first.ticket === ticket) return;
+  #takeForwardedRead(life: Life, id: NodeId, { context, ticket }: ReadIndex, line: number): void {
+    const first = entryOf(entryOf(this.#reads, id, () => new Map()), context.join(), () => ({ life, ticket, line }));
+    // With the same ticket, it may be a retry. Tickets begin again after a restart, which no request survives.
+    if (first.ticket === ticket && (first.life === life || life.isResumed)) return;
     const text = `node ${id} forwards two reads with the same context`;
     this.#findings.add("readContext", text, [first.line, "the first read"], [line, "the second read"]);
   }
