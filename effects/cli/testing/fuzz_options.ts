@@ -9,7 +9,7 @@ export const fuzzOptions = {
   program: argumentList("<program...>", "the program and its arguments, after --"),
   seeds: optional(
     "<list>",
-    `comma-separated seeds and ranges; directed schedules begin at ${DIRECTED_SEEDS.from} (default: 1..200, then 40 directed ones)`,
+    `comma-separated seeds and ranges; directed schedules begin at ${DIRECTED_SEEDS.from} (default: 1..200, then 29 directed ones)`,
     (text) => parseSeeds(text, DIRECTED_SEEDS),
   ),
   nodes: optional("<n>", "number of nodes (default: 3 or 5, by the seed)", integer({ min: 3, max: 9 })),

@@ -13,7 +13,7 @@ import { type Verdict, verdictOn } from "./verdict.ts";
 
 /** @ignore */
 export interface FuzzOptions {
-  /** A list or a range of seeds, or a count, which also runs a fifth as many directed schedules. Default: 200. */
+  /** A list or a range of seeds, or a count, which also runs a seventh as many directed schedules. Default: 200. */
   readonly seeds?: Seeds;
   /** The number of nodes, from 3 to 9. Default: 3 or 5, by the seed. */
   readonly nodes?: number;
@@ -88,7 +88,8 @@ export async function fuzzRaft(
 }
 
 const DEFAULT_SEEDS = 200;
-const SEEDS_PER_DIRECTED = 5;
+/** A directed schedule costs more than a seed, and all of them may add at most a quarter to a run. */
+const SEEDS_PER_DIRECTED = 7;
 const TRIAL_SEEDS = [1, 2, 3];
 /** How long a trial waits for progress, unless a stated election timeout allows more. */
 const TRIAL_LIMIT_MS = 120_000;

@@ -16,7 +16,7 @@ function directed(count: number): { readonly from: number; readonly to: number }
 }
 
 Deno.test("a count adds directed schedules, and a list or a range does not", () => {
-  assertEquals(planOf(), { listed: [{ from: 1, to: 200 }], added: [directed(40)] });
+  assertEquals(planOf(), { listed: [{ from: 1, to: 200 }], added: [directed(29)] });
   assertEquals(planOf(1).added, [directed(1)]);
   assertEquals([planOf([7]).added, planOf({ from: 1, to: 200 }).added, planOf(directed(3)).added], [[], [], []]);
   for (const seeds of [[2 ** 32], { from: 1, to: DIRECTED_SEEDS.from }, DIRECTED_SEEDS.from]) {
@@ -45,7 +45,7 @@ for (const [name, create] of Object.entries({ calls: withCalls(), messages: with
 }
 
 for (const [bug, cause] of Object.entries(RARE_BUGS).filter((_, i) => isFullRun || i % 6 === 1)) {
-  longTest(`the default directed schedules name the cause if a Raft ${bug}`, async () => {
+  longTest(`40 directed schedules name the cause if a Raft ${bug}`, async () => {
     const run = (seeds: { from: number; to: number } | number[]): Promise<FuzzFailure> =>
       assertRejects(() => fuzzRaft(withMessages({ bug } as Habits), { seeds, exerciseSnapshots: true }), FuzzFailure);
     const { log, message, rule, seed } = await run(directed(40));

@@ -3,6 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import { entryOf } from "../../../replay/common/entry_of.ts";
+import type { MessageReader } from "../messages.ts";
 import type { Envelope, Transcript } from "../transcript.ts";
 import type { MessageKind } from "./moves.ts";
 
@@ -45,6 +46,8 @@ export class Traffic {
   hasReturningLeader = false;
   readonly #nodes = new Map<number, NodeView>();
   readonly #byEnvelope = new Map<Envelope, Sent>();
+  /** Most messages repeat an earlier one, and parsing is a large part of a run's cost. */
+  readonly #contents = new Map<string, ReturnType<MessageReader["contentOf"]>>();
   /** By link, the order of the newest message that has arrived. */
   readonly #newest = new Map<string, number>();
 
@@ -100,10 +103,15 @@ export class Traffic {
   }
 
   #read(envelope: Envelope): Content {
-    const { message, response } = this.transcript.reader.contentOf(this.transcript.previewOf(envelope));
+    const { body, cause } = envelope;
+    const { message, response } = entryOf(
+      this.#contents,
+      `${cause === null} ${body}`,
+      () => this.transcript.reader.contentOf(this.transcript.previewOf(envelope)),
+    );
     if (response === null) return contentOf(message);
     const { answers, term, verdict } = response;
-    const asked = envelope.cause === null ? undefined : this.#byEnvelope.get(envelope.cause.envelope)?.kind;
+    const asked = cause === null ? undefined : this.#byEnvelope.get(cause.envelope)?.kind;
     const kind = answers === "preVote" || asked === "pre-vote"
       ? "pre-vote"
       : answers === "vote" || (answers === null && asked === "vote request")
