@@ -27,6 +27,8 @@ const RUNTIME_BYTES = 160 * MIB;
  * only briefly and on one node, and is not repeated after a restart.
  */
 const THIRDS = { writeBeforeVersion5: 1, write: 2, read: 3 };
+/** The heap that the program and full caches take between requests. */
+const IDLE_HEAP_BYTES = 80 * MIB;
 /** Enough for a write of the largest size. */
 const MIN_REQUEST_MEMORY = 32 * MIB;
 
@@ -80,6 +82,11 @@ export class StoredLimits {
 /** The default memory limit of a request on a node with this budget. */
 export function requestMemoryOf(budget: number, thirds: number = THIRDS.write): number {
   return Math.min(Math.max(Math.floor((budget - RUNTIME_BYTES) * thirds / 3), MIN_REQUEST_MEMORY), MAX_DEFAULT_MEMORY);
+}
+
+/** The JavaScript heap that a node needs, because a script's strings can take all the memory that a read may use. */
+export function neededHeapOf(budget: number): number {
+  return requestMemoryOf(budget, THIRDS.read) + IDLE_HEAP_BYTES;
 }
 
 function limitsOf({ budgets, version, ...settings }: LimitSettings, isRead: boolean): ClusterLimits {

@@ -49,7 +49,7 @@ import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
 import { ClientLimit, openFiles } from "./client_limit.ts";
 import { kvCommandReader } from "./command_reader.ts";
-import { limitGarbage } from "./garbage_limit.ts";
+import { heapWarning, limitGarbage } from "./garbage_limit.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
 
 /** The log may take one eighth of a small volume. */
@@ -231,6 +231,8 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
   const shares = memoryShares(settings.memoryBytes);
   const garbageLimit = limitGarbage(settings.memoryBytes);
   opened.push(garbageLimit);
+  const smallHeap = heapWarning(settings.memoryBytes);
+  if (smallHeap !== null) logger.log("warn", smallHeap);
   const keep = <A extends Closable>(part: TaskEither<Problem, A>): TaskEither<Problem, A> =>
     pipe(part, TE.tapIO((opening) => () => opened.push(opening)));
   let clientLimit: ClientLimit | undefined;

@@ -66,7 +66,7 @@ function dense(shape: DenseShape, bytes: number): string {
   return denseSource(shape, shape === "nested functions" ? bytes / 16 : bytes);
 }
 
-/** With this budget, every write must fit half the heap that the manual recommends. */
+/** The default is the heap of a container as small as the budget. Only strings need the heap that the manual recommends. */
 function startNode(data: string, [peer, resp]: readonly string[], heapMib: number = BUDGET_MIB / 2) {
   const node = spawnProcess(
     Deno.execPath(),
@@ -128,7 +128,7 @@ longTest("extreme requests do not exhaust a node with a budget of 256 MiB, also 
     }
     const chunk = dense(compiled, pick([20_000, 200_000, 700_000]));
     await assertAnswered(client, ["eval", KEEP_COMPILING, 0, chunk], `loadstring of ${compiled}`);
-    await assertAnswered(client, ["eval", dense(evaluated, MAX_SOURCE_BYTES) + FILL, 0], `EVAL of ${evaluated}`);
+    await assertAnswered(client, ["eval", dense(evaluated, MAX_SOURCE_BYTES), 0], `EVAL of ${evaluated}`);
     sha = `${await client.script("LOAD", `${dense(loaded, MAX_SOURCE_BYTES)} return redis.call('get', 'ran')`)}`;
     // The restarted node finds that script in its snapshot, and the following ones in its log.
     await client.call("raft", "snapshot");
@@ -146,10 +146,13 @@ longTest("extreme requests do not exhaust a node with a budget of 256 MiB, also 
   await node.assertFitsContainer();
 });
 
-longTest("a read-only script, which may use more memory than a write, fits a heap as large as the budget", async () => {
+longTest("scripts that fill their memory with strings fit the heap and the container of the manual", async () => {
   await using node = startNode(tempDirectory(), freeAddresses(2), BUDGET_MIB);
-  await node.client.eval("return 1", 0);
-  const script = dense("distinct names", 400_000) + FILL;
-  await assertRejects(() => node.client.eval_ro(script, 0), Error, "more than 96 MiB of memory");
+  const { client } = node;
+  await fillStore(client);
+  await assertAnswered(client, ["sort", "list", "alpha", "store", "sorted"]); // fills the caches
+  const script = dense(pick(DENSE_SHAPES), 400_000) + FILL;
+  await assertRejects(() => client.eval(script, 0), Error, "more than 64 MiB of memory");
+  await assertRejects(() => client.eval_ro(script, 0), Error, "more than 96 MiB of memory");
   await node.assertFitsContainer();
 });

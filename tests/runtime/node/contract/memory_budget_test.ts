@@ -2,7 +2,7 @@ import { assertEquals, assertLess, assertLessOrEqual, assertRejects } from "@std
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { Log } from "../../../../core/log.ts";
-import { needsCollection } from "../../../../effects/kv/serve/garbage_limit.ts";
+import { heapWarning, needsCollection } from "../../../../effects/kv/serve/garbage_limit.ts";
 import { memoryShares } from "../../../../effects/runtime/node/contract/memory_budget.ts";
 import { right } from "../../../support/either.ts";
 import { entriesOf } from "../../storage/persists.ts";
@@ -67,4 +67,15 @@ describe("the memory budget", () => {
       false,
     ]);
   });
+});
+
+Deno.test("serve warns of a heap that is half its budget, but not of the one that the manual recommends", () => {
+  const warns = (budgetMib: number, heapMib: number) => heapWarning(budgetMib * 2 ** 20, heapMib * 2 ** 20) !== null;
+  assertEquals([warns(256, 128), warns(1_024, 512)], [true, true]);
+  assertEquals([warns(256, 256), warns(1_024, 1_024), warns(16_384, 4_096), warns(Infinity, 512)], [
+    false,
+    false,
+    false,
+    false,
+  ]);
 });
