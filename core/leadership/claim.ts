@@ -27,6 +27,8 @@ export interface PriorityClaim {
   readonly isJobStuck: boolean;
   /** A stuck run suspends the configured priority until the run returns or the priority is set again. */
   readonly isSuspendedByRun: boolean;
+  /** While `close` waits for a run, no process with a higher priority may take the job from it. */
+  readonly isRunFinishing: boolean;
 }
 
 export function initialClaim(configuredPriority: number): PriorityClaim {
@@ -37,12 +39,14 @@ export function initialClaim(configuredPriority: number): PriorityClaim {
     nextSuspensionMs: MEMORY_MS,
     isJobStuck: false,
     isSuspendedByRun: false,
+    isRunFinishing: false,
   };
 }
 
 /** The priority that the node claims, unless it has recently stalled. */
 export function priorityOf(claim: PriorityClaim): number {
   const { configuredPriority, isJobStuck, isSuspendedByRun, jobBonus, suspensionEndsAt } = claim;
+  if (claim.isRunFinishing && !isJobStuck) return Number.MAX_SAFE_INTEGER;
   const isSuspended = isSuspendedByRun || O.isSome(suspensionEndsAt);
   return Math.min((isJobStuck ? 0 : jobBonus) + (isSuspended ? 0 : configuredPriority), Number.MAX_SAFE_INTEGER);
 }
@@ -53,6 +57,8 @@ export function reviewClaim(claim: PriorityClaim, event: LeadershipEvent, now: n
       return { ...claim, configuredPriority: event.priority, isSuspendedByRun: false, suspensionEndsAt: O.none };
     case "JobAdded":
       return { ...claim, jobBonus: event.bonus };
+    case "RunFinishing":
+      return { ...claim, isRunFinishing: event.isFinishing };
     case "RunStuck":
       return { ...claim, isJobStuck: event.isStuck, isSuspendedByRun: event.isStuck };
     case "RunEnded": {

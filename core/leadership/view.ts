@@ -131,6 +131,8 @@ export type LeadershipEvent =
   | { readonly type: "RestartDue" }
   /** A run has outlasted its abort by `ABORT_GRACE_MS`, or such a run has finally returned. */
   | { readonly type: "RunStuck"; readonly isStuck: boolean }
+  /** `close` has begun or ceased to wait for a run. */
+  | { readonly type: "RunFinishing"; readonly isFinishing: boolean }
   /** The log was compacted past a member's snapshot while this node made it. */
   | { readonly type: "SnapshotOutrun" }
   /** This release has become unable to read the state, or able again. */

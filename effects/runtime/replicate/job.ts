@@ -75,14 +75,13 @@ export class JobRunner {
 
   /** Aborts the job, and gives it `jobGraceMs` to return. */
   async close(): Promise<void> {
-    const { latestRun: { returned }, priorityBonus } = this.#job;
+    const { returned } = this.#job.latestRun;
     const isFinishing = !returned.aborted && this.#node.status().role === "leader";
     this.#record.setClosing(isFinishing);
-    // A process with a higher priority would otherwise take the job from the run that is finishing.
-    if (isFinishing) void this.#node.notifyLeadership({ type: "JobAdded", bonus: Number.MAX_SAFE_INTEGER });
+    if (isFinishing) void this.#node.notifyLeadership({ type: "RunFinishing", isFinishing });
     this.#closing.abort();
     await (this.#graceEnded = wait(this.#graceMs, this.#clock, returned));
-    if (isFinishing) void this.#node.notifyLeadership({ type: "JobAdded", bonus: priorityBonus });
+    if (isFinishing) void this.#node.notifyLeadership({ type: "RunFinishing", isFinishing: false });
     this.#record.setClosing(false);
     this.#closed.abort();
   }

@@ -35,6 +35,7 @@ const SET: LeadershipEvent = { type: "PrioritySet", priority: 2 };
 const [JOB, STUCK, TICK, RESTART, OUTRUN] = [
   { type: "JobAdded", bonus: 100 },
   { type: "RunStuck", isStuck: true },
+  { type: "RunFinishing", isFinishing: true },
   { type: "Tick" },
   { type: "RestartDue" },
   { type: "SnapshotOutrun" },
