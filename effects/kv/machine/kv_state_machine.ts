@@ -4,6 +4,7 @@ import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts"
 import { method, objectWith, withoutCollisions } from "../../runtime/own_fields.ts";
 import { adaptDurability } from "../../runtime/node/contract/later_members.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
+import { IS_UNLINKED, isUnlinked } from "../../runtime/disk/unlinked.ts";
 import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
 import type { Batch, QueriedAt, StateMachine, WatchHooks } from "../../runtime/node/contract/state_machine.ts";
 import { isInstance } from "../../runtime/realm.ts";
@@ -149,6 +150,7 @@ export function kvStateMachine(
       durable: () => durability.durable(),
       size: durability.size?.bind(durability),
       sync: async () => (await scheduler.run(between(() => durability.sync())))[0],
+      ...{ [IS_UNLINKED]: () => isUnlinked(durability) },
       ...discard && { [DISCARD_STATE]: async () => await scheduler.run(replaceState(discard)) },
     },
   };

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import fs from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
 import { describeFileError } from "../input/file_error.ts";
 import { isInstance } from "../realm.ts";
@@ -68,9 +68,12 @@ class SystemFile implements DiskFile {
    */
   #syncFile: number;
   readonly #path: string;
+  /** Still names the file after the program has changed its working directory. */
+  readonly #absolutePath: string;
 
   constructor(path: string, flags: number) {
     this.#path = path;
+    this.#absolutePath = resolve(path);
     this.#file = fs.openSync(path, flags, OWNER_FILE);
     try {
       this.#syncFile = "Deno" in globalThis ? fs.openSync(path, fs.constants.O_RDWR) : this.#file;
@@ -120,7 +123,7 @@ class SystemFile implements DiskFile {
   // Some file systems count no links, and others renumber inodes, so neither alone shows that a file was replaced.
   [IS_UNLINKED](): boolean {
     try {
-      const [named, own] = [fs.statSync(this.#path), fs.fstatSync(this.#file)];
+      const [named, own] = [fs.statSync(this.#absolutePath), fs.fstatSync(this.#file)];
       return own.nlink === 0 && own.ino !== named.ino;
     } catch (error) {
       return codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR"; // A lack of permission proves nothing.

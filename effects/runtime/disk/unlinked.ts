@@ -1,4 +1,5 @@
-// Lets a file of the real file system, and a storage on it, report that it was deleted while it is open.
+// Lets a file of the real file system, and a storage or database on it, report that it was deleted while it is open.
+import fs from "node:fs";
 
 /** The key of the method. A symbol cannot collide with a field of a user's disk or storage. */
 export const IS_UNLINKED: unique symbol = Symbol("raftfold.isUnlinked");
@@ -7,7 +8,16 @@ interface WithUnlinked {
   [IS_UNLINKED]?(): boolean;
 }
 
-/** Whether the next start is known not to find this file, or this storage's log. */
+/** Whether the next start is known not to find this file, this storage's log or this database. */
 export function isUnlinked(opened: object & WithUnlinked): boolean {
   return opened[IS_UNLINKED]?.() ?? false;
+}
+
+/** Whether nothing has this name. A lack of permission proves nothing. */
+export function isMissing(path: string): boolean {
+  try {
+    return fs.statSync(path, { throwIfNoEntry: false }) === undefined;
+  } catch {
+    return false;
+  }
 }

@@ -14,8 +14,8 @@ async function run(...args: string[]): Promise<{ readonly code: number; readonly
   return { code, text: [...output.lines, ...output.errors].join(" ").replace(/\s+/g, " ") };
 }
 
-for (const store of ["memory", "sqlite"]) {
-  Deno.test(withNodes(`a backup saves the data of deleted directories (${store})`, async (world) => {
+for (const [store, part] of [["memory", ""], ["sqlite", ""], ["sqlite", "/kv"]]) {
+  Deno.test(withNodes(`a backup saves the data of deleted directories (${store}${part})`, async (world) => {
     const cluster = world.cluster(3);
     const start = () => Promise.all(IDS.map((id) => world.start({ ...CALM, id, cluster, store })));
     const servers = await start();
@@ -25,7 +25,7 @@ for (const store of ["memory", "sqlite"]) {
     // This leaves a snapshot file, which the node keeps opening.
     assertEquals((await run("backup", world.path("earlier"), "--http", http)).code, 0);
     await write(leader, 10, 20);
-    for (const id of IDS) await Deno.remove(world.path(id), { recursive: true });
+    for (const id of IDS) await Deno.remove(world.path(id) + part, { recursive: true });
     await write(leader, 20, 30);
 
     await waitFor("the advice", async () => ADVICE.test((await run("doctor", http)).text));
@@ -44,6 +44,7 @@ for (const store of ["memory", "sqlite"]) {
     await Promise.all(servers.map((server) => world.stop(server)));
     for (const id of IDS) {
       const data = world.path(id);
+      if (part !== "") await Deno.remove(data, { recursive: true });
       const restore = await run("restore", file, "--new-cluster", "--id", id, "--cluster", cluster, "--data", data);
       assertEquals(restore.code, 0, restore.text);
     }

@@ -76,10 +76,11 @@ export class DiskWatch {
   }
 
   #directoryAlarm(): Alarm | null {
-    const { clock, identity: { id: peer }, storage } = this.#parts;
+    const { clock, identity: { id: peer }, machine, storage } = this.#parts;
     const now = clock.now();
     if (now >= this.#directory.checkedAt + DIRECTORY_CHECK_MS) {
-      this.#directory = { misses: isUnlinked(storage) ? this.#directory.misses + 1 : 0, checkedAt: now };
+      const isDeleted = isUnlinked(storage) || isUnlinked(machine.durability ?? {});
+      this.#directory = { misses: isDeleted ? this.#directory.misses + 1 : 0, checkedAt: now };
     }
     // `startJob` closes its node within a second, and gives its own advice. The second check leaves it the time.
     return this.#directory.misses > 1 ? { type: "Alert", peer, code: "DirectoryDeleted", what: IS_DELETED } : null;
@@ -266,7 +267,7 @@ export class DiskWatch {
   }
 }
 
-const IS_DELETED = "its data directory was deleted or moved, so it will lose its data when it stops";
+const IS_DELETED = "its data directory was deleted or moved, so it may lose its data when it stops";
 const IS_FULL = "its disk is nearly full. Delete data or enlarge its volume";
 const BLOCKS_WRITES =
   "its disk is nearly full, so writes that add data are rejected. Delete data or enlarge its volume";
