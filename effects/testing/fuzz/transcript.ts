@@ -38,8 +38,12 @@ type Kind = "request" | "vote" | "otherResponse" | "forwarded" | "receipt" | "un
 
 /** Only the reducer's messages have one of these fields beside a type. The test keeps other messages cheap. */
 const OWN_FIELD = /(?:transfer|read)\\*":/;
-/** A name that says that a response is for a client. */
-const RECEIPT_NAME = /forward|client|propos|submit|redirect|command/i;
+/** A type or a wrapper that says that a response is for a client. A field of an acknowledgement may have these words too. */
+const FOR_CLIENT = /[^"]*(?:forward|client|propos|submit|redirect|command)[^"]*/.source;
+const RECEIPT_NAME = new RegExp(
+  `(?:type|kind|tag|method|rpc)":"${FOR_CLIENT}"|"${FOR_CLIENT}(?:res(?:p|ponse|ult)?|reply)":\\{`,
+  "i",
+);
 const RAFT_NAME = /append|vote|snapshot|heartbeat|match/i;
 const VOTERS_LINE = 1;
 

@@ -205,3 +205,11 @@ Deno.test("a restart is not blamed if the node has had none, and the proof has t
   const obeys = [message("Heartbeat", 3, 2, 1), message("HeartbeatResponse", 2, 3, 1)];
   assertMatch(violationAfter(...obeys).cause, /^A handler adopts a lower term/);
 });
+
+Deno.test("a response that echoes its snapshot does not make the follower a leader", () => {
+  const lines = [
+    { from: 1, to: 2, type: "AppendEntries", term: 1, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 },
+    { from: 2, to: 1, type: "InstallSnapshotResponse", term: 1, snapshot: { index: 1, term: 1 } },
+  ];
+  assertEquals(right(checkLog(lines.map((line) => JSON.stringify(line)))).violations, []);
+});

@@ -61,3 +61,13 @@ longTest("a response that no request waits for is not taken for a queue", async 
   };
   assertEquals((await fuzzSubject({ create }, { seeds: times(20, 2) })).unchecked, []);
 });
+
+longTest("an acknowledgement with a field such as newCommands is not taken for the answer to a command", async () => {
+  const create: Create = (host) =>
+    withMessages({})({
+      ...host,
+      send: (to, message) =>
+        host.send(to, Object.hasOwn(Object(message), "success") ? { ...Object(message), newCommands: 1 } : message),
+    });
+  assertEquals((await fuzzSubject({ create }, { seeds: 2 })).unchecked, []);
+});

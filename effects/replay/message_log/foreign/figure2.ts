@@ -194,7 +194,7 @@ function withFlatPositions(fields: Fields): Fields {
 /** Reads `snapshot: {index, term}` as the last included entry. A dump of a node's state has such a field too. */
 function withFlatSnapshot(fields: Fields, name: () => string): Fields {
   const snapshot = pick(fields, NAMES.snapshot)?.[0];
-  if (!(snapshot instanceof Map) || !/snap/i.test(name())) return fields;
+  if (!(snapshot instanceof Map) || !/snap/i.test(name()) || RESPONSE_NAME.test(name())) return fields;
   const metadata = pick(snapshot, NAMES.metadata)?.[0];
   const last = metadata instanceof Map ? metadata : snapshot;
   const index = pick(last, NAMES.snapshotIndex) ?? pick(last, NAMES.lastIndex) ?? pick(last, NAMES.entryIndex);
