@@ -249,7 +249,7 @@ function startOn<Command, Reply, Query, Answer>(
       const isAlone = isTakeover && isSoleMember(id, system.configuration, { found, metadata });
       return TE.fromEither(pipe(
         E.tryCatch(
-          () => isAlone ? takeOverAlone(storage, { found, metadata }, clock) : { found, metadata },
+          () => isAlone ? takeOverAlone(storage, { found, metadata }, clock, system.time.now) : { found, metadata },
           asStartFailure,
         ),
         E.bindW("reducer", ({ found }) => startReducer(found, { id, options }, { applied, system })),

@@ -82,6 +82,13 @@ export interface JobGraceOptions {
   readonly jobGraceMs?: number;
 }
 
+/**
+ * `Options`, with or without `jobGraceMs`. The first alternative admits a program's own field of that name.
+ *
+ * @internal
+ */
+export type WithJobGrace<Options> = Options | Options & JobGraceOptions;
+
 const URL_WITH_CREDENTIALS = /:\/\/[^"]*@/;
 
 interface Placement {

@@ -7,8 +7,8 @@ import { type ClusterMember, Member, type Start, startMember } from "./member.ts
 import {
   type DiscoveringMemberOptions,
   invalidSetting,
-  type JobGraceOptions,
   type MemberOptions,
+  type WithJobGrace,
 } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 
@@ -52,7 +52,7 @@ export type LeaderJob = (signal: AbortSignal, fence: number) => unknown;
  * @category Start here
  */
 export async function runOnLeader(
-  options: (MemberOptions | DiscoveringMemberOptions) & LeaseOptions & JobGraceOptions,
+  options: WithJobGrace<(MemberOptions | DiscoveringMemberOptions) & LeaseOptions>,
   job: LeaderJob,
 ): Promise<ClusterMember> {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);

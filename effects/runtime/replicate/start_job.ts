@@ -1,7 +1,6 @@
 // A singleton job inside an application that owns the start and the signals. One worker of each machine holds the job's
 // directory, and runs the member of `runOnLeader` there.
 import process from "node:process";
-import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
 import { withAnySignal } from "../abortable.ts";
 import { systemClock, wait } from "../clock/clock.ts";
 import { limitRepeats } from "../logging/repeats.ts";
@@ -76,9 +75,7 @@ export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
   const worker = new JobWorker(settings, job, latestRun, jobs.get(dataDir)?.());
   const stopped = worker.stopped.finally(() => {
     if (jobs.get(dataDir) === close) jobs.delete(dataDir);
-    const forget = (): unknown => calls.get(dataDir)?.call === call && calls.delete(dataDir);
-    if (latestRun.returned.aborted) forget();
-    else latestRun.returned.addEventListener("abort", forget);
+    if (calls.get(dataDir)?.call === call) calls.delete(dataDir);
   });
   const settled = stopped.catch(() => {}); // awaiting `stopped` is optional, and the failure is logged
   const close = (): Promise<void> => {
@@ -100,7 +97,7 @@ export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
   };
 }
 
-/** A thread's latest call for a directory. It is kept until its run has returned, which may be after `close`. */
+/** A thread's latest call for a directory, until it has stopped. A call after that does not wait for an abandoned run. */
 interface LatestCall {
   readonly call: JobCall;
   readonly closing: AbortSignal;
@@ -126,7 +123,6 @@ class JobWorker {
     this.#latestRun = latestRun;
     const signals = settings.closeOnSignal ? new SignalWatch(() => this.closing.abort()) : undefined;
     signals?.started();
-    if (!latestRun.returned.aborted) void this.#reportSlowPredecessor(latestRun.returned);
     this.stopped = Promise.resolve(replaced).then(() => this.#run()).finally(() => signals?.end(settings.clock));
   }
 
@@ -134,8 +130,10 @@ class JobWorker {
     const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
     const rarely = limitRepeats(logger, { clock, everyMs: 60_000 });
     const { signal } = this.closing;
+    if (!this.#latestRun.returned.aborted && !signal.aborted) logger.log("error", RELOAD_WAITS, { dataDir });
     try {
       for (;;) {
+        if (!this.#latestRun.returned.aborted) await this.#untilAbleToRun();
         const hold = await holdDirectory(dataDir, clock, signal, logger);
         if (hold === null) return;
         hold.lost.addEventListener("abort", () => logger.log("error", this.#describeLoss(), { dataDir }));
@@ -152,6 +150,7 @@ class JobWorker {
       logger.log("error", "This worker cannot run its job until it is restarted.", {
         dataDir,
         reason: reasonOf(error),
+        ...this.#settings.local !== undefined && { remedy: DAMAGED_DIRECTORY_REMEDY },
       });
       this.closing.abort(); // a later call displaces nothing
       throw error;
@@ -163,10 +162,13 @@ class JobWorker {
     return isAlone ? JOB_STARTS_AGAIN : MEMBER_LOST_DATA;
   }
 
-  async #reportSlowPredecessor(returned: AbortSignal): Promise<void> {
-    const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
-    await withAnySignal([returned, this.closing.signal], (stop) => wait(ABORT_GRACE_MS, clock, stop));
-    if (!returned.aborted && !this.closing.signal.aborted) logger.log("error", RELOAD_WAITS, { dataDir });
+  /** A local holder whose earlier run is stuck would keep the job from healthy workers. A member passes it on instead. */
+  async #untilAbleToRun(): Promise<void> {
+    if (this.#settings.local === undefined) return;
+    await withAnySignal(
+      [this.#latestRun.returned, this.closing.signal],
+      (stop) => stop.aborted ? Promise.resolve() : new Promise((resolve) => stop.addEventListener("abort", resolve)),
+    );
   }
 
   /** Runs a member until it stops, this worker closes, or the directory is lost. */
@@ -200,6 +202,8 @@ class JobWorker {
 }
 
 const DATA_DIR_REMEDY = "Set dataDir to a path that builds and deploys leave alone.";
+
+const DAMAGED_DIRECTORY_REMEDY = "If its directory is damaged, stop all workers and delete it. The fence still rises.";
 
 const JOB_STARTS_AGAIN =
   "The job's directory was deleted or replaced, so the job stops and starts again in the new one. " +

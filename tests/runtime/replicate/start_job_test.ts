@@ -227,13 +227,25 @@ test("a reload waits for a run that outlasts close, and says so", async () => {
   await runs(1);
   const second = startJob(local, slow);
   await settle(first.stopped);
-  await settle(waitFor("the new member", () => second.isLeader));
   await clock.advance(6_000);
   assertEquals(events, ["job runs", "job returns"]);
+  assertEquals(second.node, undefined, "it leaves the directory to healthy workers");
   assertStringIncludes(logged.join(), "the new job waits for it");
   finishStep();
   await runs(2);
   await settle(second.close());
+});
+
+test("after close has given up on a run that never returns, a new call runs the job", async () => {
+  const { local, runs, settle, work } = setUp();
+  for (const count of [1, 2]) {
+    const job = startJob({ ...local, jobGraceMs: 100 }, async (signal, fence) => {
+      await work("job")(signal, fence);
+      await new Promise(() => {});
+    });
+    await runs(count);
+    await settle(job.close());
+  }
 });
 
 test("a second job is reported, but no reload of an edited module is", async () => {
@@ -372,6 +384,7 @@ test("a sole member's fence falls only if both its directory and its clock go ba
   };
   await runAt(0);
   fs.cpSync(directory, `${directory}.copy`, { recursive: true });
+  await runAt(-1); // the first term that is a date
   await runAt(2);
   await runAt(1);
   rollBack();
@@ -380,7 +393,7 @@ test("a sole member's fence falls only if both its directory and its clock go ba
   await runAt(4);
   rollBack();
   await runAt(1);
-  assertEquals(fences.slice(1).map((fence, i) => fence > fences[i]), [true, true, true, true, false]);
+  assertEquals(fences.slice(1).map((fence, i) => fence > fences[i]), [true, true, true, true, true, false]);
 });
 
 test("a local job does not wait for its election timeout after its log was rebuilt", async () => {
