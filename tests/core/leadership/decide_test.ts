@@ -32,7 +32,7 @@ table("a node's fitness", fitness, [
 const ended = (ms: number, hasFailed: boolean): LeadershipEvent => ({ type: "RunEnded", ms, hasFailed });
 const FAILED = ended(0, true);
 const SET: LeadershipEvent = { type: "PrioritySet", priority: 2 };
-const [JOB, STUCK, TICK, RESTART, OUTRUN] = [
+const [JOB, STUCK, FINISHING, TICK, RESTART, OUTRUN] = [
   { type: "JobAdded", bonus: 100 },
   { type: "RunStuck", isStuck: true },
   { type: "RunFinishing", isFinishing: true },
@@ -62,6 +62,9 @@ table("a node's priority, and the minutes until it changes", priorityAndMinutes,
   ["set while stuck", [JOB, STUCK, SET], [2, Infinity]],
   ["set before it is stuck", [JOB, SET, STUCK], [0, Infinity]],
   ["stuck again", [JOB, STUCK, SET, { ...STUCK, isStuck: false }, STUCK], [0, Infinity]],
+  ["finishing", [JOB, FAILED, FINISHING], [2 ** 53 - 1, 1]],
+  ["finished", [JOB, FINISHING, { ...FINISHING, isFinishing: false }], [107, Infinity]],
+  ["stuck before it is closed", [JOB, STUCK, FINISHING], [0, Infinity]],
   ["returned", [JOB, STUCK, { ...STUCK, isStuck: false }], [107, Infinity]],
 ]);
 

@@ -208,8 +208,8 @@ Deno.test("a restart is not blamed if the node has had none, and the proof has t
 
 Deno.test("a response that echoes its snapshot does not make the follower a leader", () => {
   const lines = [
-    { from: 1, to: 2, type: "AppendEntries", term: 1, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 },
-    { from: 2, to: 1, type: "InstallSnapshotResponse", term: 1, snapshot: { index: 1, term: 1 } },
-  ];
-  assertEquals(right(checkLog(lines.map((line) => JSON.stringify(line)))).violations, []);
+    { from: 1, to: 2, term: 1, leaderId: 1, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 },
+    { from: 2, to: 1, term: 1, type: "InstallSnapshotResponse", snapshot: { index: 1, term: 1 } },
+  ].map(({ from, to, ...body }) => JSON.stringify({ from, to, body }));
+  assertEquals(right(checkLog(lines)).violations, []);
 });
