@@ -21,7 +21,7 @@ class Parts {
   clock = { now: () => this.now };
   engine = { node: follower({ configuration: WITH_LEARNERS, lead: O.some(1), applied: 7, commit: 9 }) };
   identity = { id: 2 };
-  journal = { recordOngoing: () => {} };
+  journal = { recordOngoing: () => {}, poll: () => {} };
   logger = { log: () => {} };
   machine: object = { durability: { size: () => 4_000 } };
   persistence = { wantSync: () => {} };
