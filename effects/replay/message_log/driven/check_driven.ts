@@ -37,7 +37,7 @@ export function withLossExplained(
   { facts }: DrivenRun,
 ): SafetyViolation {
   const { evidence, line, message, rule } = found;
-  // The first line of the proof may have been under way during a crash, so any earlier crash counts.
+  // The first line of the proof may have been in flight during a crash, so any earlier crash counts.
   const hasCrashed = facts.some((one) => one.kind === "crash" && one.node === node && one.line < line);
   const cause = hasCrashed
     ? found.cause

@@ -19,7 +19,7 @@ interface Life {
   readonly isRestart: boolean;
   /** The configuration from each index on, oldest first. */
   history: (Sighting & { readonly index: number })[];
-  /** The changes that the host was told to apply, oldest first. */
+  /** The changes that the host must apply, oldest first. */
   pending: { readonly index: number; readonly line: number }[];
   /** The highest index that the state machine was given. */
   offered: number;

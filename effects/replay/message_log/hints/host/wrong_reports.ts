@@ -9,7 +9,7 @@ import { entryOf } from "../../../common/entry_of.ts";
 import { OBJECTIONS } from "./contract.ts";
 import { type Finding, Findings, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
 
-/** For at least this many lines after a write, a late `Persisted` is told apart from one that was made up. */
+/** For at least this many lines after a write, a late `Persisted` is distinguished from an invented one. */
 const REMEMBERED_LINES = 10_000;
 
 /** One node between two starts. */
