@@ -32,6 +32,7 @@ const PURE = {
   "effects/runtime/clock.ts": `export type { Vote } from "../../core/vote.ts";`,
   "effects/kv/store.ts": `export type { Vote } from "../runtime/clock.ts";`,
   "effects/replay/story.ts": `export type { Vote } from "../runtime/clock.ts";`,
+  "effects/host/codecs.ts": `export type { Vote } from "../kv/store.ts";`,
   "effects/testing/trial.ts": `export type { Vote } from "../replay/story.ts";`,
   "effects/cli/command.tsx": `export type { Vote } from "../testing/trial.ts";`,
 };

@@ -98,7 +98,9 @@ function withoutUnwrittenParts(report: LogReport, { lines, machines, reader, set
   if (!settings.electionsOnly || machines.hasAppliedCommand || violations.length === report.violations.length) {
     return report;
   }
-  const showsLog = lines.flatMap((line) => reader.messagesIn(line)).some((one) => "last" in one && one.last.index > 0);
+  const showsLog = lines.flatMap((line) => reader.messagesIn(line)).some((one) =>
+    (one.type === "RequestVote" || one.type === "RequestPreVote") && one.last.index > 0
+  );
   return showsLog ? report : { ...report, violations };
 }
 
