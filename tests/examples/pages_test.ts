@@ -2,6 +2,7 @@
 import { assertEquals, assertNotMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { existsSync } from "node:fs";
+import { posix } from "node:path";
 import { longTest } from "../support/long.ts";
 import { isGranted } from "../support/permissions.ts";
 import { readExamples, readPages, ROOT } from "./manual.ts";
@@ -14,9 +15,19 @@ describe("the manual", { ignore: !isGranted("read") }, () => {
   });
 
   it("links only to files and headings that exist", () => {
-    const broken = readPages().flatMap(({ path, text }) =>
-      Array.from(text.replace(/^```.*?^```/gms, "").matchAll(/\]\((?!https?:)([^)\s]+)\)/g), ([, link]) => link)
-        .filter((link) => !resolves(new URL(link, new URL(path, ROOT)))).map((link) => `${path}: ${link}`)
+    assertEquals(readLinks().filter(({ url }) => !resolves(url)).map(({ place }) => place), []);
+  });
+
+  it("links from a published page only to files that are published with it", () => {
+    const read = (name: string) => JSON.parse(Deno.readTextFileSync(new URL(name, ROOT)));
+    const { include, exclude } = read("deno.json").publish;
+    const registries = {
+      JSR: [...include, ...exclude.map((glob: string) => `!${glob}`)],
+      npm: ["README.md", "LICENSE", "package.json", ...read("package.json").files], // npm always adds these three
+    };
+    const broken = Object.entries(registries).flatMap(([registry, globs]) =>
+      readLinks().filter(({ page, url }) => isPublished(page, globs) && !isPublished(url, globs))
+        .map(({ place }) => `${registry}: ${place}`)
     );
     assertEquals(broken, []);
   });
@@ -31,6 +42,25 @@ longTest("the security guide's certificates pass strict verification", async () 
   const { code, stderr } = await runProcess("sh", args, { cwd });
   assertEquals(code, 0, stderr);
 });
+
+/** The relative links of the manual, the changelog and the security policy. */
+function readLinks(): { page: URL; url: URL; place: string }[] {
+  const others = ["CHANGELOG.md", "SECURITY.md"]
+    .map((path) => ({ path, text: Deno.readTextFileSync(new URL(path, ROOT)) }));
+  return [...readPages(), ...others].flatMap(({ path, text }) => {
+    const page = new URL(path, ROOT);
+    const links = text.replace(/^```.*?^```/gms, "").matchAll(/\]\((?!https?:)([^)\s]+)\)/g);
+    return Array.from(links, ([, link]) => ({ page, url: new URL(link, page), place: `${path}: ${link}` }));
+  });
+}
+
+/** Each glob names files or a directory, and excludes them if it begins with `!`. The last one that matches decides. */
+function isPublished(file: URL, globs: readonly string[]): boolean {
+  const path = file.pathname.slice(ROOT.pathname.length);
+  const matches = (glob: string): boolean => path.startsWith(`${glob}/`) || posix.matchesGlob(path, glob);
+  const decisive = globs.findLast((glob) => matches(glob.replace(/^!/, "")));
+  return decisive !== undefined && !decisive.startsWith("!");
+}
 
 function resolves(url: URL): boolean {
   if (!existsSync(url)) return false;
