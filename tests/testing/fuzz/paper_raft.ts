@@ -47,6 +47,7 @@ export const RARE_BUGS = {
   "compares a snapshot with its own": /late or duplicated snapshot/,
   "keeps a conflicting suffix": /snapshot/,
   "drops a matching suffix": /keep the entries that follow/,
+  "saves a vote only with a new term": /persisted/,
 } as const;
 
 export interface Habits {
@@ -130,6 +131,7 @@ class PaperRaft {
   }
 
   handle(request: Request): Response {
+    const isNewTerm = request.term > this.#state.term;
     if ("leaderId" in request || !request.preVote) this.#observe(request.term);
     const { term } = this.#state;
     if ("data" in request) {
@@ -138,7 +140,7 @@ class PaperRaft {
     }
     return "leaderId" in request
       ? { term, success: this.#append(request) }
-      : { term, voteGranted: this.#vote(request) };
+      : { term, voteGranted: this.#vote(request, isNewTerm) };
   }
 
   #has(bug: Habits["bug"]): boolean {
@@ -170,7 +172,7 @@ class PaperRaft {
     this.#persist();
   }
 
-  #vote({ candidateId, lastLogIndex, lastLogTerm, preVote, term }: VoteRequest): boolean {
+  #vote({ candidateId, lastLogIndex, lastLogTerm, preVote, term }: VoteRequest, isNewTerm: boolean): boolean {
     const state = this.#state;
     const longer = lastLogIndex - state.log.length;
     const newer = this.#has("compares only lengths") ? longer : lastLogTerm - this.#termAt(state.log.length) || longer;
@@ -178,7 +180,7 @@ class PaperRaft {
     if (preVote) return term > state.term;
     if ((state.vote ?? candidateId) !== candidateId && !this.#has("votes twice")) return false;
     state.vote = candidateId;
-    this.#persist();
+    if (isNewTerm || !this.#has("saves a vote only with a new term")) this.#persist();
     this.#resetTimer();
     return true;
   }

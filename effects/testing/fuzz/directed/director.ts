@@ -72,8 +72,10 @@ export class Director {
   /** The message that is being routed. */
   #undecided: Sent | null = null;
   #firstLeader = 1;
-  /** The node whose election timer may expire, or "any". */
-  #restless: number | "any" | null = null;
+  /** The nodes whose election timers may expire. */
+  #restless: readonly number[] = [];
+  /** The candidates whose requests wait for their next moves, each with the term of those requests. */
+  readonly #timedOut = new Map<number, number>();
   /** For each node, the latest message that should have reset its election timer. */
   readonly #contacts = new Map<number, { readonly message: Sent; readonly at: number }>();
   readonly #doomed = new Set<number>();
@@ -137,7 +139,7 @@ export class Director {
   #isConnected({ from, kind, to }: Sent): boolean {
     if (this.#star === null || from === to) return true;
     const { center, isAnswered, peers } = this.#star;
-    if (kind === "pre-vote") return from === this.#restless || to === this.#restless;
+    if (kind === "pre-vote") return this.#restless.includes(from) || this.#restless.includes(to);
     return from === center ? peers.includes(to) : to === center && isAnswered && peers.includes(from);
   }
 
@@ -160,9 +162,9 @@ export class Director {
   #repeatHeartbeats(): void {
     const { clock, settings } = this.#cluster;
     // With pre-votes, an idle node cannot raise its term, and a heartbeat would make it refuse the candidate.
-    const isNeeded = this.#star !== null && this.#restless !== "any" && !this.#traffic.usesPreVote;
+    const isNeeded = this.#star !== null && !this.#traffic.usesPreVote;
     for (const [id, { at, message }] of isNeeded ? this.#contacts : []) {
-      const isIdle = id !== this.#restless && message.term >= this.#traffic.node(id).term;
+      const isIdle = !this.#restless.includes(id) && message.term >= this.#traffic.node(id).term;
       if (isIdle && clock.now() - at >= MAX_SILENCE * settings.electionMs) this.#transmit(message);
     }
     this.#after(MAX_SILENCE / 2, () => this.#repeatHeartbeats());
@@ -209,8 +211,10 @@ export class Director {
     const idOf = (position: number): number => (this.#firstLeader - 1 + position) % this.#cluster.ids.length + 1;
     const peers = "peers" in move ? move.peers.map(idOf) : [];
     switch (move.type) {
+      case "timeout":
+        return yield* this.#timeOut(move.nodes.map(idOf));
       case "campaign":
-        yield* this.#awaitCampaign(idOf(move.node), false);
+        if (!this.#timedOut.has(idOf(move.node))) yield* this.#awaitCampaign(idOf(move.node), false);
         return yield* this.#canvass({ center: idOf(move.node), peers, isAnswered: move.isAnswered });
       case "elect":
         return yield* this.#elect(idOf(move.node), peers);
@@ -233,6 +237,23 @@ export class Director {
     return this.#traffic.leader?.node === id && this.#traffic.node(id).role === "leader";
   }
 
+  /** The nodes that still hear from the leader during a campaign. With pre-votes, they would refuse the candidate. */
+  #followersOf(leader: number): readonly number[] {
+    return this.#star?.center === leader && !this.#traffic.usesPreVote ? this.#star.peers : [];
+  }
+
+  *#timeOut(nodes: readonly number[]): Script {
+    const { leader } = this.#traffic;
+    const ids = nodes.filter((id) => id !== leader?.node);
+    if (leader === null) return;
+    this.#cluster.note(`${nodesInWords(ids.toSorted())} hear from no leader`);
+    this.#restless = ids;
+    const peers = this.#followersOf(leader.node).filter((peer) => !ids.includes(peer));
+    this.#connect({ center: leader.node, peers, isAnswered: false });
+    yield { timeouts: MAX_CAMPAIGN_WAIT, until: () => ids.every((id) => this.#traffic.node(id).term > leader.term) };
+    for (const id of ids) this.#timedOut.set(id, leader.term + 1);
+  }
+
   /** With `silencesAll`, the other nodes hear from no leader either, because some refuse to vote while they do. */
   *#awaitCampaign(id: number, silencesAll: boolean): Script {
     const node = this.#traffic.node(id);
@@ -240,10 +261,9 @@ export class Director {
     if (this.#isLeader(id)) return;
     const step = node.role === "leader" ? "learns of the later term, and then " : "";
     this.#cluster.note(`node ${id} ${step}hears from no leader${silencesAll ? ", nor do the others" : ""}`);
-    this.#restless = silencesAll && !this.#traffic.usesPreVote ? "any" : id;
+    this.#restless = silencesAll && !this.#traffic.usesPreVote ? this.#cluster.ids : [id];
     const leader = this.#traffic.leader?.node ?? id;
-    const isQuiet = silencesAll || this.#traffic.usesPreVote;
-    const followers = isQuiet ? [] : (this.#star?.center === leader ? this.#star.peers : []);
+    const followers = silencesAll ? [] : this.#followersOf(leader);
     // A deposed leader must first learn of the later term.
     if (node.role === "leader") {
       this.#connect({ center: id, peers: [leader], isAnswered: true });
@@ -259,10 +279,12 @@ export class Director {
     const { center } = star;
     const node = this.#traffic.node(center);
     this.#connect(star);
-    this.#restless = null;
+    this.#restless = [];
+    const term = this.#timedOut.get(center) ?? node.term;
+    this.#timedOut.delete(center);
     this.#cluster.note(`${node.role === "candidate" ? "candidate" : "node"} ${center} ${describeReach(star)}`);
     for (const message of this.#allows("delays") ? this.#traffic.sent : []) {
-      const isOfCampaign = message.kind.startsWith("vote") && message.term === node.term && message.deliveries === 0;
+      const isOfCampaign = message.kind.startsWith("vote") && message.term === term && message.deliveries === 0;
       if (isOfCampaign && message !== this.#undecided && this.#isConnected(message)) this.#transmit(message);
     }
     yield { timeouts: 2 * ROUND_TRIP, until: () => node.role === "leader" && star.isAnswered };
@@ -271,7 +293,8 @@ export class Director {
   *#elect(id: number, peers: readonly number[]): Script {
     const node = this.#traffic.node(id);
     for (let attempt = 0; attempt < MAX_ELECTION_ATTEMPTS && !this.#isLeader(id); attempt++) {
-      const isCampaigning = attempt === 0 && node.role === "candidate" && this.#star?.center === id;
+      const isCampaigning = this.#timedOut.has(id) ||
+        (attempt === 0 && node.role === "candidate" && this.#star?.center === id);
       if (!isCampaigning) yield* this.#awaitCampaign(id, attempt === MAX_ELECTION_ATTEMPTS - 1);
       yield* this.#canvass({ center: id, peers: attempt === 0 ? peers : this.#peersOf(id), isAnswered: true });
       // A winner may send nothing until its next heartbeat.
@@ -328,8 +351,9 @@ export class Director {
   }
 
   /**
-   * One message for each link, and one more if an answer of the current term was held back. Old answers do most harm to the connected node, which counts them. Old requests do most
-   * harm within their term, where no comparison of terms refuses them.
+   * One message for each link, and one more if an answer of the current term was held back. Old answers do most harm
+   * to the connected node, which counts them. Old requests do most harm within their term, where no comparison of terms
+   * refuses them.
    */
   #chooseLate(kind: MessageKind): readonly Sent[] {
     const { seed } = this.#cluster.settings;

@@ -17,7 +17,9 @@ interface Reach {
 }
 
 export type Move =
-  /** The node hears from no leader until it begins a campaign. */
+  /** The nodes hear from no leader until each has begun a campaign. Their requests wait for their next moves. */
+  | { readonly type: "timeout"; readonly nodes: readonly number[] }
+  /** The node asks for votes. Unless it has just timed out, it first hears from no leader until it begins a campaign. */
   | ({ readonly type: "campaign"; readonly node: number } & Reach)
   /** The node continues its campaign, or begins others, until it wins. */
   | { readonly type: "elect"; readonly node: number; readonly peers: readonly number[] }
@@ -32,6 +34,8 @@ export type Move =
 
 /** Each campaign costs more than an election timeout, so their number bounds the length of a run. */
 const CAMPAIGNS = 5;
+/** With this many candidates in one term, a voter can refuse one, vote for one, and still be asked by another. */
+const RIVALS = 3;
 
 /** How often old messages of each kind follow replication. Votes matter more around a campaign. */
 const LATE_RATES: Readonly<Record<MessageKind, number>> = {
@@ -56,7 +60,7 @@ export function directedSize(seed: number): number {
 export function movesOf(seed: number, size: number, omitted: ReadonlySet<string>): readonly Move[] {
   // Only a partition can depose a leader at will.
   return new Plan(seed, size, omitted).moves.filter(({ type }) =>
-    !omitted.has("partitions") || (type !== "campaign" && type !== "elect")
+    !omitted.has("partitions") || (type !== "timeout" && type !== "campaign" && type !== "elect")
   );
 }
 
@@ -87,6 +91,8 @@ class Plan {
       snapshots: !omitted.has("snapshots") && seed % 2 === 1,
     };
     this.#contestRate = !commands || seed % 4 === 0 ? 0.6 : 0;
+    // The first election is the only one before which all nodes are sure to be in the same term.
+    if (size > RIVALS && seed % 6 === 0 && !omitted.has("delays")) this.#electAmongRivals();
     while (this.#campaigns < CAMPAIGNS) this.#elect(this.#lead());
     this.#lead();
   }
@@ -177,6 +183,23 @@ class Plan {
     this.moves.push({ type: "compact", node: this.#leader, kept: unanswered === "never" ? oneOf([0, 0, 1]) : 1 });
     for (const node of peers) if (this.#chance(0.2)) this.moves.push({ type: "compact", node, kept: oneOf([0, 1, 2]) });
     this.#replicate([behind], oneOf([0, 0, 0, 1]), unanswered !== "before");
+  }
+
+  /** Several nodes campaign in one term and ask the same voters in turn, beginning with one whose log is behind. */
+  #electAmongRivals(): void {
+    const peers = this.#peersOf(this.#leader);
+    const nodes = peers.slice(0, RIVALS);
+    const [behind, winner, last] = nodes;
+    const voters = [...peers.slice(RIVALS), this.#leader].slice(0, this.#quorum);
+    this.#replicate(peers.filter((peer) => peer !== behind), Number(this.#uses.commands), true);
+    this.moves.push({ type: "timeout", nodes }, { type: "campaign", node: behind, peers: voters, isAnswered: true });
+    if (this.#uses.restarts) this.moves.push(...voters.map((node): Move => ({ type: "restart", node })));
+    this.moves.push(
+      { type: "elect", node: winner, peers: voters },
+      { type: "campaign", node: last, peers: voters, isAnswered: true },
+    );
+    this.#leaders.push(winner);
+    this.#campaigns++;
   }
 
   /** Adds the election of `node`, and the campaigns that fail around it. */
