@@ -23,6 +23,7 @@ import "../core/leaderless_test.ts";
 import "../core/leadership/challenge_test.ts";
 import "../core/leadership/comparison_test.ts";
 import "../core/leadership/decide_test.ts";
+import "../core/leadership/holder_test.ts";
 import "../core/leadership/links_test.ts";
 import "../core/leadership/resignation_test.ts";
 import "../core/leadership/work_test.ts";

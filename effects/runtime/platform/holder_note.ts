@@ -8,15 +8,10 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import fs from "node:fs";
 import process from "node:process";
+import { noteExpiryMs } from "../../../core/leadership/holder.ts";
 import type { Clock } from "../clock/clock.ts";
 import { inspect, type KernelLock, usesFallbackLock } from "./lock_file.ts";
 import { mayRead } from "./permissions.ts";
-
-/** As long as a cluster waits for a silent leader. */
-const EXPIRY_MS = 30_000;
-
-/** Between two processes without any kernel lock, every restart after a kill waits for the expiry. */
-const EXPIRY_WITHOUT_LOCKS_MS = 3_000;
 
 const NOTE = t.type({ pid: t.number, pidNamespace: t.string, kinds: t.readonlyArray(t.string) });
 
@@ -66,16 +61,14 @@ export class HolderNote {
     O.tryCatch(() => fs.unlinkSync(this.#path));
   }
 
-  /** 0 if the lock that this process has just taken proves that the note's writer has gone. */
   #expiryMs(own: readonly KernelLock[]): number {
     if (!usesFallbackLock(this.#lock)) return 0;
     const text = fs.readFileSync(this.#path, "utf8");
     const note = E.flatMap(E.tryCatch((): unknown => JSON.parse(text), String), NOTE.decode);
-    if (E.isLeft(note)) return EXPIRY_WITHOUT_LOCKS_MS; // it may be half written
-    const { kinds, pid } = note.right;
-    if (own.some((kind) => kinds.includes(kind))) return 0;
-    if (note.right.pidNamespace !== "" && note.right.pidNamespace === pidNamespace() && isInspectable(pid)) return 0;
-    return own.length + kinds.length === 0 ? EXPIRY_WITHOUT_LOCKS_MS : EXPIRY_MS;
+    if (E.isLeft(note)) return noteExpiryMs(own, null);
+    const { kinds, pid, pidNamespace: namespace } = note.right;
+    const isVisible = namespace !== "" && namespace === pidNamespace() && isInspectable(pid);
+    return noteExpiryMs(own, { kinds, isVisible });
   }
 }
 
