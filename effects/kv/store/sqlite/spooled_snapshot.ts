@@ -2,8 +2,9 @@
 //
 // No second connection can open such a database. The writing connection therefore copies all chunks to a file at once,
 // and later commits cannot change them.
-import { closeSync, existsSync, mkdirSync, openSync, readSync, rmdirSync, unlinkSync, writeFileSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readSync, rmdirSync, unlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { isMissing } from "../../../runtime/disk/unlinked.ts";
 import { StoreFailure } from "../store.ts";
 
 export class SpooledSnapshot {
@@ -47,7 +48,7 @@ export class SpooledSnapshot {
 /** Opens a temporary file, and leaves no trace of it: a restore needs an empty directory. */
 function openNameless(path: string): number {
   const missing: string[] = [];
-  for (let at = dirname(path); isMissing(at); at = dirname(at)) missing.push(at);
+  for (let at = dirname(path); at !== dirname(at) && isMissing(at); at = dirname(at)) missing.push(at);
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const file = openSync(path, "w+", 0o600);
   try {
@@ -57,12 +58,4 @@ function openNameless(path: string): number {
     // Another process has begun to use one of the directories.
   }
   return file;
-}
-
-function isMissing(path: string): boolean {
-  try {
-    return dirname(path) !== path && !existsSync(path);
-  } catch {
-    return false; // Deno's permissions may end at the data directory.
-  }
 }
